@@ -14,16 +14,16 @@ sys.path.insert(0, "scripts")
 import system_libraries
 import x265
 
-WANTED = set(sys.argv[1:]) & {"file", "folder"}
+BUILD_KINDS = set(sys.argv[1:]) & {"file", "folder"}
 TRANSLATIONS = sorted(Path("cloudgrpc/languages").glob("*/*.po"))
 # On macOS, stripping would break the signatures of libraries.
 STRIP = sys.platform == "linux"
 # A marker file that identifies an unpacked folder as ours. See cloudgrpc/system/executable.py.
-MARK = Path(workpath) / "cloudgrpc-unpacked"
-MARK.write_text("A running cloudgrpc unpacked this folder and removes it when it ends.\nAfter a kill, the next start does.\n")
+MARKER = Path(workpath) / "cloudgrpc-unpacked"
+MARKER.write_text("A running cloudgrpc unpacked this folder and removes it when it ends.\nAfter a kill, the next start does.\n")
 
 
-def not_ours():
+def find_unneeded_modules():
     """Yield installed modules that the program does not need, such as test tools.
 
     They must be excluded by name, because libraries may import them.
@@ -39,9 +39,9 @@ def without_x265(binaries):
 
     Each entry is a tuple of the name in the executable, the source and the kind.
     """
-    of_heif = [Path(source) for name, source, kind in binaries if "pillow_heif" in name and kind != "SYMLINK"]
-    (original,) = [path for path in of_heif if path.name.startswith("libx265")]
-    others = [path for path in of_heif if path != original]
+    heif_libraries = [Path(source) for name, source, kind in binaries if "pillow_heif" in name and kind != "SYMLINK"]
+    (original,) = [path for path in heif_libraries if path.name.startswith("libx265")]
+    others = [path for path in heif_libraries if path != original]
     stub = x265.make_stub(original, others, Path(workpath))
     return [(name, str(stub) if Path(source) == original else source, kind) for name, source, kind in binaries]
 
@@ -65,7 +65,7 @@ analysis = Analysis(
         *copy_metadata("cmd2"),  # cmd2 reads its own version from its metadata
     ],
     # Standard library modules that only developers, Windows or desktop programs need. readline is also GPL-licensed.
-    excludes=[*not_ours(), "distutils", "doctest", "idlelib", "lib2to3", "pydoc_data", "readline", "tkinter", "unittest"],
+    excludes=[*find_unneeded_modules(), "distutils", "doctest", "idlelib", "lib2to3", "pydoc_data", "readline", "tkinter", "unittest"],
 )
 # Sort the files so that their order doesn't depend on this machine's paths. Omit RECORD, because it contains hashes of
 # files that pip generated for those paths.
@@ -86,10 +86,10 @@ pure = [entry for entry in analysis.pure if not re.fullmatch(r"pygments\.lexers\
 pyz = PYZ(pure)
 common = {"name": "cloudgrpc", "console": True, "strip": STRIP, "upx": False}
 
-if "file" in WANTED:
+if "file" in BUILD_KINDS:
     # Unpack the marker file first, so that the folder is recognised even if unpacking is interrupted.
-    marked = [(MARK.name, str(MARK), "DATA")]
+    marked = [(MARKER.name, str(MARKER), "DATA")]
     EXE(pyz, analysis.scripts, marked, binaries, datas, **common)
-if "folder" in WANTED:
+if "folder" in BUILD_KINDS:
     program = EXE(pyz, analysis.scripts, exclude_binaries=True, **common)
     COLLECT(program, binaries, datas, name="folder", strip=STRIP, upx=False)

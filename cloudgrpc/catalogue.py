@@ -20,7 +20,7 @@ from collections.abc import Callable, Mapping
 from enum import Flag, auto
 from typing import Any, ClassVar, Literal, Self, dataclass_transform
 
-from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACE, is_condition
+from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER, is_condition
 
 Gravity = Literal["good", "info", "warning", "critical"]
 
@@ -85,8 +85,8 @@ class Entry:
 
     def __str__(self) -> str:
         is_one = getattr(self, self.counted_by, None) == 1
-        words = self.words_for_one if is_one else self.words
-        return self.fill(words + "".join(self.more))
+        template = self.words_for_one if is_one else self.words
+        return self.fill(template + "".join(self.more))
 
     def __repr__(self) -> str:
         return f"{type(self).__name__}({self.facts})"
@@ -113,7 +113,7 @@ class Entry:
 
         def keep_or_drop(optional_part: re.Match[str]) -> str:
             text = optional_part[1]
-            appears = all(self._lets_part_appear(name, format_name) for name, format_name in PLACE.findall(text))
+            appears = all(self._is_condition_met(name, format_name) for name, format_name in PLACEHOLDER.findall(text))
             return text if appears else ""
 
         def write_fact(placeholder: re.Match[str]) -> str:
@@ -129,7 +129,7 @@ class Entry:
 
         # Substitute the facts last, so that brackets and braces in a fact are never treated as template syntax.
         template = OPTIONAL_PART.sub(keep_or_drop, words)
-        return PLACE.sub(write_fact, template)
+        return PLACEHOLDER.sub(write_fact, template)
 
     def coded(self) -> dict[str, str]:
         """Return the fields for the `Coded` protobuf message."""
@@ -137,10 +137,10 @@ class Entry:
 
     @classmethod
     def templates(cls) -> list[str]:
-        """Return the translatable templates, excluding hints and any `words` that has a plural form."""
+        """Return the translatable templates, excluding hints and any `main_templates` that has a plural form."""
         are_words_replaced = cls.page_words and Shown.TERMINAL not in cls.shown_in
-        words = [] if cls.counted_by or are_words_replaced else [cls.words]
-        return [*words, *cls.page_words, *cls.more]
+        main_templates = [] if cls.counted_by or are_words_replaced else [cls.words]
+        return [*main_templates, *cls.page_words, *cls.more]
 
     @classmethod
     def note_for_translators(cls) -> str:
@@ -158,14 +158,14 @@ class Entry:
     @classmethod
     def entries(cls) -> dict[str, type[Self]]:
         """Return this catalogue's entries, keyed by code, in declaration order."""
-        found = {}
+        by_code = {}
         if "code" in vars(cls):
-            found[cls.code] = cls
+            by_code[cls.code] = cls
         for subclass in cls.__subclasses__():
-            found.update(subclass.entries())
-        return found
+            by_code.update(subclass.entries())
+        return by_code
 
-    def _lets_part_appear(self, name: str, format_name: str) -> bool:
+    def _is_condition_met(self, name: str, format_name: str) -> bool:
         fact = getattr(self, name, None)
         if format_name.startswith("="):
             return fact == format_name.removeprefix("=")

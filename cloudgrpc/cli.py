@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
 from cloudgrpc.about.flags import add_about
-from cloudgrpc.admin.flags import ON_DATABASE, add_admin, add_certs, add_secrets, on_database_parser
+from cloudgrpc.admin.flags import DATABASE_SUBCOMMANDS, add_admin, add_certs, add_secrets, build_database_parser
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.export.flags import add_export
@@ -29,8 +29,8 @@ from cloudgrpc.system import executable, late_imports
 from cloudgrpc.system.invocation import Invocation
 from cloudgrpc.terminal import language, streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
-from cloudgrpc.terminal.home_paths import expand_joined, setting_path
-from cloudgrpc.terminal.language import advice_of, say
+from cloudgrpc.terminal.home_paths import expand_flag_value, setting_path
+from cloudgrpc.terminal.language import translate, translate_advice
 from cloudgrpc.text import numbers
 
 if TYPE_CHECKING:
@@ -51,19 +51,19 @@ MODULES = {
 }
 # Roles that describe this program, or check or set up this machine. They must work without valid settings, so their
 # `run` function receives a settings loader instead of the settings themselves.
-ABOUT = {
+UTILITY_MODULES = {
     "version": "cloudgrpc.about.version",
     "setup": "cloudgrpc.setup.role",
     "upgrade": "cloudgrpc.setup.role",
     "uninstall": "cloudgrpc.setup.role",
-    "move": "cloudgrpc.setup.moving",
+    "move": "cloudgrpc.setup.server_move",
     "export": "cloudgrpc.export.role",
     "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",
     "config": "cloudgrpc.about.settings",
 }
-ON_WINDOWS = {MODULES["shell"], MODULES["admin"], ABOUT["version"], ABOUT["completion"]}
+WINDOWS_MODULES = {MODULES["shell"], MODULES["admin"], UTILITY_MODULES["version"], UTILITY_MODULES["completion"]}
 SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 
 # Each view is also a subcommand, so `admin status` means `admin --status`.
@@ -100,7 +100,7 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
         executable.settle_in()
         # Start the decoder before reading any settings, because they contain secrets.
         if sys.argv[1:] == [DECODER]:
-            _resume_collection()
+            _resume_gc()
             sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
         sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
     except KeyboardInterrupt:
@@ -132,13 +132,13 @@ def run(argv: Sequence[str]) -> int:
     language.select(language.of_command(argv))
     args = parsed(argv)
     try:
-        if sys.platform == "win32" and args.module not in ON_WINDOWS:
+        if sys.platform == "win32" and args.module not in WINDOWS_MODULES:
             raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
         args.invocation = Invocation()
-        if args.role in service_user.OPERATORS_ROLES:
+        if args.role in service_user.ADMIN_ROLES:
             # When run as root on a machine installed by `setup`, restart the process as the service user.
-            service_user.take_over(args, argv)
-        if args.role in ABOUT:
+            service_user.rerun_as_user(args, argv)
+        if args.role in UTILITY_MODULES:
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
         config = _load_config(args)
         _set_up_log(config.logging.level)
@@ -150,7 +150,7 @@ def run(argv: Sequence[str]) -> int:
             # Speed up startup by importing gRPC with placeholders for the modules that the shell doesn't use.
             late_imports.import_grpc()
         role = importlib.import_module(args.module)
-        _resume_collection()
+        _resume_gc()
         return role.run(config, args) or Exit.OK
     except CloudError as error:
         return _print_error(error)
@@ -166,7 +166,7 @@ def run(argv: Sequence[str]) -> int:
         return _print_error(Unexpected(fault=f"{type(error).__name__}: {error}"))
 
 
-def _resume_collection() -> None:
+def _resume_gc() -> None:
     """Re-enable garbage collection, excluding all existing objects.
 
     Most of them were created by imports and live as long as the process, so scanning them would waste time.
@@ -184,20 +184,20 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
 
     Exits the process after --help or if the arguments are invalid.
     """
-    parser = build_parser(only=_named_role(argv))
-    argv = _with_role(parser, argv if "--" in argv else [expand_joined(word) for word in argv])
+    parser = build_parser(only=_detect_role(argv))
+    argv = _insert_role(parser, argv if "--" in argv else [expand_flag_value(word) for word in argv])
     args = parser.parse_args(argv)
-    args.module = {**MODULES, **ABOUT}[args.role]
-    if args.role in ABOUT:
+    args.module = {**MODULES, **UTILITY_MODULES}[args.role]
+    if args.role in UTILITY_MODULES:
         # Shell completion and the man page are generated from these parsers.
         args.parser = parser
         args.further = _subcommand_parsers()
     # These subcommands open the database directly, without a gateway.
-    if args.role == "admin" and args.words[:1] and args.words[0] in ON_DATABASE:
-        args.module = ON_DATABASE[args.words[0]]
-        return on_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
+    if args.role == "admin" and args.words[:1] and args.words[0] in DATABASE_SUBCOMMANDS:
+        args.module = DATABASE_SUBCOMMANDS[args.words[0]]
+        return build_database_parser(args.words[0], _common_flags()).parse_args(args.words[1:], args)
     # This variable is only set in the node service that `setup` installs.
-    if args.role == "node" and service_user.UPGRADES in os.environ:
+    if args.role == "node" and service_user.UPGRADES_VARIABLE in os.environ:
         args.module = "cloudgrpc.setup.node_service"
     if args.role == "pay" and args.words[:1] == ["sandbox"]:
         args.module = SANDBOX
@@ -208,20 +208,20 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     if flags and "--" not in argv:
         return parsed([*argv[: -len(words)], *flags, *others])
     # Reparse `admin status` as `admin --status`.
-    if args.role == "admin" and _names_view(words) and "--" not in argv:
+    if args.role == "admin" and _is_view_command(words) and "--" not in argv:
         return parsed([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
     if args.role == "pay":
         # Without a subcommand, `pay` prints its help.
-        args.words = ["pay", *args.words] if args.words else _help(parser, "pay")
+        args.words = ["pay", *args.words] if args.words else _exit_with_help(parser, "pay")
     return args
 
 
-def _named_role(argv: Sequence[str]) -> str:
+def _detect_role(argv: Sequence[str]) -> str:
     """Return the one role whose parser is needed, or "" if any might be. Building them all takes 10 ms."""
     first = argv[0] if argv else "help"
     if first in MODULES:
         return first
-    if first in ABOUT or first == "help" or first.startswith("-"):
+    if first in UTILITY_MODULES or first == "help" or first.startswith("-"):
         return ""
     return "shell" if first in _shell_commands() else ""
 
@@ -232,25 +232,25 @@ def _shell_commands() -> list[str]:
     return [name for names in NAMES.values() for name in names]
 
 
-def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
+def _insert_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
     """Insert `shell` before a shell command. For a likely typo, suggest a correction and exit."""
     _, words = flags_among(argv)
-    if not words or words[0] in MODULES or words[0] in ABOUT or words[0].startswith("-"):
+    if not words or words[0] in MODULES or words[0] in UTILITY_MODULES or words[0].startswith("-"):
         return argv
-    if words[0] == "help" and all(word in MODULES or word in ABOUT for word in words[1:]):
+    if words[0] == "help" and all(word in MODULES or word in UTILITY_MODULES for word in words[1:]):
         return [*words[1:], "--help"]
     commands = _shell_commands()
     if words[0] in commands:
         return ["shell", *argv]
     import difflib
 
-    for close in difflib.get_close_matches(words[0], [*MODULES, *ABOUT, *commands, *VIEWS], n=1):
-        meant = f"admin {close}" if close in VIEWS else close
-        parser.error(f"unknown command {words[0]!r}; did you mean: cloudgrpc {meant}")
+    for close in difflib.get_close_matches(words[0], [*MODULES, *UTILITY_MODULES, *commands, *VIEWS], n=1):
+        suggestion = f"admin {close}" if close in VIEWS else close
+        parser.error(f"unknown command {words[0]!r}; did you mean: cloudgrpc {suggestion}")
     return argv
 
 
-def _names_view(words: Sequence[str]) -> bool:
+def _is_view_command(words: Sequence[str]) -> bool:
     """Return whether the arguments after `admin` are a view flag without its leading dashes."""
     if len(words) > 1 and words[0] == "user":
         return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
@@ -259,17 +259,19 @@ def _names_view(words: Sequence[str]) -> bool:
 
 def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
     """Return the subcommand parsers that aren't part of their role's parser, keyed by (role, subcommand)."""
-    on_database = {("admin", subcommand): on_database_parser(subcommand, _common_flags()) for subcommand in ON_DATABASE}
+    on_database = {
+        ("admin", subcommand): build_database_parser(subcommand, _common_flags()) for subcommand in DATABASE_SUBCOMMANDS
+    }
     return {("pay", "sandbox"): _sandbox_parser(), **on_database}
 
 
-def _help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
+def _exit_with_help(parser: argparse.ArgumentParser, role: str) -> NoReturn:
     parser.parse_args([role, "--help"])
     raise AssertionError("--help always exits the process")
 
 
 def _print_error(error: CloudError) -> int:
-    print(f"{say(error)}\n{advice_of(error)}", file=sys.stderr)
+    print(f"{translate(error)}\n{translate_advice(error)}", file=sys.stderr)
     return error.exit_code
 
 
@@ -339,7 +341,9 @@ object store, and joins the cluster as soon as the gateway is reachable.""",
     )
     node.add_argument("node_id", metavar="ID", help="the node's name in the cluster, such as node1")
     node.add_argument("port", metavar="PORT", type=int, help="port to listen on, such as 9001")
-    node.add_argument("capacity_gb", metavar="CAPACITY_GB", type=numbers.decimal, help="maximum storage to use, in GB")
+    node.add_argument(
+        "capacity_gb", metavar="CAPACITY_GB", type=numbers.parse_decimal, help="maximum storage to use, in GB"
+    )
     node.add_argument(
         "--host",
         default="127.0.0.1",
@@ -492,15 +496,15 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     from cloudgrpc import config
 
     flags: dict[Key, object] = {}
-    given = vars(args)
+    options = vars(args)
     if args.data_dir:
         flags["data", "folder"] = setting_path(args.data_dir)
     if args.log_level:
         flags["logging", "level"] = args.log_level
-    if given.get("ca"):
+    if options.get("ca"):
         flags["tls", "ca_file"] = setting_path(args.ca)
     if args.role == "gateway":
-        flags |= {("gateway", key): given[key] for key in ("host", "port") if given[key] is not None}
+        flags |= {("gateway", key): options[key] for key in ("host", "port") if options[key] is not None}
     if args.role == "node" and "," in (args.gateway or ""):
         flags["node", "gateways"] = args.gateway
     elif args.role == "node" and args.gateway:

@@ -68,28 +68,30 @@ MOVED = {
 }
 
 
-def moved(module: str, name: str) -> object:
+def resolve_moved_name(module: str, name: str) -> object:
     """Return the object that used to be at `module`.`name`, and emit a warning with its new path."""
     # The import system probes modules for dunder attributes.
     if name.startswith("__"):
         raise AttributeError(name)
-    place, _, new = MOVED.get(f"{module}.{name}", f"{MOVED[module]}.{name}").rpartition(".")
+    new_module, _, new_name = MOVED.get(f"{module}.{name}", f"{MOVED[module]}.{name}").rpartition(".")
     try:
-        found: object = getattr(importlib.import_module(f"cloudgrpc.{place}"), new)
+        target: object = getattr(importlib.import_module(f"cloudgrpc.{new_module}"), new_name)
     except AttributeError:
         raise AttributeError(f"module 'cloudgrpc.{module}' has no attribute {name!r}") from None
-    warnings.warn(f"cloudgrpc.{module}.{name} is now cloudgrpc.{place}.{new}", DeprecationWarning, stacklevel=2)
-    return found
+    warnings.warn(
+        f"cloudgrpc.{module}.{name} is now cloudgrpc.{new_module}.{new_name}", DeprecationWarning, stacklevel=2
+    )
+    return target
 
 
-def _old_module(module: str) -> ModuleType:
-    found = ModuleType(f"cloudgrpc.{module}", f"Moved to cloudgrpc.{MOVED[module]}.")
-    vars(found)["__getattr__"] = partial(moved, module)
-    return found
+def _make_alias_module(module: str) -> ModuleType:
+    alias = ModuleType(f"cloudgrpc.{module}", f"Moved to cloudgrpc.{MOVED[module]}.")
+    vars(alias)["__getattr__"] = partial(resolve_moved_name, module)
+    return alias
 
 
 for _old in MOVED:
     if _old.startswith("clients.") and _old.count(".") == 1:
         # Register the old module in sys.modules, which the import system checks before searching for a file.
-        globals()[_old.removeprefix("clients.")] = _old_module(_old)
+        globals()[_old.removeprefix("clients.")] = _make_alias_module(_old)
         sys.modules[f"cloudgrpc.{_old}"] = globals()[_old.removeprefix("clients.")]

@@ -4,6 +4,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from cloudgrpc.clients import moved
+from cloudgrpc.clients import resolve_moved_name
 
-__getattr__ = partial(moved, "rpc")
+__getattr__ = partial(resolve_moved_name, "rpc")

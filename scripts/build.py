@@ -36,7 +36,7 @@ BUILD = ROOT / "build"
 FILE = DIST / "cloudgrpc"
 
 # The digests of the sources and system libraries that each kind of executable ("file" or "folder") was built from.
-MADE_OF = BUILD / "made-of.json"
+BUILD_INPUTS = BUILD / "made-of.json"
 
 SOURCES = (
     "cloudgrpc",
@@ -89,29 +89,29 @@ def archive() -> Path:
 
 def version() -> str:
     # Read the file instead of importing it, because this runs before .venv exists.
-    found = re.search(r'^__version__ = "(.+)"$', (ROOT / "cloudgrpc" / "__init__.py").read_text("utf-8"), re.MULTILINE)
-    assert found  # noqa: S101 - a test checks that the line exists
-    return found[1]
+    match = re.search(r'^__version__ = "(.+)"$', (ROOT / "cloudgrpc" / "__init__.py").read_text("utf-8"), re.MULTILINE)
+    assert match  # noqa: S101 - a test checks that the line exists
+    return match[1]
 
 
-def is_fresh(kind: str) -> bool:
+def is_up_to_date(kind: str) -> bool:
     """Return whether this kind of executable exists and was built from the current sources and system libraries."""
     results = [FILE] if kind == "file" else [folder(), archive()]
     try:
-        made_of = json.loads(MADE_OF.read_text("utf-8")).get(kind)
-        libraries = system_libraries.present_digest()
+        inputs = json.loads(BUILD_INPUTS.read_text("utf-8")).get(kind)
+        libraries = system_libraries.current_digest()
     except (OSError, ValueError):
         return False
-    return all(result.exists() for result in results) and made_of == [sources_digest(), libraries]
+    return all(result.exists() for result in results) and inputs == [sources_digest(), libraries]
 
 
 def sources_digest() -> str:
     digest = hashlib.sha256(f"{platform.python_version()} {platform.platform()}".encode())
     for source in SOURCES:
         path = ROOT / source
-        for each in [path] if path.is_file() else sorted(path.rglob("*")):
-            if each.is_file() and "__pycache__" not in each.parts:
-                digest.update(f"{each.relative_to(ROOT)} {_sha256(each)}\n".encode())
+        for file in [path] if path.is_file() else sorted(path.rglob("*")):
+            if file.is_file() and "__pycache__" not in file.parts:
+                digest.update(f"{file.relative_to(ROOT)} {_sha256(file)}\n".encode())
     return digest.hexdigest()
 
 
@@ -123,22 +123,22 @@ def build(kinds: list[str]) -> None:
     sources = sources_digest()
     missing = [name for name in BINUTILS if not shutil.which(name)]
     if sys.platform == "linux" and missing:
-        _give_up(f"the build needs {', '.join(missing)} (on Debian: apt install binutils)")
-    fresh = BUILD / "fresh"
-    shutil.rmtree(fresh, ignore_errors=True)
-    _freeze(kinds, fresh)
+        _fail(f"the build needs {', '.join(missing)} (on Debian: apt install binutils)")
+    staging = BUILD / "fresh"
+    shutil.rmtree(staging, ignore_errors=True)
+    _freeze(kinds, staging)
     DIST.mkdir(exist_ok=True)
     if "folder" in kinds:
-        _complete(fresh / "folder")
-        _pack(fresh / "folder", fresh / archive().name)
+        _add_extra_files(staging / "folder")
+        _pack(staging / "folder", staging / archive().name)
         shutil.rmtree(folder(), ignore_errors=True)
-        (fresh / "folder").rename(folder())
-        (fresh / archive().name).replace(archive())
+        (staging / "folder").rename(folder())
+        (staging / archive().name).replace(archive())
     if "file" in kinds:
-        (fresh / "cloudgrpc").replace(FILE)
-    made_of = [sources, system_libraries.recorded_digest()]
-    known = json.loads(MADE_OF.read_text("utf-8")) if MADE_OF.exists() else {}
-    MADE_OF.write_text(json.dumps({**known, **dict.fromkeys(kinds, made_of)}), "utf-8")
+        (staging / "cloudgrpc").replace(FILE)
+    inputs = [sources, system_libraries.recorded_digest()]
+    recorded = json.loads(BUILD_INPUTS.read_text("utf-8")) if BUILD_INPUTS.exists() else {}
+    BUILD_INPUTS.write_text(json.dumps({**recorded, **dict.fromkeys(kinds, inputs)}), "utf-8")
 
 
 def _freeze(kinds: list[str], target: Path) -> None:
@@ -158,14 +158,14 @@ def _freeze(kinds: list[str], target: Path) -> None:
 
 
 def _run(command: list[str], failure: str) -> bytes:
-    ran = subprocess.run(command, cwd=ROOT, env=_environment(), capture_output=True, check=False)
-    if ran.returncode:
-        lines = ran.stderr.decode(errors="replace").strip().splitlines()[-15:]
-        _give_up(f"{failure}; its last lines:\n" + "\n".join(lines))
-    return ran.stdout
+    result = subprocess.run(command, cwd=ROOT, env=_make_environment(), capture_output=True, check=False)
+    if result.returncode:
+        lines = result.stderr.decode(errors="replace").strip().splitlines()[-15:]
+        _fail(f"{failure}; its last lines:\n" + "\n".join(lines))
+    return result.stdout
 
 
-def _environment() -> dict[str, str]:
+def _make_environment() -> dict[str, str]:
     """Return an environment without the developer's own variables, so that builds are reproducible."""
     return {
         "PATH": os.environ.get("PATH", os.defpath),
@@ -188,11 +188,11 @@ def source_date() -> int:
     """
     if not shutil.which("git"):
         return OLDEST_DATE
-    ran = subprocess.run(["git", "log", "-1", "--format=%ct"], cwd=ROOT, capture_output=True, text=True, check=False)
-    return int(ran.stdout) if not ran.returncode and ran.stdout.strip() else OLDEST_DATE
+    result = subprocess.run(["git", "log", "-1", "--format=%ct"], cwd=ROOT, capture_output=True, text=True, check=False)
+    return int(result.stdout) if not result.returncode and result.stdout.strip() else OLDEST_DATE
 
 
-def _complete(target: Path) -> None:
+def _add_extra_files(target: Path) -> None:
     """Add the licences, the settings file, the completion scripts and the man page to the folder."""
     # The man page includes the executable's modification date, so make that date reproducible.
     os.utime(target / "cloudgrpc", (source_date(), source_date()))
@@ -200,18 +200,18 @@ def _complete(target: Path) -> None:
         shutil.copy(ROOT / name, target)
     (target / "completion").mkdir()
     for shell, name in COMPLETIONS.items():
-        (target / "completion" / name).write_bytes(_output_of(target, "completion", shell))
+        (target / "completion" / name).write_bytes(_run_executable(target, "completion", shell))
     notices = LGPL_NOTICE + (STUB_NOTICE if x265.is_replaceable() else GPL_NOTICE)
-    (target / "LICENCES.txt").write_bytes(notices.encode() + _output_of(target, "version", "--licences"))
-    (target / "cloudgrpc.1").write_bytes(_output_of(target, "man"))
+    (target / "LICENCES.txt").write_bytes(notices.encode() + _run_executable(target, "version", "--licences"))
+    (target / "cloudgrpc.1").write_bytes(_run_executable(target, "man"))
 
 
-def _output_of(target: Path, *words: str) -> bytes:
+def _run_executable(target: Path, *words: str) -> bytes:
     # Use an empty environment, because the executable must work on a machine without Python.
-    ran = subprocess.run([str(target / "cloudgrpc"), *words], cwd=target, env={}, capture_output=True, check=False)
-    if ran.returncode or not ran.stdout:
-        _give_up(f"what was built fails at `cloudgrpc {' '.join(words)}`:\n{ran.stderr.decode(errors='replace')}")
-    return ran.stdout
+    result = subprocess.run([str(target / "cloudgrpc"), *words], cwd=target, env={}, capture_output=True, check=False)
+    if result.returncode or not result.stdout:
+        _fail(f"what was built fails at `cloudgrpc {' '.join(words)}`:\n{result.stderr.decode(errors='replace')}")
+    return result.stdout
 
 
 def _pack(source: Path, target: Path) -> None:
@@ -223,10 +223,10 @@ def _pack(source: Path, target: Path) -> None:
     ):
         for path in [source, *sorted(source.rglob("*"))]:
             name = Path(folder().name, path.relative_to(source))
-            tar.add(path, arcname=str(name), recursive=False, filter=_anonymous)
+            tar.add(path, arcname=str(name), recursive=False, filter=_normalise_entry)
 
 
-def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo:
+def _normalise_entry(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = 0
     entry.gid = 0
     entry.uname = ""
@@ -255,7 +255,7 @@ def complete_release() -> None:
     (DIST / "SHA256SUMS").write_text("".join(f"{_sha256(path)}  {path.name}\n" for path in files), "utf-8")
 
 
-def tell(kinds: list[str]) -> None:
+def print_summary(kinds: list[str]) -> None:
     built = [FILE] if "file" in kinds else []
     built += [archive()] if "folder" in kinds else []
     for path in built:
@@ -269,7 +269,7 @@ def _relative(path: Path) -> str:
     return str(path.relative_to(here) if path.is_relative_to(here) else path)
 
 
-def _give_up(words: str) -> None:
+def _fail(words: str) -> None:
     environment.say(f"error: {words}")
     sys.exit(1)
 
@@ -285,18 +285,18 @@ def build_parser() -> argparse.ArgumentParser:
 
 def main(words: list[str]) -> int:
     options = build_parser().parse_args(words)
-    if options.both:
+    if options.run_on_both:
         kinds = ["file", "folder"]
     elif options.onedir or options.release:
         kinds = ["folder"]
     else:
         kinds = ["file"]
     environment.ensure("build")
-    if wanted := [kind for kind in kinds if not (options.if_needed and is_fresh(kind))]:
-        build(wanted)
+    if to_build := [kind for kind in kinds if not (options.if_needed and is_up_to_date(kind))]:
+        build(to_build)
     if options.release:
         complete_release()
-    tell(kinds)
+    print_summary(kinds)
     return 0
 
 

@@ -3,8 +3,8 @@
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
     metrics     running/monitoring.md      cloudgrpc/api/http/metrics.py, cloudgrpc/system/meters.py
-    mail ranks  running/mail.md            cloudgrpc/core/accounts/mail_order.py
-    limits      limits.md                  cloudgrpc/core/accounts/items.py
+    mail ranks  running/mail.md            cloudgrpc/core/accounts/email_priority.py
+    limits      limits.md                  cloudgrpc/core/accounts/item_limits.py
     exit codes  programming/reference.md   cloudgrpc/cli.py
     commands    programming/commands.md    the parsers of the command line
     library     programming/python.md      cloudgrpc/library/
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.about.command_tree import Option, Word
+    from cloudgrpc.about.command_tree import CommandNode, CommandOption
 
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
@@ -62,9 +62,9 @@ UNITS = {
 }
 
 
-def settings() -> str:
+def render_settings() -> str:
     """Return the settings tables in config.toml order: common settings, then advanced ones by section."""
-    from cloudgrpc.config import FAMILIAR, Config, sections
+    from cloudgrpc.config import VARIABLE_ALIASES, Config, sections
 
     titles = ("key", "default", "takes", "meaning")
     defaults = Config()
@@ -75,20 +75,27 @@ def settings() -> str:
         values = getattr(defaults, section)
         first, rest = (
             [
-                (f"`[{section}] {key}`", _default(getattr(values, key)), _takes(key, _hints(kind)[key]), meaning)
-                for key, meaning in _meanings(part).items()
+                (
+                    f"`[{section}] {key}`",
+                    _format_default(getattr(values, key)),
+                    _describe_values(key, _type_hints(kind)[key]),
+                    meaning,
+                )
+                for key, meaning in _parse_descriptions(part).items()
             ]
             for part in text.partition(ADVANCED)[::2]
         )
         common += first
         if rest:
-            advanced.append(f"### `[{section}]`\n\n{_summary(kind)}\n\n{_table(titles, rest)}")
-    short = _table(("variable", "key"), [(f"`{name}`", f"`[{key[0]}] {key[1]}`") for name, key in FAMILIAR.items()])
-    parts = ["## Common settings", _table(titles, common), "## Advanced", *advanced]
+            advanced.append(f"### `[{section}]`\n\n{_summary(kind)}\n\n{_format_table(titles, rest)}")
+    short = _format_table(
+        ("variable", "key"), [(f"`{name}`", f"`[{key[0]}] {key[1]}`") for name, key in VARIABLE_ALIASES.items()]
+    )
+    parts = ["## Common settings", _format_table(titles, common), "## Advanced", *advanced]
     return "\n\n".join([*parts, "## Short names in the environment", short])
 
 
-def _hints(kind: type) -> dict[str, object]:
+def _type_hints(kind: type) -> dict[str, object]:
     from typing import get_type_hints
 
     return get_type_hints(kind, include_extras=True)
@@ -98,23 +105,23 @@ def _summary(kind: type) -> str:
     return (kind.__doc__ or "").partition("\n")[0]
 
 
-def _meanings(text: str) -> dict[str, str]:
+def _parse_descriptions(text: str) -> dict[str, str]:
     """Return the description of each key in a part of config.toml, taken from the comment above the key."""
     explained = re.findall(r"(?m)((?:^# (?!\w+ = ).*\n)+)# (\w+) = ", text)
     return {key: re.sub(r"(?m)^# ", "", comment) for comment, key in explained}
 
 
-def _default(value: object) -> str:
+def _format_default(value: object) -> str:
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int | float):
         return f"{value:g}" if abs(value) < 1e6 else f"{value:.0f}"
     if isinstance(value, str):
         return f"`{value}`" if value else "empty"
-    return ", ".join(f"`{getattr(each, 'tier_id', each)}`" for each in value) or "none"  # type: ignore[attr-defined]  # a list
+    return ", ".join(f"`{getattr(item, 'tier_id', item)}`" for item in value) or "none"  # type: ignore[attr-defined]  # a list
 
 
-def _takes(key: str, hint: object) -> str:
+def _describe_values(key: str, hint: object) -> str:
     """Describe the values that a setting accepts, including its unit and range."""
     kind, *metas = get_args(hint) if hasattr(hint, "__metadata__") else (hint,)
     if kind is bool:
@@ -122,64 +129,68 @@ def _takes(key: str, hint: object) -> str:
     if get_origin(kind) is tuple:
         return "a list"
     if kind is str:
-        return next(map(_words_of, metas), "text")
-    unit = next((unit for end, unit in UNITS.items() if key.endswith(end)), "")
-    return ", ".join(filter(None, [unit, *map(_range, metas)])) or "a number"
+        return next(map(_describe_string, metas), "text")
+    unit = next((unit for suffix, unit in UNITS.items() if key.endswith(suffix)), "")
+    return ", ".join(filter(None, [unit, *map(_describe_range, metas)])) or "a number"
 
 
-def _words_of(meta: object) -> str:
+def _describe_string(meta: object) -> str:
     choices = re.fullmatch(r"\^\((\w+(?:\|\w+)+)\)\$", getattr(meta, "pattern", None) or "")
     if choices:
-        return " or ".join(f"`{each}`" for each in choices[1].split("|"))
+        return " or ".join(f"`{choice}`" for choice in choices[1].split("|"))
     return "text, not empty" if getattr(meta, "min_length", None) else "text"
 
 
-def _range(meta: object) -> str:
+def _describe_range(meta: object) -> str:
     minimum, above, maximum = (getattr(meta, name) for name in ("ge", "gt", "le"))
     start = f"more than {above}" if above is not None else f"{minimum:,}"
     end = "100 years" if maximum in (CENTURY * YEAR_S, CENTURY * 365) else f"{maximum:,}"
     return f"{start}, at most {end}" if above is not None else f"{start} to {end}"
 
 
-def metrics() -> str:
+def render_metrics() -> str:
     """Return the metrics table, built from source code calls that start with a metric name and help text."""
     rows = set()
     for path in ("api/http/metrics.py", "system/meters.py"):
         for call in ast.walk(ast.parse((ROOT / "cloudgrpc" / path).read_text(encoding="utf-8"))):
             if not isinstance(call, ast.Call):
                 continue
-            words = [*call.args, *(keyword.value for keyword in call.keywords)]
-            flat = [one for word in words for one in (word.elts if isinstance(word, ast.List) else [word])]
-            texts = [one.value for one in flat if isinstance(one, ast.Constant) and isinstance(one.value, str)]
+            arguments = [*call.args, *(keyword.value for keyword in call.keywords)]
+            flat = [
+                node
+                for argument in arguments
+                for node in (argument.elts if isinstance(argument, ast.List) else [argument])
+            ]
+            texts = [node.value for node in flat if isinstance(node, ast.Constant) and isinstance(node.value, str)]
             if len(texts) > 1 and texts[1].endswith("."):
                 name, meaning, *labels = texts
-                maker = ast.unparse(call.func).lower()
-                name = name.removeprefix("cloudgrpc_") + ("_total" if "counter" in maker else "")
-                rows.add((f"`{name}`", "node" if maker == "_per_node" else ", ".join(labels), meaning))
-    return _table(("name", "labels", "meaning"), sorted(rows))
+                factory = ast.unparse(call.func).lower()
+                name = name.removeprefix("cloudgrpc_") + ("_total" if "counter" in factory else "")
+                rows.add((f"`{name}`", "node" if factory == "_per_node" else ", ".join(labels), meaning))
+    return _format_table(("name", "labels", "meaning"), sorted(rows))
 
 
-def drive_limits() -> str:
-    from cloudgrpc.core.accounts import items
+def render_drive_limits() -> str:
+    from cloudgrpc.core.accounts import item_limits
 
     limits = {
-        "files and folders; older versions": items.ENTRIES,
-        "bytes of WebDAV properties": items.PROPERTY_BYTES,
-        "unfinished uploads": items.UPLOADS,
-        "parts of unfinished uploads of sync apps": items.PARTS,
-        "shares": items.SHARES,
-        "links; albums": items.LINKS,
-        "members of all albums": items.ALBUM_MEMBERS,
-        "WebDAV locks": items.LOCKS,
+        "files and folders; older versions": item_limits.ENTRIES,
+        "bytes of WebDAV properties": item_limits.PROPERTY_BYTES,
+        "unfinished uploads": item_limits.UPLOADS,
+        "parts of unfinished uploads of sync apps": item_limits.PARTS,
+        "shares": item_limits.SHARES,
+        "links; albums": item_limits.LINKS,
+        "members of all albums": item_limits.ALBUM_MEMBERS,
+        "WebDAV locks": item_limits.LOCKS,
     }
-    rows = [(what, *(f"{limit.of(gb << 30):,}" for gb in (0, 1, 10))) for what, limit in limits.items()]
-    return _table(("what", "without a quota", "with 1 GB", "with 10 GB"), rows)
+    rows = [(what, *(f"{limit.for_quota(gb << 30):,}" for gb in (0, 1, 10))) for what, limit in limits.items()]
+    return _format_table(("what", "without a quota", "with 1 GB", "with 10 GB"), rows)
 
 
-def mail_ranks() -> str:
-    from cloudgrpc.core.accounts.mail_order import RULES, MailBudget
+def render_email_ranks() -> str:
+    from cloudgrpc.core.accounts.email_priority import RULES, EmailBudget
 
-    budget = MailBudget(per_day=300, reserve_percent=50)
+    budget = EmailBudget(per_day=300, reserve_percent=50)
     rows = []
     for rank, rule in RULES.items():
         total_limit, *caps = budget.limits(rank)
@@ -189,13 +200,13 @@ def mail_ranks() -> str:
             if cap.lowest is not rank:
                 own_limit += " and the rows below it"
         rows.append((rule.mails, f"{total_limit.max_mails}", own_limit))
-    return _table(("mails", "stop when this many mails have left in 24 hours", "also stop after"), rows)
+    return _format_table(("mails", "stop when this many mails have left in 24 hours", "also stop after"), rows)
 
 
-def exit_codes() -> str:
+def render_exit_codes() -> str:
     from cloudgrpc.cli import EXIT_CODES
 
-    return _table(("code", "meaning"), re.findall(r"(?<!\S)(\d+) ([a-z ]+?)(?= {2}| \(|\n)", EXIT_CODES))
+    return _format_table(("code", "meaning"), re.findall(r"(?<!\S)(\d+) ([a-z ]+?)(?= {2}| \(|\n)", EXIT_CODES))
 
 
 def errors() -> str:
@@ -207,72 +218,77 @@ def errors() -> str:
 
     kinds = sorted(CATALOGUE.values(), key=lambda kind: (kind.status, kind.code))
     rows = [(f"`{kind.code}`", kind.status, str(kind.exit_code), kind.words, hint_of(kind)) for kind in kinds]
-    return _table(("code", "status", "exit", "words", "what to do"), rows)
+    return _format_table(("code", "status", "exit", "words", "what to do"), rows)
 
 
-def events() -> str:
-    from cloudgrpc.core.event_kinds import REFUSAL, Event, Refused
+def render_events() -> str:
+    from cloudgrpc.core.event_kinds import REJECTION_PREFIX, ClusterEvent, RequestRejected
 
     rows = [
         (
-            f"`{REFUSAL}CODE`" if entry is Refused else f"`{code}`",
+            f"`{REJECTION_PREFIX}CODE`" if entry is RequestRejected else f"`{code}`",
             re.sub(r"\{\w+:(if|unless)\}|:[\w,]+(?=\})", "", entry.words),
             " ".join(entry.fact_names),
         )
-        for code, entry in sorted(Event.entries().items())
+        for code, entry in sorted(ClusterEvent.entries().items())
     ]
-    return _table(("code", "message", "facts"), rows)
+    return _format_table(("code", "message", "facts"), rows)
 
 
 def commands() -> str:
     """Return a table of subcommands for each role, preceded by the options that most roles share."""
     from cloudgrpc import cli
-    from cloudgrpc.about.command_tree import tree
+    from cloudgrpc.about.command_tree import build_tree
 
     args = cli.parsed(["man"])
-    roles = tree(args.parser, args.further).words
-    common = [one for one in roles[0].options if sum(one in role.options for role in roles) > len(roles) / 2]
+    roles = build_tree(args.parser, args.further).words
+    common = [item for item in roles[0].options if sum(item in role.options for role in roles) > len(roles) / 2]
 
-    def explained(options: Sequence[Option]) -> str:
-        lines = (f"`{' '.join([*one.names, one.metavar]).strip()}` {one.meaning}" for one in options)
+    def explained(options: Sequence[CommandOption]) -> str:
+        lines = (f"`{' '.join([*item.names, item.metavar]).strip()}` {item.meaning}" for item in options)
         return "<br>".join(lines).replace("%%", "%")
 
-    def row(word: Word) -> tuple[str, ...]:
-        shown = [(f"{one.metavar}…" if one.is_many else one.metavar, one.may_lack) for one in word.arguments]
+    def row(word: CommandNode) -> tuple[str, ...]:
+        shown = [(f"{item.metavar}…" if item.is_many else item.metavar, item.may_lack) for item in word.arguments]
         usage = " ".join([*word.path, *(f"[{name}]" if may_lack else name for name, may_lack in shown)])
-        return f"`{usage}`", word.meaning, explained([one for one in word.options if one not in common])
+        return f"`{usage}`", word.meaning, explained([item for item in word.options if item not in common])
 
-    parts = [_table(("common option",), [(explained([one]),) for one in common])]
+    parts = [_format_table(("common option",), [(explained([item]),) for item in common])]
     for role in roles:
-        rows = [row(word) for word in role.all() if word.path[:2] != ("shell", "pay")]
-        parts += [f"## cloudgrpc {role.name}", _table(("command", "effect", "options"), rows)]
+        rows = [row(word) for word in role.walk() if word.path[:2] != ("shell", "pay")]
+        parts += [f"## cloudgrpc {role.name}", _format_table(("command", "effect", "options"), rows)]
     return "\n\n".join(parts)
 
 
-def library() -> str:
+def render_library() -> str:
     import cloudgrpc
 
     def signature(method: Callable[..., object]) -> str:
         _, *every = inspect.signature(method).parameters.values()
-        plain = inspect.Signature([one.replace(annotation=one.empty) for one in every])
+        plain = inspect.Signature([member.replace(annotation=member.empty) for member in every])
         return f"`{plain} -> {method.__annotations__['return']}`"
 
-    public = {name: one for name, one in vars(cloudgrpc.Drive).items() if name[0] != "_"}
-    methods = [(f"`{name}`", signature(one), inspect.getdoc(one) or "") for name, one in public.items()]
+    public = {name: member for name, member in vars(cloudgrpc.Drive).items() if name[0] != "_"}
+    methods = [(f"`{name}`", signature(member), inspect.getdoc(member) or "") for name, member in public.items()]
     records = [
         (f"`{name}`", " ".join(f"`{field}`" for field in kind.__annotations__), str(kind.__doc__))
         for name in cloudgrpc.__all__
         if dataclasses.is_dataclass(kind := getattr(cloudgrpc, name))
     ]
-    tables = _table(("method", "signature", "effect"), methods), _table(("result", "fields", "meaning"), records)
+    tables = (
+        _format_table(("method", "signature", "effect"), methods),
+        _format_table(("result", "fields", "meaning"), records),
+    )
     return "\n\n".join(tables)
 
 
-def rpcs() -> str:
+def render_rpcs() -> str:
     """Return tables of the caller types and each service's RPCs and rules, described by the proto's comments."""
     proto = PROTO.read_text(encoding="utf-8")
-    kinds = [(f"`{name}`", words) for name, words in re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", proto)]
-    parts = [_table(("callers or effect", "meaning"), kinds)]
+    kinds = [
+        (f"`{name}`", description) for name, description in re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", proto)
+    ]
+    parts = [_format_table(("callers or effect", "meaning"), kinds)]
     for service, body in re.findall(r"(?ms)^service (\w+) \{$(.*?)^\}", proto):
         parts.append(f"### {service}")
         # Split the service at each heading. Small services have no headings.
@@ -292,23 +308,23 @@ def _rpc_table(service: str, declarations: str) -> str:
     for comment, name in re.findall(r"((?:  //.*\n)*)  rpc (\w+)", declarations):
         rule = rules()[f"{service}/{name}"]
         condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
-        words = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", "")).strip()
+        description = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", "")).strip()
         callers = Rule.Callers.Name(rule.callers) + condition
         effect = Rule.Effect.Name(rule.effect)
-        rows.append((f"`{name}`", callers, effect, words[:1].upper() + words[1:]))
-    return _table(("RPC", "callers", "effect", "purpose"), rows)
+        rows.append((f"`{name}`", callers, effect, description[:1].upper() + description[1:]))
+    return _format_table(("RPC", "callers", "effect", "purpose"), rows)
 
 
-def _table(titles: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> str:
-    head, *lines = ["| " + " | ".join(map(_cell, line)) + " |" for line in [titles, *rows]]
+def _format_table(titles: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> str:
+    head, *lines = ["| " + " | ".join(map(_format_cell, line)) + " |" for line in [titles, *rows]]
     return "\n".join([head, "|---" * len(titles) + "|", *lines])
 
 
-def _cell(words: str) -> str:
+def _format_cell(words: str) -> str:
     return " ".join(words.split()).replace("|", "\\|")
 
 
-def messages(table: str) -> str:
+def fill_messages(table: str) -> str:
     """Fill in the table's error messages, based on the error codes in its first column.
 
     Raises: KeyError for an unknown code.
@@ -317,28 +333,28 @@ def messages(table: str) -> str:
 
     def filled(row: re.Match[str]) -> str:
         message = re.sub(r"\{[^}]*\}", "…", CATALOGUE[row[1]].words)
-        return f"| `{row[1]}` | {_cell(message)} |"
+        return f"| `{row[1]}` | {_format_cell(message)} |"
 
     return re.sub(r"^\| `(\w+)` \|[^|]*\|", filled, table, flags=re.MULTILINE)
 
 
 # Each table's page, and the function that creates the new table from the old one.
 TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
-    "settings": (DOCS / "running" / "configuration.md", lambda _: settings()),
-    "metrics": (DOCS / "running" / "monitoring.md", lambda _: metrics()),
-    "mail ranks": (DOCS / "running" / "mail.md", lambda _: mail_ranks()),
-    "limits": (DOCS / "limits.md", lambda _: drive_limits()),
-    "exit codes": (DOCS / "programming" / "reference.md", lambda _: exit_codes()),
+    "settings": (DOCS / "running" / "configuration.md", lambda _: render_settings()),
+    "metrics": (DOCS / "running" / "monitoring.md", lambda _: render_metrics()),
+    "mail ranks": (DOCS / "running" / "mail.md", lambda _: render_email_ranks()),
+    "limits": (DOCS / "limits.md", lambda _: render_drive_limits()),
+    "exit codes": (DOCS / "programming" / "reference.md", lambda _: render_exit_codes()),
     "commands": (DOCS / "programming" / "commands.md", lambda _: commands()),
-    "library": (DOCS / "programming" / "python.md", lambda _: library()),
-    "rpcs": (DOCS / "programming" / "api.md", lambda _: rpcs()),
-    "events": (DOCS / "programming" / "api.md", lambda _: events()),
+    "library": (DOCS / "programming" / "python.md", lambda _: render_library()),
+    "rpcs": (DOCS / "programming" / "api.md", lambda _: render_rpcs()),
+    "events": (DOCS / "programming" / "api.md", lambda _: render_events()),
     "errors": (DOCS / "programming" / "api.md", lambda _: errors()),
-    "messages": (DOCS / "running" / "troubleshooting.md", messages),
+    "messages": (DOCS / "running" / "troubleshooting.md", fill_messages),
 }
 
 
-def rewritten(text: str, name: str) -> str:
+def update_table(text: str, name: str) -> str:
     """Return a page's text with one table updated. Raises: ValueError if the comments around the table are missing."""
     begin = BEGIN.format(name=name)
     end = END.format(name=name)
@@ -361,11 +377,11 @@ def main(words: list[str]) -> int:
     stale = []
     for name, (page, _) in TABLES.items():
         text = page.read_text(encoding="utf-8")
-        fresh = rewritten(text, name)
-        if fresh != text:
+        updated = update_table(text, name)
+        if updated != text:
             stale.append(f"{name} in {page.relative_to(ROOT)}")
             if not options.check:
-                page.write_text(fresh, encoding="utf-8")
+                page.write_text(updated, encoding="utf-8")
     if options.check and stale:
         print(f"stale: {', '.join(stale)}; run: python3 scripts/docs.py")
     return 1 if options.check and stale else 0

@@ -33,20 +33,20 @@ ROOT = Path(__file__).resolve().parent.parent
 VENV = ROOT / ".venv"
 IS_WINDOWS = sys.platform == "win32"
 PYTHON = VENV / "Scripts" / "python.exe" if IS_WINDOWS else VENV / "bin" / "python"
-STAMP = VENV / "cloudgrpc-setup.json"
+SETUP_RECORD = VENV / "cloudgrpc-setup.json"
 UNFINISHED = VENV / "cloudgrpc-unfinished"
-OLDEST = (3, 11)
+MIN_PYTHON = (3, 11)
 
 # Each flavour includes the packages of the previous ones.
 FLAVOURS = ("run", "build", "dev")
 
 # Containers often set this variable. We unset it for the tests, which start hundreds of processes that would each spend
 # 0.4 s recompiling every module.
-WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
+NO_BYTECODE_VAR = "PYTHONDONTWRITEBYTECODE"
 DOWNLOADERS = 3
 
 # If an installation fails with less free space than this, a full disk is reported as the cause.
-FULL_BYTES = 32 << 20
+MIN_FREE_BYTES = 32 << 20
 
 
 def ensure(flavour: str) -> None:
@@ -59,19 +59,19 @@ def ensure(flavour: str) -> None:
                 try:
                     _set_up(flavour, lock)
                 except OSError as error:
-                    _give_up(f"cannot set up {VENV}: {error.strerror or error}.{_advice(str(error))}")
+                    _fail(f"cannot set up {VENV}: {error.strerror or error}.{_diagnose(str(error))}")
     if is_generated_stale():
         regenerate()
 
 
 def require_python() -> None:
-    if sys.version_info < OLDEST:
-        has = ".".join(map(str, sys.version_info[:3]))
-        _give_up(f"CloudGrpc needs Python {OLDEST[0]}.{OLDEST[1]} or newer; this is {has} ({sys.executable}).")
+    if sys.version_info < MIN_PYTHON:
+        current = ".".join(map(str, sys.version_info[:3]))
+        _fail(f"CloudGrpc needs Python {MIN_PYTHON[0]}.{MIN_PYTHON[1]} or newer; this is {current} ({sys.executable}).")
     # Several packages have no 32-bit wheels. Check Python rather than the kernel, because 32-bit Raspberry Pi OS often
     # runs on a 64-bit kernel.
     if sys.maxsize < 2**32:
-        _give_up(
+        _fail(
             f"CloudGrpc needs a 64-bit system and Python, and {sys.executable} has 32 bits. "
             "On a Raspberry Pi 3 or newer, install Raspberry Pi OS (64-bit)."
         )
@@ -80,23 +80,23 @@ def require_python() -> None:
 def program_environment() -> dict[str, str]:
     """Return an environment in which `python -m cloudgrpc` runs this checkout from any working directory."""
     # PYTHONSAFEPATH stops Python from importing a folder named cloudgrpc or grpc from the working directory.
-    return {**os.environ, "PYTHONPATH": _joined(ROOT), "PYTHONSAFEPATH": "1"}
+    return {**os.environ, "PYTHONPATH": _join_python_path(ROOT), "PYTHONSAFEPATH": "1"}
 
 
 def tool_environment() -> dict[str, str]:
     """Return the environment for checks, tests and the benchmark, which also import modules from scripts/."""
-    kept = {key: value for key, value in os.environ.items() if key != WITHOUT_BYTECODE}
-    return {**kept, "PYTHONPATH": _joined(ROOT, ROOT / "scripts")}
+    kept = {key: value for key, value in os.environ.items() if key != NO_BYTECODE_VAR}
+    return {**kept, "PYTHONPATH": _join_python_path(ROOT, ROOT / "scripts")}
 
 
-def _joined(*paths: Path) -> str:
+def _join_python_path(*paths: Path) -> str:
     return os.pathsep.join([*map(str, paths), *filter(None, [os.environ.get("PYTHONPATH")])])
 
 
 def is_generated_stale() -> bool:
     """Return whether the proto file has changed since cloudgrpc/pb was generated from it."""
-    noted = ROOT / "cloudgrpc" / "pb" / "__init__.py"
-    return not noted.exists() or proto_digest() not in noted.read_text(encoding="utf-8")
+    init_file = ROOT / "cloudgrpc" / "pb" / "__init__.py"
+    return not init_file.exists() or proto_digest() not in init_file.read_text(encoding="utf-8")
 
 
 def proto_digest() -> str:
@@ -121,16 +121,16 @@ def say(words: str) -> None:
 
 def _is_ready(flavour: str) -> bool:
     try:
-        stamp = json.loads(STAMP.read_text(encoding="utf-8"))
+        record = json.loads(SETUP_RECORD.read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return False
-    return not UNFINISHED.exists() and PYTHON.exists() and stamp == {**stamp, **_wanted(flavour)}
+    return not UNFINISHED.exists() and PYTHON.exists() and record == {**record, **_expected_setup(flavour)}
 
 
-def _wanted(flavour: str) -> dict[str, str]:
+def _expected_setup(flavour: str) -> dict[str, str]:
     """Return the expected cloudgrpc-setup.json: the lock file digests, and the paths of .venv and its Python."""
     return {
-        **{each: _digest(lock_of(each)) for each in FLAVOURS[: FLAVOURS.index(flavour) + 1]},
+        **{name: _digest(lock_path(name)) for name in FLAVOURS[: FLAVOURS.index(flavour) + 1]},
         # The scripts in .venv contain this path, so a moved checkout needs a new .venv.
         "venv": str(VENV),
         "python": os.path.realpath(PYTHON),
@@ -141,7 +141,7 @@ def _digest(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()
 
 
-def lock_of(flavour: str) -> Path:
+def lock_path(flavour: str) -> Path:
     """Return the path of a flavour's lock file, which lists every package with its version and hashes."""
     return ROOT / "scripts" / "locks" / f"{flavour}.txt"
 
@@ -150,15 +150,15 @@ def _set_up(flavour: str, lock: int) -> None:
     say("setting up .venv, this takes about a minute, once")
     if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
         _make_venv(lock)
-    installed = {pin for each in FLAVOURS if _is_ready(each) for pin in pins(each)}
+    installed = {pin for name in FLAVOURS if _is_ready(name) for pin in pins(name)}
     # If the following steps are interrupted, `UNFINISHED` is left behind and the next run recreates .venv.
     UNFINISHED.touch()
-    STAMP.unlink(missing_ok=True)
+    SETUP_RECORD.unlink(missing_ok=True)
     # -I ignores PYTHONPATH. Otherwise pip would treat the packages in it as installed.
     pip = [str(PYTHON), "-I", "-m", "pip", "--disable-pip-version-check", "--no-input"]
     # --no-deps works around pip 23.2 and older, which request the newest version of a package with an extra even if
     # it's pinned.
-    pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_of(flavour))]
+    pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_path(flavour))]
     if flavour == "dev":
         # Compiling takes half of pip's time, and the tests import few of these modules.
         pinned.append("--no-compile")
@@ -166,14 +166,14 @@ def _set_up(flavour: str, lock: int) -> None:
         if _fetch_wheels(pip, [pin for pin in pins(flavour) if pin not in installed], Path(wheels), lock):
             pinned += ["--no-index", "--find-links", wheels]
         _run([*pip, *pinned], "pip could not install the dependencies", lock)
-    _run([*pip, "check"], f"{lock_of(flavour).relative_to(ROOT)} does not fit this Python", lock)
-    STAMP.write_text(json.dumps(_wanted(flavour), indent=1), encoding="utf-8")
+    _run([*pip, "check"], f"{lock_path(flavour).relative_to(ROOT)} does not fit this Python", lock)
+    SETUP_RECORD.write_text(json.dumps(_expected_setup(flavour), indent=1), encoding="utf-8")
     UNFINISHED.unlink()
 
 
 def pins(flavour: str) -> list[str]:
     """Return the requirements in a flavour's lock file, each with its hashes."""
-    return re.findall(r"(?m)^\w.*", lock_of(flavour).read_text(encoding="utf-8").replace("\\\n", ""))
+    return re.findall(r"(?m)^\w.*", lock_path(flavour).read_text(encoding="utf-8").replace("\\\n", ""))
 
 
 def _fetch_wheels(pip: list[str], wanted: list[str], folder: Path, lock: int) -> bool:
@@ -192,7 +192,7 @@ def _fetch_wheels(pip: list[str], wanted: list[str], folder: Path, lock: int) ->
         share = folder / f"{number}.txt"
         share.write_text("\n".join(wanted[number::DOWNLOADERS]), encoding="utf-8")
         return not subprocess.run(
-            [*download, f"-r{share}"], capture_output=True, pass_fds=_inherited(lock), check=False
+            [*download, f"-r{share}"], capture_output=True, pass_fds=_inherited_fds(lock), check=False
         ).returncode
 
     with ThreadPoolExecutor(DOWNLOADERS) as threads:
@@ -206,10 +206,10 @@ def _is_outdated() -> bool:
     False if cloudgrpc-setup.json is missing.
     """
     try:
-        stamp = json.loads(STAMP.read_text(encoding="utf-8"))
+        record = json.loads(SETUP_RECORD.read_text(encoding="utf-8"))
     except (OSError, ValueError):
         return False
-    return not stamp.items() <= _wanted(FLAVOURS[-1]).items()
+    return not record.items() <= _expected_setup(FLAVOURS[-1]).items()
 
 
 def _make_venv(lock: int) -> None:
@@ -224,7 +224,7 @@ def _make_venv(lock: int) -> None:
     _run(command, "python -m venv failed", lock)
 
 
-def _inherited(lock: int) -> list[int]:
+def _inherited_fds(lock: int) -> list[int]:
     return [] if IS_WINDOWS else [lock]
 
 
@@ -237,24 +237,24 @@ def _run(command: list[str], failure: str, lock: int) -> None:
 
     The command inherits the lock, so even if this process is killed, the next run waits for the command to finish.
     """
-    ran = subprocess.run(
+    result = subprocess.run(
         command,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
         errors="replace",
         env=tool_environment(),
-        pass_fds=_inherited(lock),
+        pass_fds=_inherited_fds(lock),
         check=False,
     )
-    if ran.returncode:
-        tail = "\n".join("  " + line for line in ran.stdout.strip().splitlines()[-15:])
-        _give_up(f"{failure}; the last lines:\n{tail}\n{_advice(ran.stdout)}The next start tries again.")
+    if result.returncode:
+        tail = "\n".join("  " + line for line in result.stdout.strip().splitlines()[-15:])
+        _fail(f"{failure}; the last lines:\n{tail}\n{_diagnose(result.stdout)}The next start tries again.")
 
 
-def _advice(output: str) -> str:
+def _diagnose(output: str) -> str:
     """Return the cause of a failed installation and how to fix it, or "" if the cause is unknown."""
-    full = [folder for folder in (str(ROOT), tempfile.gettempdir()) if shutil.disk_usage(folder).free < FULL_BYTES]
+    full = [folder for folder in (str(ROOT), tempfile.gettempdir()) if shutil.disk_usage(folder).free < MIN_FREE_BYTES]
     if full or "No space left on device" in output:
         return f"The disk is full: free 1 GB in {' and in '.join(full) or ROOT}.\n"
     if re.search(r"ensurepip is not\s+available|No module named '?(venv|ensurepip)", output):
@@ -299,6 +299,6 @@ def _try_lock(lock: int) -> bool:
     return True
 
 
-def _give_up(words: str) -> None:
+def _fail(words: str) -> None:
     say(f"error: {words}")
     sys.exit(1)

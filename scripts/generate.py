@@ -17,7 +17,7 @@ from environment import ROOT
 
 PROTO = "cloudgrpc/pb/cloud_storage.proto"
 PACKAGE = Path("cloudgrpc") / "pb"
-OPENING = '"""Generated from proto/ by scripts/generate.py; never edited."""\n\n# sha256 of the proto: {digest}\n'
+HEADER = '"""Generated from proto/ by scripts/generate.py; never edited."""\n\n# sha256 of the proto: {digest}\n'
 
 
 def generate(target: Path) -> None:
@@ -30,23 +30,23 @@ def generate(target: Path) -> None:
     protoc = [str(environment.PYTHON), "-m", "grpc_tools.protoc", f"-I{ROOT / 'proto'}", *plugins, *outputs, PROTO]
     subprocess.run(protoc, check=True)
     # Write the digest last, so that the code still counts as outdated after an interrupted run.
-    opening = OPENING.format(digest=environment.proto_digest())
-    (target / PACKAGE / "__init__.py").write_text(opening, encoding="utf-8")
+    header = HEADER.format(digest=environment.proto_digest())
+    (target / PACKAGE / "__init__.py").write_text(header, encoding="utf-8")
 
 
-def differences() -> list[str]:
+def find_stale_files() -> list[str]:
     """Return the names of the committed files that differ from newly generated ones.
 
     This includes files that are missing, and files that are no longer generated.
     """
     with tempfile.TemporaryDirectory() as folder:
         generate(Path(folder))
-        fresh = _contents(Path(folder) / PACKAGE)
-        committed = _contents(ROOT / PACKAGE)
+        fresh = _read_files(Path(folder) / PACKAGE)
+        committed = _read_files(ROOT / PACKAGE)
     return sorted(name for name in fresh.keys() | committed.keys() if fresh.get(name) != committed.get(name))
 
 
-def _contents(folder: Path) -> dict[str, bytes]:
+def _read_files(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.glob("*.py*") if path.is_file()}
 
 
@@ -61,7 +61,7 @@ def main(words: list[str]) -> int:
     if not options.check:
         generate(ROOT)
         return 0
-    stale = differences()
+    stale = find_stale_files()
     if stale:
         print(f"stale: {', '.join(stale)}; run: python3 scripts/generate.py")
     return 1 if stale else 0

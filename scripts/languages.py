@@ -12,35 +12,35 @@ import old_terms
 from environment import ROOT
 
 if TYPE_CHECKING:
-    from messages import Source
-    from po_files import Language
+    from messages import MessageOccurrence
+    from po_files import LanguageCatalogue
 
 # The languages that every change must be translated into. The others catch up when their translators have time.
-COMPLETE = ("fr",)
+COMPLETE_LANGUAGES = ("fr",)
 
 
-def sources() -> list[Source]:
+def collect_sources() -> list[MessageOccurrence]:
     """Return every occurrence of a translatable message."""
     import messages
     import page_messages
 
-    return [*messages.in_package(), *page_messages.messages()]
+    return [*messages.extract_from_package(), *page_messages.extract_all()]
 
 
-def update(language: Language, *, keeps_obsolete: bool = True) -> None:
+def update(language: LanguageCatalogue, *, keeps_obsolete: bool = True) -> None:
     language.folder.mkdir(exist_ok=True)
     for path, text in language.files(keeps_obsolete=keeps_obsolete).items():
         path.write_text(text, encoding="utf-8", newline="\n")
 
 
-def check(language: Language) -> list[str]:
+def check(language: LanguageCatalogue) -> list[str]:
     """Return one line for each problem in a language's translations."""
-    must_be_complete = language.folder.name in COMPLETE
-    faults = list(language.faults(must_be_complete=must_be_complete))
+    must_be_complete = language.folder.name in COMPLETE_LANGUAGES
+    problems = list(language.find_problems(must_be_complete=must_be_complete))
     if must_be_complete:
         for path in language.stale_files():
-            faults.append(f"stale: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
-    return faults
+            problems.append(f"stale: {language.folder.name}/{path.name}; run: python3 scripts/languages.py")
+    return problems
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -55,32 +55,32 @@ def build_parser() -> argparse.ArgumentParser:
 def main(words: list[str]) -> int:
     # These modules need packages from .venv, which the Python that launched this script may not have.
     from cloudgrpc.languages import folders
-    from po_files import Language
+    from po_files import LanguageCatalogue
 
     parser = build_parser()
     options = parser.parse_args(words)
-    if options.new and (options.new in folders.available() or not folders.CODE.fullmatch(options.new)):
+    if options.new and (options.new in folders.list_available() or not folders.CODE_PATTERN.fullmatch(options.new)):
         parser.error("--new needs the code of a language that is not there yet, such as sw or pt_BR")
-    codes = [options.new] if options.new else [code for code in folders.available() if code != folders.ENGLISH]
+    codes = [options.new] if options.new else [code for code in folders.list_available() if code != folders.ENGLISH]
 
-    used = sources()
-    faults = list(old_terms.find_faults(used)) if options.check else []
+    used = collect_sources()
+    problems = list(old_terms.find_faults(used)) if options.check else []
     for code in codes:
         try:
-            language = Language(folders.FOLDER / code, used)
+            language = LanguageCatalogue(folders.FOLDER / code, used)
         except ValueError as error:
-            faults.append(f"{code}: a file cannot be read: {error}")
+            problems.append(f"{code}: a file cannot be read: {error}")
             continue
         if options.check:
-            faults += check(language)
+            problems += check(language)
         else:
             update(language, keeps_obsolete=not options.prune)
         if options.new:
             print(f"Now translate {language.folder / 'customers.po'}")
 
-    for fault in faults:
-        print(fault)
-    return 1 if faults else 0
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":

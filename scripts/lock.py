@@ -17,18 +17,18 @@ import sys
 import tomllib
 
 import environment
-from environment import FLAVOURS, ROOT, lock_of
+from environment import FLAVOURS, ROOT, lock_path
 
-HEAD = "# Made by scripts/lock.py of these requirements, sha256 {digest}\n"
+HEADER = "# Made by scripts/lock.py of these requirements, sha256 {digest}\n"
 
 
-def head_of(flavour: str) -> str:
+def make_header(flavour: str) -> str:
     """Return the expected first line of a flavour's lock file, which contains a digest of the requirements."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    wanted = [project["requires-python"], *project["dependencies"]]
+    requirements = [project["requires-python"], *project["dependencies"]]
     for extra in _extras(flavour):
-        wanted += project["optional-dependencies"][extra]
-    return HEAD.format(digest=hashlib.sha256("\n".join(wanted).encode()).hexdigest())
+        requirements += project["optional-dependencies"][extra]
+    return HEADER.format(digest=hashlib.sha256("\n".join(requirements).encode()).hexdigest())
 
 
 def _extras(flavour: str) -> tuple[str, ...]:
@@ -36,33 +36,34 @@ def _extras(flavour: str) -> tuple[str, ...]:
 
 
 def lock(flavour: str, *, upgrade: bool) -> None:
-    path = lock_of(flavour)
+    path = lock_path(flavour)
     path.parent.mkdir(exist_ok=True)
     command = [str(environment.VENV / "bin" / "uv"), "pip", "compile", "pyproject.toml", "--quiet", "--no-header"]
     command += ["--universal", "--python-version", oldest_python(), "--generate-hashes", "--output-file", str(path)]
     command += ["--upgrade"] if upgrade else []
-    command += [word for extra in _extras(flavour) for word in ("--extra", extra)]
+    command += [arg for extra in _extras(flavour) for arg in ("--extra", extra)]
     # Use the versions of the smaller flavours, so that a package has the same version in all of them.
-    command += [word for smaller in _smaller(flavour) for word in ("--constraint", str(lock_of(smaller)))]
+    command += [arg for smaller in _previous_flavours(flavour) for arg in ("--constraint", str(lock_path(smaller)))]
     subprocess.run(command, cwd=ROOT, check=True)
     pinned = "".join(line for line in path.read_text(encoding="utf-8").splitlines(True) if not line.startswith("#"))
-    path.write_text(head_of(flavour) + pinned, encoding="utf-8")
+    path.write_text(make_header(flavour) + pinned, encoding="utf-8")
 
 
-def _smaller(flavour: str) -> tuple[str, ...]:
+def _previous_flavours(flavour: str) -> tuple[str, ...]:
     return FLAVOURS[: FLAVOURS.index(flavour)][-1:]
 
 
 def oldest_python() -> str:
-    return ".".join(map(str, environment.OLDEST))
+    return ".".join(map(str, environment.MIN_PYTHON))
 
 
-def stale() -> list[str]:
+def find_stale_files() -> list[str]:
     """Return the names of the lock files that do not match the requirements in pyproject.toml."""
     return [
-        lock_of(flavour).name
+        lock_path(flavour).name
         for flavour in FLAVOURS
-        if not lock_of(flavour).is_file() or not lock_of(flavour).read_text("utf-8").startswith(head_of(flavour))
+        if not lock_path(flavour).is_file()
+        or not lock_path(flavour).read_text("utf-8").startswith(make_header(flavour))
     ]
 
 
@@ -77,18 +78,18 @@ def build_parser() -> argparse.ArgumentParser:
 def main(words: list[str]) -> int:
     options = build_parser().parse_args(words)
     if options.check:
-        if names := stale():
+        if names := find_stale_files():
             print(f"pyproject.toml asks for something else than {', '.join(names)}; run: python3 scripts/lock.py")
         return 1 if names else 0
     environment.ensure("dev")
     for flavour in FLAVOURS:
         lock(flavour, upgrade=options.upgrade)
-        print(f"{lock_of(flavour).relative_to(ROOT)}: {_count(flavour)} packages")
+        print(f"{lock_path(flavour).relative_to(ROOT)}: {_count_packages(flavour)} packages")
     return 0
 
 
-def _count(flavour: str) -> int:
-    return sum("==" in line for line in lock_of(flavour).read_text(encoding="utf-8").splitlines())
+def _count_packages(flavour: str) -> int:
+    return sum("==" in line for line in lock_path(flavour).read_text(encoding="utf-8").splitlines())
 
 
 if __name__ == "__main__":

@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
 PACKAGE = ROOT / "cloudgrpc"
 CUSTOMERS = "customers"
-OPERATORS = "operators"
+ADMINS = "operators"
 
 # The parts of the package whose messages only admins see.
-OPERATORS_CODE = (
+ADMIN_PATHS = (
     *("admin", "cli.py", "doctor", "export", "servers", "setup", "shell", "terminal"),
     *("actions/monitoring", "config", "core/database", "core/monitoring", "core/nodes", "text/reasons.py"),
 )
@@ -41,7 +41,7 @@ DECLARES_ENTRIES = re.compile(r"^    shown_in\b", re.MULTILINE)
 
 
 @dataclass(frozen=True)
-class Source:
+class MessageOccurrence:
     """One occurrence of a message.
 
     If it has a `plural`, `english` is the singular. `path` is relative to the repository root.
@@ -58,23 +58,23 @@ class Source:
     may_omit_facts: bool = False
 
 
-def in_package() -> Iterator[Source]:
+def extract_from_package() -> Iterator[MessageOccurrence]:
     """Yield all messages except the web app's."""
     for path in sorted(PACKAGE.rglob("*.py")):
         code = path.read_text(encoding="utf-8")
         if CALL.search(code):
-            yield from in_python(code, path)
+            yield from extract_from_python(code, path)
         if DECLARES_ENTRIES.search(code):
             importlib.import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))
     for path in sorted(PACKAGE.glob("web/templates/*.html")):
-        yield from _in_template(path)
-    for entry in _entries(Entry):
-        yield from _in_entry(entry)
+        yield from _extract_from_template(path)
+    for entry in _collect_entries(Entry):
+        yield from _extract_from_entry(entry)
 
 
-def in_python(code: str, path: Path) -> Iterator[Source]:
+def extract_from_python(code: str, path: Path) -> Iterator[MessageOccurrence]:
     """Yield a module's messages. Babel's own extractor can't read a context passed as a keyword argument."""
-    is_for_operators = any(path.is_relative_to(PACKAGE / part) for part in OPERATORS_CODE)
+    is_for_admins = any(path.is_relative_to(PACKAGE / part) for part in ADMIN_PATHS)
     lines = code.split("\n")
     calls = [node for node in ast.walk(ast.parse(code)) if isinstance(node, ast.Call)]
     for call in sorted(calls, key=lambda call: (call.lineno, call.col_offset)):
@@ -84,11 +84,11 @@ def in_python(code: str, path: Path) -> Iterator[Source]:
             continue
         keywords = {keyword.arg: _literal(keyword.value) for keyword in call.keywords}
         line_above = lines[call.lineno - 2]
-        yield Source(
+        yield MessageOccurrence(
             english=texts[0],
             path=_relative(path),
             # Phrases come from lower layers, and appear in terminal errors or the weekly report.
-            audience=OPERATORS if is_for_operators or name == "Phrase" else CUSTOMERS,
+            audience=ADMINS if is_for_admins or name == "Phrase" else CUSTOMERS,
             plural="".join(texts[1:]),
             context=keywords.get("context", ""),
             comment=line_above.partition(COMMENT)[2],
@@ -98,10 +98,10 @@ def in_python(code: str, path: Path) -> Iterator[Source]:
 def entry_translations(base: type[Entry], code: str, shown_in: Shown) -> dict[str, dict[str, Any]]:
     """Return a catalogue's translated templates for the web app, keyed by entry code."""
     translations = languages.load(code)
-    found = {}
+    by_code = {}
     for entry_code, entry in base.entries().items():
         templates = entry.page_words or [entry.words_for_one or entry.words]
-        is_translated = all(map(translations.forms, filter(_has_words, templates)))
+        is_translated = all(map(translations.forms, filter(_has_text, templates)))
         if not entry.shown_in & shown_in or not is_translated:
             continue
         more = "".join(map(translations.text, entry.more))
@@ -111,41 +111,41 @@ def entry_translations(base: type[Entry], code: str, shown_in: Shown) -> dict[st
             texts["counted_by"] = entry.counted_by
         if hints := entry.hints_in(shown_in):
             texts["hint"] = " ".join(map(translations.text, hints))
-        found[entry_code] = texts
-    return found
+        by_code[entry_code] = texts
+    return by_code
 
 
-def _in_template(path: Path) -> Iterator[Source]:
+def _extract_from_template(path: Path) -> Iterator[MessageOccurrence]:
     template = jinja2.Environment(autoescape=True).parse(path.read_text(encoding="utf-8"))
     for call in template.find_all(nodes.Call):
         arguments = call.args[: KEYWORDS.get(getattr(call.node, "name", ""), 0)]
         texts = [argument.value for argument in arguments if isinstance(argument, nodes.Const)]
         if texts:
             context = "".join(keyword.value.as_const() for keyword in call.kwargs if keyword.key == "context")
-            yield Source(texts[0], _relative(path), CUSTOMERS, plural="".join(texts[1:]), context=context)
+            yield MessageOccurrence(texts[0], _relative(path), CUSTOMERS, plural="".join(texts[1:]), context=context)
 
 
-def _entries(base: type[Entry]) -> list[type[Entry]]:
+def _collect_entries(base: type[Entry]) -> list[type[Entry]]:
     """Return the translatable entries of all catalogues. `Entry.entries` would drop those that share a code."""
-    found = [base] if base.shown_in and hasattr(base, "code") else []
+    entries = [base] if base.shown_in and hasattr(base, "code") else []
     for subclass in sorted(base.__subclasses__(), key=lambda subclass: subclass.__module__):
-        found += _entries(subclass)
-    return found
+        entries += _collect_entries(subclass)
+    return entries
 
 
-def _in_entry(entry: type[Entry]) -> Iterator[Source]:
+def _extract_from_entry(entry: type[Entry]) -> Iterator[MessageOccurrence]:
     path = _relative(Path(inspect.getfile(entry)))
-    audience = CUSTOMERS if Shown.PAGE in entry.shown_in else OPERATORS
-    source = partial(Source, comment=entry.note_for_translators(), may_omit_facts=entry.may_omit_facts)
+    audience = CUSTOMERS if Shown.PAGE in entry.shown_in else ADMINS
+    source = partial(MessageOccurrence, comment=entry.note_for_translators(), may_omit_facts=entry.may_omit_facts)
     if entry.counted_by:
         yield source(entry.words_for_one, path, audience, plural=entry.words)
-    for template in filter(_has_words, entry.templates()):
+    for template in filter(_has_text, entry.templates()):
         yield source(template, path, audience)
-    for hint in filter(_has_words, entry.hints_in(entry.shown_in)):
-        yield source(hint, path, OPERATORS)
+    for hint in filter(_has_text, entry.hints_in(entry.shown_in)):
+        yield source(hint, path, ADMINS)
 
 
-def _has_words(template: str) -> bool:
+def _has_text(template: str) -> bool:
     """Return whether a template is more than a single placeholder."""
     return not re.fullmatch(r"(\{[^{}]+\})?", template)
 

@@ -50,7 +50,7 @@ def plugin(_version: str) -> type[Plugin]:
 
 def _check_update(call: MethodContext) -> Type:
     """Check `Entry.update(...)`."""
-    if table := _table_of(call.type):
+    if table := _get_model(call.type):
         _check_keywords(call, table, allows_any_mapping=False)
         for dictionary in call.args[0]:
             if not _has_fields_as_keys(dictionary, call.api):
@@ -60,7 +60,7 @@ def _check_update(call: MethodContext) -> Type:
 
 def _check_insert(call: MethodContext) -> Type:
     """Check `Entry.insert(...)` and `Entry.create(...)`."""
-    if table := _table_of(call.type):
+    if table := _get_model(call.type):
         _check_keywords(call, table, allows_any_mapping=True)
     return call.default_return_type
 
@@ -78,7 +78,7 @@ def _check_update_row(call: FunctionContext) -> Type:
 def _check_insert_row(call: FunctionContext) -> Type:
     """Check `insert_row(Entry, ...)`."""
     for first_argument in call.arg_types[0]:
-        if table := _table_of(first_argument):
+        if table := _get_model(first_argument):
             _check_keywords(call, table, allows_any_mapping=True)
     return call.default_return_type
 
@@ -89,7 +89,7 @@ def _check_keywords(call: FunctionContext | MethodContext, table: TypeInfo, *, a
     for keyword, argument in zip(call.arg_names[-1], call.args[-1], strict=True):
         if keyword is not None:
             names.append(keyword)
-        elif (keys := _keys_of(argument, call.api)) is not None:
+        elif (keys := _get_keys(argument, call.api)) is not None:
             names.extend(keys)
         elif not allows_any_mapping:
             call.api.fail(UNCHECKED, call.context, code=CALL_ARG)
@@ -98,7 +98,7 @@ def _check_keywords(call: FunctionContext | MethodContext, table: TypeInfo, *, a
             call.api.fail(f'"{table.name}" has no column "{name}"', call.context, code=CALL_ARG)
 
 
-def _keys_of(mapping: Expression, api: CheckerPluginInterface) -> list[str] | None:
+def _get_keys(mapping: Expression, api: CheckerPluginInterface) -> list[str] | None:
     """Return the keys of the expression after `**`, or None if they're only known at run time."""
     match mapping:
         case CallExpr(callee=RefExpr(fullname="dataclasses.asdict"), args=[argument]):
@@ -109,16 +109,16 @@ def _keys_of(mapping: Expression, api: CheckerPluginInterface) -> list[str] | No
     return list(mapping_type.items) if isinstance(mapping_type, TypedDictType) else None
 
 
-def _table_of(class_type: Type) -> TypeInfo | None:
+def _get_model(class_type: Type) -> TypeInfo | None:
     """Return the model if `class_type` is the type of a model class, otherwise None."""
     match get_proper_type(class_type):
         case CallableType() | Overloaded() as constructor if constructor.is_type_obj():
-            found = constructor.type_object()
+            info = constructor.type_object()
         case TypeType(item=Instance() as instance):
-            found = instance.type
+            info = instance.type
         case _:
             return None
-    return found if found.has_base("peewee.Model") else None
+    return info if info.has_base("peewee.Model") else None
 
 
 def _is_column(table: TypeInfo, name: str) -> bool:
@@ -148,6 +148,6 @@ def _has_fields_as_keys(dictionary: Expression, api: CheckerPluginInterface) -> 
     return _is_instance(mapping.args[0], "peewee.Field")
 
 
-def _is_instance(found: Type | None, base: str) -> bool:
-    instance = get_proper_type(found)
+def _is_instance(actual_type: Type | None, base: str) -> bool:
+    instance = get_proper_type(actual_type)
     return isinstance(instance, Instance) and instance.type.has_base(base)

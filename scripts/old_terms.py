@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from messages import Source
+    from messages import MessageOccurrence
 
 # Only terms that are always wrong belong here. Words such as "box" and "line" also have ordinary meanings.
 REPLACEMENTS = {
@@ -40,7 +40,7 @@ CODE = re.compile(
 )
 
 
-def find_faults(sources: Iterable[Source]) -> Iterator[str]:
+def find_faults(sources: Iterable[MessageOccurrence]) -> Iterator[str]:
     """Yield a line for each old term in a message."""
     for source in dict.fromkeys(sources):
         prose = CODE.sub("…", f"{source.english}\n{source.plural}")

@@ -38,7 +38,7 @@ BUNDLES = {
     "slides.js": "src/features/files/office/slides.ts",
     "thumbnails.js": "src/features/files/thumbnails/loader.ts",
     "qr.js": "src/lib/qr.ts",
-    "drop.js": "src/features/transfers/drop_form.ts",
+    "drop.js": "src/features/transfers/visitor_uploads.ts",
     "video.js": "src/features/links/video_player.ts",
     "worker.js": "src/features/transfers/contents/worker.ts",
     "sw.js": "src/app/service_worker.ts",
@@ -47,33 +47,33 @@ BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")
 DENO = environment.VENV / "bin" / "deno"
 
 
-def deno(*words: str, text: str | None = None) -> str:
+def run_deno(*words: str, text: str | None = None) -> str:
     """Run deno in the web app's folder, and return its output."""
-    quiet = {**os.environ, "NO_COLOR": "1", "DENO_NO_UPDATE_CHECK": "1"}
-    ran = subprocess.run(
-        [str(DENO), *words], cwd=WEB, env=quiet, input=text, capture_output=True, text=True, check=False
+    env = {**os.environ, "NO_COLOR": "1", "DENO_NO_UPDATE_CHECK": "1"}
+    result = subprocess.run(
+        [str(DENO), *words], cwd=WEB, env=env, input=text, capture_output=True, text=True, check=False
     )
-    if ran.returncode:
-        print(ran.stdout + ran.stderr, file=sys.stderr)
-        raise SystemExit(ran.returncode)
-    return ran.stdout
+    if result.returncode:
+        print(result.stdout + result.stderr, file=sys.stderr)
+        raise SystemExit(result.returncode)
+    return result.stdout
 
 
 def build(target: Path) -> None:
     """Write everything that the gateway serves under /static to `target`."""
     target.mkdir(parents=True, exist_ok=True)
-    _bundle_drive(target)
+    _bundle_web_app(target)
     for name, source in BUNDLES.items():
-        deno(*BUNDLE, source, "-o", str(target / name))
-    _translate(target)
-    for name, paths in _styles().items():
-        (target / name).write_text(_joined(paths), encoding="utf-8")
+        run_deno(*BUNDLE, source, "-o", str(target / name))
+    _write_translations(target)
+    for name, paths in _collect_styles().items():
+        (target / name).write_text(_join_css(paths), encoding="utf-8")
     for path in (SOURCES / "public").iterdir():
         shutil.copyfile(path, target / path.name)
-    (target / "licences.txt").write_text(_licences(), encoding="utf-8")
+    (target / "licences.txt").write_text(_collect_licences(), encoding="utf-8")
 
 
-def _translate(target: Path) -> None:
+def _write_translations(target: Path) -> None:
     """Write the translation modules next to the bundles, and remove those of deleted languages."""
     for path in target.glob("messages-*.js"):
         path.unlink()
@@ -81,51 +81,51 @@ def _translate(target: Path) -> None:
     subprocess.run(command, env=environment.tool_environment(), check=True)
 
 
-def _licences() -> str:
+def _collect_licences() -> str:
     """Return the licences of the web app and its libraries, since the bundler strips their own notices."""
     command = [str(environment.PYTHON), "-c", "from cloudgrpc.about import licences; print(licences.of_the_page())"]
-    in_utf8 = {**environment.tool_environment(), "PYTHONUTF8": "1"}
-    return subprocess.run(command, env=in_utf8, capture_output=True, encoding="utf-8", check=True).stdout
+    env = {**environment.tool_environment(), "PYTHONUTF8": "1"}
+    return subprocess.run(command, env=env, capture_output=True, encoding="utf-8", check=True).stdout
 
 
-def _styles() -> dict[str, list[Path]]:
+def _collect_styles() -> dict[str, list[Path]]:
     """Return each stylesheet's source files, ordered by layer and then by path."""
-    drive, admin = (
+    app, admin = (
         [path for layer in STYLED_LAYERS for path in sorted((folder / layer).rglob("*.css"))]
         for folder in (SOURCES, SOURCES / "admin")
     )
-    first = [path for path in drive if any(path.is_relative_to(SOURCES / folder) for folder in FIRST_STYLES)]
-    return {"style.css": first, "later.css": [path for path in drive if path not in first], "admin.css": admin}
+    first = [path for path in app if any(path.is_relative_to(SOURCES / folder) for folder in FIRST_STYLES)]
+    return {"style.css": first, "later.css": [path for path in app if path not in first], "admin.css": admin}
 
 
-def _joined(paths: list[Path]) -> str:
+def _join_css(paths: list[Path]) -> str:
     """Concatenate CSS files, stripping comments and putting one rule on each line."""
     text = re.sub(r"/\*.*?\*/", "", "".join(path.read_text(encoding="utf-8") for path in paths), flags=re.DOTALL)
     return re.sub(r" ?([{};]) ?", r"\1", " ".join(text.split())).replace("}", "}\n")
 
 
-def _bundle_drive(target: Path) -> None:
+def _bundle_web_app(target: Path) -> None:
     """Write app.js, later.js (loaded on demand) and common.js (the modules that both import)."""
     with tempfile.TemporaryDirectory() as folder:
-        deno(*BUNDLE, "--code-splitting", "--outdir", folder, "src/app/main.tsx", "src/app/later.ts")
-        made = _contents(Path(folder))
-    entries = {"app.js": made.pop("main.js"), "later.js": made.pop("later.js")}
-    [(chunk_name, common)] = made.items()
+        run_deno(*BUNDLE, "--code-splitting", "--outdir", folder, "src/app/main.tsx", "src/app/later.ts")
+        outputs = _read_files(Path(folder))
+    entries = {"app.js": outputs.pop("main.js"), "later.js": outputs.pop("later.js")}
+    [(chunk_name, common)] = outputs.items()
     (target / "common.js").write_bytes(common)
     # Must match the URL that `StaticFiles.address` writes into index.html.
-    address = f"common.js?v={hashlib.sha256(common).hexdigest()[:16]}"
+    url = f"common.js?v={hashlib.sha256(common).hexdigest()[:16]}"
     for name, content in entries.items():
-        (target / name).write_bytes(content.replace(chunk_name.encode(), address.encode()))
+        (target / name).write_bytes(content.replace(chunk_name.encode(), url.encode()))
 
 
 def types() -> str:
     """Return the RPC types. They're generated in a subprocess, because this process may lack the packages."""
     command = [str(environment.PYTHON), str(ROOT / "scripts" / "page_types.py")]
-    made = subprocess.run(command, env=environment.tool_environment(), capture_output=True, text=True, check=True)
-    return deno("fmt", "--ext", "ts", "-", text=made.stdout)
+    result = subprocess.run(command, env=environment.tool_environment(), capture_output=True, text=True, check=True)
+    return run_deno("fmt", "--ext", "ts", "-", text=result.stdout)
 
 
-def later_entry() -> str:
+def generate_later_entry() -> str:
     """Return the entry module for later.js, which exports each feature's lazily loaded code."""
     features = sorted(path.parent.name for path in SOURCES.glob("features/*/later.ts"))
     return (
@@ -136,20 +136,20 @@ def later_entry() -> str:
 
 def generated() -> dict[Path, str]:
     """Return the content of each generated source file."""
-    return {TYPES: types(), LATER: later_entry()}
+    return {TYPES: types(), LATER: generate_later_entry()}
 
 
-def differences() -> list[str]:
+def find_stale_files() -> list[str]:
     """Return the names of files that are missing, left over, or different from a fresh build."""
     with tempfile.TemporaryDirectory() as folder:
         build(Path(folder))
-        fresh = _contents(Path(folder))
-        committed = _contents(STATIC)
+        fresh = _read_files(Path(folder))
+        committed = _read_files(STATIC)
     stale = [name for name in fresh.keys() | committed.keys() if fresh.get(name) != committed.get(name)]
     return sorted(stale + [path.name for path, text in generated().items() if path.read_text("utf-8") != text])
 
 
-def _contents(folder: Path) -> dict[str, bytes]:
+def _read_files(folder: Path) -> dict[str, bytes]:
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 
 
@@ -167,7 +167,7 @@ def main(words: list[str]) -> int:
             path.write_text(text, encoding="utf-8")
         build(STATIC)
         return 0
-    if stale := differences():
+    if stale := find_stale_files():
         print(f"stale: {', '.join(stale)}; run: python3 scripts/page.py")
         return 1
     return 0

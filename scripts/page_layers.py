@@ -24,14 +24,14 @@ SHARED = ("lib", "ui")
 # The only modules of a feature that other code may import.
 PUBLIC = ("index.ts", "later.ts")
 
-START = "app/main.tsx"
+ENTRY_POINT = "app/main.tsx"
 IMPORT = re.compile(r"""(?:\bfrom\s+|\bimport\s*\(?\s*)["'](\.[^"']+)["']""")
 TYPE_IMPORT = re.compile(r"\btypeof import\([^)]*\)|^(?:import|export) type\b[^;]*;", re.MULTILINE)
 
 Graph = Mapping[str, set[str]]
 
 
-class Position(NamedTuple):
+class ModuleLocation(NamedTuple):
     """A module's place in the layers. `feature` is its feature's folder, or "" if it isn't in a feature."""
 
     is_console: bool
@@ -39,41 +39,45 @@ class Position(NamedTuple):
     feature: str
 
 
-def position(module: str) -> Position:
+def locate(module: str) -> ModuleLocation:
     parts = module.removeprefix(f"{CONSOLE}/").split("/")
     feature = re.match(rf"({CONSOLE}/)?features/[^/]+(?=/)", module)
     layer = parts[0] if feature or parts[0] != "features" else ""
-    return Position(module.startswith(f"{CONSOLE}/"), layer, feature[0] if feature else "")
+    return ModuleLocation(module.startswith(f"{CONSOLE}/"), layer, feature[0] if feature else "")
 
 
-def imports(module: str, text: str) -> set[str]:
+def parse_imports(module: str, text: str) -> set[str]:
     return {posixpath.normpath(posixpath.join(posixpath.dirname(module), path)) for path in IMPORT.findall(text)}
 
 
-def violations(modules: Mapping[str, str]) -> Iterator[str]:
+def find_violations(modules: Mapping[str, str]) -> Iterator[str]:
     """Yield a message for each violation. `modules` maps each path to its source code."""
-    graph = {module: imports(module, text) for module, text in modules.items()}
+    graph = {module: parse_imports(module, text) for module, text in modules.items()}
     features: dict[str, set[str]] = {}
     for module, imported in sorted(graph.items()):
-        here = position(module)
+        here = locate(module)
         if here.layer not in LAYERS:
             yield f"{module} lies in no layer: move it to lib, ui, features/TOPIC or app"
             continue
         if here.layer == "lib" and module.endswith(".tsx"):
             yield f"{module} draws, but lib has no UI"
-        yield from (f"{module} imports {other}: {why}" for other in sorted(imported) if (why := _refusal(here, other)))
+        yield from (
+            f"{module} imports {other}: {why}" for other in sorted(imported) if (why := _check_import(here, other))
+        )
         if here.feature:
             features.setdefault(here.feature, set()).update(
-                {position(one).feature for one in imported} - {here.feature}
+                {locate(name).feature for name in imported} - {here.feature}
             )
-    yield from _circle("modules", graph)
-    yield from _circle("features", features)
-    yield from _loaded_too_early({name: imports(name, TYPE_IMPORT.sub("", text)) for name, text in modules.items()})
+    yield from _find_cycle("modules", graph)
+    yield from _find_cycle("features", features)
+    yield from _find_eager_imports(
+        {name: parse_imports(name, TYPE_IMPORT.sub("", text)) for name, text in modules.items()}
+    )
 
 
-def _refusal(here: Position, module: str) -> str:
+def _check_import(here: ModuleLocation, module: str) -> str:
     """Return why code at `here` must not import a module, or "" if it may."""
-    there = position(module)
+    there = locate(module)
     if there.layer not in LAYERS:
         return "it lies in no layer"
     if there.is_console != here.is_console and (there.is_console or there.layer not in SHARED):
@@ -85,15 +89,15 @@ def _refusal(here: Position, module: str) -> str:
     return ""
 
 
-def _circle(kind: str, graph: Graph) -> Iterator[str]:
+def _find_cycle(kind: str, graph: Graph) -> Iterator[str]:
     try:
         TopologicalSorter(graph).prepare()
     except CycleError as error:
         yield f"{kind} import each other: {' -> '.join(reversed(error.args[1]))}"
 
 
-def _loaded_too_early(graph: Graph) -> Iterator[str]:
-    first_visit = [START]
+def _find_eager_imports(graph: Graph) -> Iterator[str]:
+    first_visit = [ENTRY_POINT]
     for module in first_visit:
         for other in sorted(graph.get(module, set()).difference(first_visit)):
             if other.endswith("/later.ts"):
@@ -109,9 +113,9 @@ def build_parser() -> argparse.ArgumentParser:
 def main() -> int:
     build_parser().parse_args()
     paths = [*SOURCES.rglob("*.ts"), *SOURCES.rglob("*.tsx")]
-    found = list(violations({path.relative_to(SOURCES).as_posix(): path.read_text("utf-8") for path in paths}))
-    sys.stdout.writelines(f"{line}\n" for line in found)
-    return 1 if found else 0
+    problems = list(find_violations({path.relative_to(SOURCES).as_posix(): path.read_text("utf-8") for path in paths}))
+    sys.stdout.writelines(f"{line}\n" for line in problems)
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":

@@ -11,14 +11,14 @@ import re
 from typing import TYPE_CHECKING
 
 from environment import ROOT
-from messages import CUSTOMERS, OPERATORS, Source
+from messages import ADMINS, CUSTOMERS, MessageOccurrence
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
 
-# The marker functions in lib/messages.ts, with the `Source` field that each argument maps to.
+# The marker functions in lib/messages.ts, with the `MessageOccurrence` field that each argument maps to.
 MARKERS = {"msg": ("english",), "plural": ("english", "plural"), "inContext": ("context", "english")}
 
 CALL = re.compile(rf"(?<![\w$`])(?<![\w)]\.)(t|{'|'.join(MARKERS)})\(")
@@ -29,36 +29,40 @@ LEXEME = re.compile(r""" "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])*' | \w+ | \?[?.] | 
 COMMENT = " Translators: "
 
 
-def messages() -> Iterator[Source]:
+def extract_all() -> Iterator[MessageOccurrence]:
     """Yield every occurrence of a message in the web app and the admin console."""
     for path in sorted(SOURCES.rglob("*.ts*")):
         if not path.stem.endswith("_test"):
-            audience = OPERATORS if path.is_relative_to(SOURCES / "admin") else CUSTOMERS
-            yield from in_typescript(path.read_text(encoding="utf-8"), path.relative_to(ROOT).as_posix(), audience)
+            audience = ADMINS if path.is_relative_to(SOURCES / "admin") else CUSTOMERS
+            yield from extract_from_typescript(
+                path.read_text(encoding="utf-8"), path.relative_to(ROOT).as_posix(), audience
+            )
 
 
-def in_typescript(code: str, path: str, audience: str) -> Iterator[Source]:
+def extract_from_typescript(code: str, path: str, audience: str) -> Iterator[MessageOccurrence]:
     """Yield a module's messages. Exit if a call's text isn't a literal, as translators would never see it."""
     for call in CALL.finditer(code):
         lines_above = code[: call.start()].split("\n")[:-1]
         comment = "".join(lines_above[-1:]).partition(COMMENT)[2].removesuffix(" */}")
         try:
-            found = _texts(call[1], _arguments(code, call.end()))
+            extracted = _extract_texts(call[1], _parse_arguments(code, call.end()))
         except ValueError:
             advice = "needs its text in double quotes; show a marked message with translate()"
             raise SystemExit(f"{path}:{len(lines_above) + 1}: {call[1]}() {advice}") from None
-        for texts in found:
-            yield Source(texts["english"], path, audience, texts.get("plural", ""), texts.get("context", ""), comment)
+        for texts in extracted:
+            yield MessageOccurrence(
+                texts["english"], path, audience, texts.get("plural", ""), texts.get("context", ""), comment
+            )
 
 
-def _texts(function: str, arguments: list[list[str]]) -> list[dict[str, str]]:
+def _extract_texts(function: str, arguments: list[list[str]]) -> list[dict[str, str]]:
     """Return the texts of each message in a call. A marker nested inside `t` is matched as a separate call."""
     if function in MARKERS:
-        return [dict(zip(MARKERS[function], map(_literal, arguments), strict=True))]
-    return [{"english": _literal(branch)} for branch in _branches(arguments[0]) if branch[0] not in MARKERS]
+        return [dict(zip(MARKERS[function], map(_parse_literal, arguments), strict=True))]
+    return [{"english": _parse_literal(branch)} for branch in _split_branches(arguments[0]) if branch[0] not in MARKERS]
 
 
-def _arguments(code: str, start: int) -> list[list[str]]:
+def _parse_arguments(code: str, start: int) -> list[list[str]]:
     """Return the lexemes of each argument of a call, skipping anything inside nested brackets."""
     arguments: list[list[str]] = [[]]
     depth = 0
@@ -78,7 +82,7 @@ def _arguments(code: str, start: int) -> list[list[str]]:
     return [argument for argument in arguments if argument]
 
 
-def _branches(lexemes: list[str]) -> list[list[str]]:
+def _split_branches(lexemes: list[str]) -> list[list[str]]:
     """Return the possible results of an expression such as `a ? b : c`, without its conditions."""
     branches: list[list[str]] = [[]]
     for lexeme in lexemes:
@@ -91,7 +95,7 @@ def _branches(lexemes: list[str]) -> list[list[str]]:
     return branches
 
 
-def _literal(lexemes: list[str]) -> str:
+def _parse_literal(lexemes: list[str]) -> str:
     """Return the value of a single string literal. Raises: ValueError."""
     [lexeme] = lexemes
     return str(json.loads(lexeme))

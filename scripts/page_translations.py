@@ -15,15 +15,15 @@ from typing import TYPE_CHECKING
 import page_messages
 from cloudgrpc import languages
 from cloudgrpc.catalogue import Entry, Shown
-from cloudgrpc.core.event_kinds import Event
-from cloudgrpc.core.faults import FieldFault
-from cloudgrpc.core.monitoring.concerns import Concern
+from cloudgrpc.core.event_kinds import ClusterEvent
+from cloudgrpc.core.field_errors import FieldError
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import NodeProblem
-from cloudgrpc.core.payments.reasons import Attention, Failure
-from cloudgrpc.core.units import Size
+from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
+from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages.folders import conventions
-from messages import CUSTOMERS, Source, entry_translations
+from cloudgrpc.languages.folders import get_babel_locale
+from messages import CUSTOMERS, MessageOccurrence, entry_translations
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -32,13 +32,13 @@ if TYPE_CHECKING:
 Translation = str | dict[str, str]
 
 # The server's catalogues, with their names in lib/catalogue.ts.
-ERRORS: dict[type[Entry], str] = {CloudError: "error", FieldFault: "fault", Size: "fault"}
+ERRORS: dict[type[Entry], str] = {CloudError: "error", FieldError: "fault", SizeFact: "fault"}
 REPORTS: dict[type[Entry], str] = {
-    Concern: "concern",
+    AdminWarning: "concern",
     NodeProblem: "problem",
-    Event: "event",
-    Failure: "payment",
-    Attention: "payment",
+    ClusterEvent: "event",
+    PaymentFailureReason: "payment",
+    PaymentReviewReason: "payment",
 }
 
 # The bundler escapes non-ASCII characters, as in \xE9 or \u2019.
@@ -54,84 +54,84 @@ FNV_PRIME = 0x01000193
 
 def write(folder: Path) -> None:
     """Write messages-LANGUAGE-PART.js for each language except English."""
-    messages_by_part = _split(folder)
-    for code in languages.available():
+    messages_by_part = _split_into_parts(folder)
+    for code in languages.list_available():
         if code == languages.ENGLISH:
             continue
-        parts = {part: _messages(code, sources) for part, sources in messages_by_part.items()}
-        parts["errors"] = _entries(code, ERRORS, Shown.PAGE)
-        parts["console"] |= _entries(code, ERRORS | REPORTS, Shown.PAGE | Shown.CONSOLE)
+        parts = {part: _translate_messages(code, sources) for part, sources in messages_by_part.items()}
+        parts["errors"] = _translate_entries(code, ERRORS, Shown.PAGE)
+        parts["console"] |= _translate_entries(code, ERRORS | REPORTS, Shown.PAGE | Shown.CONSOLE)
         for part, translations in parts.items():
             content = json.dumps(translations, ensure_ascii=False, separators=(",", ":"))
             path = folder / f"messages-{code.replace('_', '-')}-{part}.js"
             path.write_text(f"export default {content};\n", encoding="utf-8")
 
 
-def key_of(source: Source) -> str:
+def hash_message(source: MessageOccurrence) -> str:
     """Return a message's FNV-1a hash. Must match `keyOf` in lib/messages.ts."""
     value = FNV_OFFSET
-    for letter in f"{source.context}|{source.english}":
-        value = (value ^ ord(letter)) * FNV_PRIME % 2**32
+    for char in f"{source.context}|{source.english}":
+        value = (value ^ ord(char)) * FNV_PRIME % 2**32
     return f"{value:x}"
 
 
-def _split(folder: Path) -> dict[str, list[Source]]:
-    sources = list(page_messages.messages())
-    _check_keys(sources)
-    of_customers = [source for source in sources if source.audience == CUSTOMERS]
-    first = _bundled(of_customers, folder / "app.js", folder / "common.js")
-    others = [source for source in of_customers if source not in first]
+def _split_into_parts(folder: Path) -> dict[str, list[MessageOccurrence]]:
+    sources = list(page_messages.extract_all())
+    _check_hash_collisions(sources)
+    customer_sources = [source for source in sources if source.audience == CUSTOMERS]
+    first = _filter_bundled(customer_sources, folder / "app.js", folder / "common.js")
+    others = [source for source in customer_sources if source not in first]
     guide = [source for source in others if source.path.endswith("/help/guide.ts")]
     return {
         "first": first,
         "later": [source for source in others if source not in guide],
         "help": guide,
-        "console": _bundled(sources, folder / "admin.js"),
+        "console": _filter_bundled(sources, folder / "admin.js"),
     }
 
 
-def _check_keys(sources: list[Source]) -> None:
-    by_key: dict[str, Source] = {}
+def _check_hash_collisions(sources: list[MessageOccurrence]) -> None:
+    by_key: dict[str, MessageOccurrence] = {}
     for source in sources:
-        other = by_key.setdefault(key_of(source), source)
+        other = by_key.setdefault(hash_message(source), source)
         if (other.context, other.english) != (source.context, source.english):
             raise SystemExit(f"{source.english!r} and {other.english!r} have the same hash; reword one of them")
 
 
-def _bundled(sources: list[Source], *bundles: Path) -> list[Source]:
+def _filter_bundled(sources: list[MessageOccurrence], *bundles: Path) -> list[MessageOccurrence]:
     """Return the messages whose English text appears as a string literal in these bundles."""
     code = "".join(path.read_text(encoding="utf-8") for path in bundles)
     unescaped = ESCAPE.sub(lambda escape: chr(int(escape[1][1:], 16)), code)
     return [source for source in sources if any(f"{quote}{source.english}{quote}" in unescaped for quote in "\"'`")]
 
 
-def _messages(code: str, sources: list[Source]) -> dict[str, Translation]:
-    found: dict[str, Translation] = {}
+def _translate_messages(code: str, sources: list[MessageOccurrence]) -> dict[str, Translation]:
+    translated: dict[str, Translation] = {}
     for source in sources:
         if forms := languages.load(code).forms(source.english, source.context):
-            found[key_of(source)] = _by_category(code, forms) if len(forms) > 1 else forms[0]
-    return found
+            translated[hash_message(source)] = _key_by_category(code, forms) if len(forms) > 1 else forms[0]
+    return translated
 
 
-def _entries(code: str, catalogues: Mapping[type[Entry], str], shown_in: Shown) -> dict[str, Translation]:
-    found: dict[str, Translation] = {}
+def _translate_entries(code: str, catalogues: Mapping[type[Entry], str], shown_in: Shown) -> dict[str, Translation]:
+    translated: dict[str, Translation] = {}
     for base, name in catalogues.items():
         for entry_code, texts in entry_translations(base, code, shown_in).items():
-            words = texts["words"]
+            template = texts["words"]
             if "counted_by" in texts:
-                words = {**_by_category(code, words), "countedBy": texts["counted_by"]}
-            found[f"words:{name}:{entry_code}"] = words
+                template = {**_key_by_category(code, template), "countedBy": texts["counted_by"]}
+            translated[f"words:{name}:{entry_code}"] = template
             if "hint" in texts:
-                found[f"hint:{name}:{entry_code}"] = texts["hint"]
-    return found
+                translated[f"hint:{name}:{entry_code}"] = texts["hint"]
+    return translated
 
 
-def _by_category(code: str, forms: Sequence[str]) -> dict[str, str]:
+def _key_by_category(code: str, forms: Sequence[str]) -> dict[str, str]:
     """Map gettext's numbered plural forms to `Intl.PluralRules` categories, omitting repeats of "other"."""
     named: dict[str, str] = {}
     for count in SAMPLE_COUNTS:
         index = min(languages.load(code).plural_index(count), len(forms) - 1)
-        named.setdefault(conventions(code).plural_form(count), forms[index])
+        named.setdefault(get_babel_locale(code).plural_form(count), forms[index])
     other = named.get("other", forms[-1])
     return {category: form for category, form in named.items() if form != other} | {"other": other}
 

@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING, Any, Literal, Union, get_args, get_origin, get
 from google.protobuf.descriptor import FieldDescriptor
 
 from cloudgrpc.catalogue import Entry
-from cloudgrpc.core.event_kinds import AccountEvent, Event
-from cloudgrpc.core.faults import FieldFault
-from cloudgrpc.core.files.folder_history import SENTENCES
-from cloudgrpc.core.monitoring.concerns import Concern
+from cloudgrpc.core.event_kinds import AccountEvent, ClusterEvent
+from cloudgrpc.core.field_errors import FieldError
+from cloudgrpc.core.files.folder_history import MESSAGES
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 from cloudgrpc.core.nodes.problems import NodeProblem
-from cloudgrpc.core.payments.reasons import Attention, Failure
+from cloudgrpc.core.payments.reasons import PaymentFailureReason, PaymentReviewReason
 from cloudgrpc.core.photos import media
-from cloudgrpc.network.rpc_rules import name_of, rules
+from cloudgrpc.network.rpc_rules import method_name, rules
 from cloudgrpc.pb import cloud_storage_pb2
 
 if TYPE_CHECKING:
@@ -38,51 +38,53 @@ SERVICES = (
 )
 # The catalogues, keyed by TypeScript type name. Each type maps an entry's code to its facts.
 CATALOGUES: dict[str, type[Entry]] = {
-    "Concerns": Concern,
-    "FieldFaults": FieldFault,
+    "Concerns": AdminWarning,
+    "FieldFaults": FieldError,
     "NodeProblems": NodeProblem,
-    "Events": Event,
-    "PaymentFailures": Failure,
-    "PaymentAttentions": Attention,
+    "Events": ClusterEvent,
+    "PaymentFailures": PaymentFailureReason,
+    "PaymentAttentions": PaymentReviewReason,
     "AccountEvents": AccountEvent,
 }
 SCALARS = {str: "string", int: "number", float: "number", bool: "boolean", NoneType: "null"}
-LONG = {FieldDescriptor.CPPTYPE_INT64, FieldDescriptor.CPPTYPE_UINT64}
-OPENING = "// Generated from the proto by scripts/page.py; never edited.\n\n"
+INT64_TYPES = {FieldDescriptor.CPPTYPE_INT64, FieldDescriptor.CPPTYPE_UINT64}
+HEADER = "// Generated from the proto by scripts/page.py; never edited.\n\n"
 
 
-def page_types() -> str:
+def render_module() -> str:
     """Return the unformatted source of rpc_types.ts."""
-    methods = {name_of(method): method for service in SERVICES for method in _unary(service)}
+    methods = {method_name(method): method for service in SERVICES for method in _unary_methods(service)}
     messages: dict[str, Descriptor] = {}
     admin = cloud_storage_pb2.DESCRIPTOR.services_by_name["AdminService"].methods
     for method in [*methods.values(), *admin]:
-        _collect(method.input_type, messages)
-        _collect(method.output_type, messages)
+        _collect_messages(method.input_type, messages)
+        _collect_messages(method.output_type, messages)
     requests = "".join(f'"{name}": {method.input_type.name};\n' for name, method in methods.items())
-    answers = "".join(f'"{name}": {method.output_type.name};\n' for name, method in methods.items())
-    calls = "".join(f"{one.name}: [{one.input_type.name}, {one.output_type.name}];\n" for one in admin)
+    responses = "".join(f'"{name}": {method.output_type.name};\n' for name, method in methods.items())
+    calls = "".join(f"{rpc.name}: [{rpc.input_type.name}, {rpc.output_type.name}];\n" for rpc in admin)
     return (
-        OPENING
-        + "\n".join(_interface(message) for message in messages.values())
+        HEADER
+        + "\n".join(_render_interface(message) for message in messages.values())
         + f"\nexport interface Requests {{\n{requests}}}\n"
-        + f"\nexport interface Answers {{\n{answers}}}\n"
+        + f"\nexport interface Answers {{\n{responses}}}\n"
         + "\nexport type Method = keyof Requests;\n"
         + f"\nexport interface AdminCalls {{\n{calls}}}\n"
-        + f"\nexport const READS: Method[] = {[name for name, one in methods.items() if _only_reads(one)]};\n"
-        + f"\nexport const ADMIN_READS: string[] = {[one.name for one in admin if _only_reads(one)]};\n"
-        + f"\nexport const MEDIA = {json.dumps({kind: _of_kind(kind) for kind in ('picture', 'video')})};\n"
-        + "".join(_catalogue(name, base) for name, base in CATALOGUES.items())
-        + f"\nexport type FolderChange = {' | '.join(map(json.dumps, SENTENCES))};\n"
+        + f"\nexport const READS: Method[] = {[name for name, rpc in methods.items() if _is_read_only(rpc)]};\n"
+        + f"\nexport const ADMIN_READS: string[] = {[rpc.name for rpc in admin if _is_read_only(rpc)]};\n"
+        + f"\nexport const MEDIA = {json.dumps({kind: _list_media_formats(kind) for kind in ('picture', 'video')})};\n"
+        + "".join(_render_catalogue(name, base) for name, base in CATALOGUES.items())
+        + f"\nexport type FolderChange = {' | '.join(map(json.dumps, MESSAGES))};\n"
     )
 
 
-def _of_kind(kind: str) -> str:
+def _list_media_formats(kind: str) -> str:
     """Return the file extensions and MIME types for pictures or for videos."""
-    return " ".join(word for word, one in (media.ENDINGS | media.TYPES).items() if one == kind)
+    return " ".join(
+        name for name, media_kind in (media.KINDS_BY_EXTENSION | media.KINDS_BY_MIME_TYPE).items() if media_kind == kind
+    )
 
 
-def _catalogue(name: str, base: type[Entry]) -> str:
+def _render_catalogue(name: str, base: type[Entry]) -> str:
     lines = ""
     for code, entry in base.entries().items():
         kinds = get_type_hints(entry)
@@ -105,17 +107,17 @@ def _fact_type(kind: Any) -> str:
     return SCALARS.get(kind, "string" if issubclass(kind, str) else "unknown")
 
 
-def _only_reads(method: MethodDescriptor) -> bool:
-    rule = rules()[name_of(method)]
+def _is_read_only(method: MethodDescriptor) -> bool:
+    rule = rules()[method_name(method)]
     return rule.effect == cloud_storage_pb2.Rule.READS and not rule.next_role_with
 
 
-def _unary(service: str) -> list[MethodDescriptor]:
+def _unary_methods(service: str) -> list[MethodDescriptor]:
     methods = cloud_storage_pb2.DESCRIPTOR.services_by_name[service].methods
     return [method for method in methods if not method.client_streaming and not method.server_streaming]
 
 
-def _collect(message: Descriptor, into: dict[str, Descriptor]) -> None:
+def _collect_messages(message: Descriptor, into: dict[str, Descriptor]) -> None:
     if message.name in into:
         return
     # A map becomes a Record, so only its value message needs a type, not the map entry itself.
@@ -123,28 +125,28 @@ def _collect(message: Descriptor, into: dict[str, Descriptor]) -> None:
         into[message.name] = message
     for field in message.fields:
         if field.message_type:
-            _collect(field.message_type, into)
+            _collect_messages(field.message_type, into)
 
 
-def _interface(message: Descriptor) -> str:
+def _render_interface(message: Descriptor) -> str:
     fields = [field for field in message.fields if field.name not in {"session_token", "admin_key"}]
-    lines = "".join(f"{field.json_name}?: {_type(field)};\n" for field in fields)
+    lines = "".join(f"{field.json_name}?: {_field_type(field)};\n" for field in fields)
     return f"export interface {message.name} {{\n{lines}}}\n" if lines else f"export type {message.name} = object;\n"
 
 
-def _type(field: FieldDescriptor) -> str:
+def _field_type(field: FieldDescriptor) -> str:
     if field.message_type and field.message_type.GetOptions().map_entry:
-        return f"Record<string, {_single(field.message_type.fields_by_name['value'])}>"
-    return _single(field) + ("[]" if field.is_repeated else "")
+        return f"Record<string, {_element_type(field.message_type.fields_by_name['value'])}>"
+    return _element_type(field) + ("[]" if field.is_repeated else "")
 
 
-def _single(field: FieldDescriptor) -> str:
+def _element_type(field: FieldDescriptor) -> str:
     if field.message_type:
         return field.message_type.name
     if field.cpp_type == FieldDescriptor.CPPTYPE_BOOL:
         return "boolean"
     # Bytes fields are sent as Base64 strings.
-    return "string" if field.cpp_type in LONG | {FieldDescriptor.CPPTYPE_STRING} else "number"
+    return "string" if field.cpp_type in INT64_TYPES | {FieldDescriptor.CPPTYPE_STRING} else "number"
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -153,4 +155,4 @@ def build_parser() -> argparse.ArgumentParser:
 
 if __name__ == "__main__":
     build_parser().parse_args()
-    print(page_types())
+    print(render_module())

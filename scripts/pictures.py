@@ -30,12 +30,12 @@ def build_parser() -> argparse.ArgumentParser:
 def take(group: str, scratch: Path) -> None:
     # These modules need packages from .venv.
     from screenshots import demo, guide, readme, terminal
-    from support.clients.browser_tab import launched
+    from support.clients.browser_tab import launch_browser
 
     if group == "terminal":
         save(terminal.take(scratch), DOCS)
         return
-    with demo.running(scratch) as customer, launched() as browser:
+    with demo.run_cluster(scratch) as customer, launch_browser() as browser:
         if group == "readme":
             save(readme.take(browser, customer), DOCS)
         else:

@@ -15,14 +15,14 @@ from babel.messages.pofile import read_po, write_po
 
 import translator_notes
 from cloudgrpc.languages import placeholders, translations
-from cloudgrpc.languages.translations import forms_of, key_of
-from messages import CUSTOMERS, OPERATORS
+from cloudgrpc.languages.translations import message_key, to_forms
+from messages import ADMINS, CUSTOMERS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from pathlib import Path
 
-    from messages import Source
+    from messages import MessageOccurrence
 
 # A message is identified by its context and its English text.
 Key = tuple[str, str]
@@ -43,13 +43,13 @@ msgstr ""
 """
 
 
-class Language:
+class LanguageCatalogue:
     """The translations in a language's folder, together with the source messages to translate."""
 
-    def __init__(self, folder: Path, sources: Iterable[Source]) -> None:
+    def __init__(self, folder: Path, sources: Iterable[MessageOccurrence]) -> None:
         """Read the folder's files, if it has any. Raises: ValueError."""
         self.folder = folder
-        self.uses: dict[Key, list[Source]] = defaultdict(list)
+        self.uses: dict[Key, list[MessageOccurrence]] = defaultdict(list)
         for source in sorted(sources, key=_reading_order):
             self.uses[source.context, source.english].append(source)
 
@@ -59,39 +59,45 @@ class Language:
 
         obsolete = [message for catalog in catalogs for message in catalog.obsolete.values()]
         current = [message for catalog in catalogs for message in catalog if message.id]
-        self.translated = {key_of(message): message for message in obsolete + current if any(forms_of(message.string))}
+        self.translated = {
+            message_key(message): message for message in obsolete + current if any(to_forms(message.string))
+        }
 
     def files(self, *, keeps_obsolete: bool = True) -> dict[Path, str]:
         """Return each file's expected content. Any message that customers can see goes into customers.po."""
-        catalogs = {CUSTOMERS: Catalog(), OPERATORS: Catalog()}
+        catalogs = {CUSTOMERS: Catalog(), ADMINS: Catalog()}
         for key, uses in self.uses.items():
-            audience = CUSTOMERS if any(use.audience == CUSTOMERS for use in uses) else OPERATORS
-            message = self._merged(key)
+            audience = CUSTOMERS if any(use.audience == CUSTOMERS for use in uses) else ADMINS
+            message = self._merge(key)
             catalogs[audience][message.id] = message
 
         # Keep obsolete translations, so that translators have a starting point when the English text changes.
         if keeps_obsolete:
             for key in sorted(self.translated.keys() - self.uses.keys()):
-                catalogs[OPERATORS].obsolete[key] = self.translated[key]
-        return {self.folder / f"{name}.po": self._text(name, catalog) for name, catalog in catalogs.items()}
+                catalogs[ADMINS].obsolete[key] = self.translated[key]
+        return {self.folder / f"{name}.po": self._render(name, catalog) for name, catalog in catalogs.items()}
 
     def stale_files(self) -> Iterator[Path]:
         """Yield the files that don't match the source. Other tools may re-wrap lines and add to the header."""
         for path, text in self.files().items():
-            if not path.exists() or _content(translations.read(path)) != _content(read_po(io.StringIO(text))):
+            if not path.exists() or _source_parts(translations.read(path)) != _source_parts(read_po(io.StringIO(text))):
                 yield path
 
-    def faults(self, *, must_be_complete: bool) -> Iterator[str]:
+    def find_problems(self, *, must_be_complete: bool) -> Iterator[str]:
         """Yield a line for each broken translation, and for missing or fuzzy ones if `must_be_complete` is set."""
         for key, uses in self.uses.items():
-            message = self._merged(key)
-            is_finished = all(forms_of(message.string)) and not message.fuzzy
+            message = self._merge(key)
+            is_finished = all(to_forms(message.string)) and not message.fuzzy
             if not is_finished and not must_be_complete:
                 continue
-            if fault := translations.fault_of(message) or _omission(message, uses) or _other_tags(message):
-                yield f"{self.folder.name}: {uses[0].english!r} of {uses[0].path} {fault}"
+            if (
+                problem := translations.find_problem(message)
+                or _check_placeholders(message, uses)
+                or _check_tags(message)
+            ):
+                yield f"{self.folder.name}: {uses[0].english!r} of {uses[0].path} {problem}"
 
-    def _merged(self, key: Key) -> Message:
+    def _merge(self, key: Key) -> Message:
         """Return a source message with its translation, marked fuzzy if the English plural has changed."""
         context, english = key
         uses = self.uses[key]
@@ -101,19 +107,19 @@ class Language:
             (english, plural) if plural else english,
             context=context or None,
             locations=[(use.path, 0) for use in uses],
-            auto_comments=[*comments, *translator_notes.about(plural or english)],
+            auto_comments=[*comments, *translator_notes.explain_syntax(plural or english)],
         )
-        known = self.translated.get(key, message)
-        forms = forms_of(known.string) + ("",) * self._header.num_plurals
+        existing = self.translated.get(key, message)
+        forms = to_forms(existing.string) + ("",) * self._header.num_plurals
         message.string = forms[: self._header.num_plurals] if plural else forms[0]
-        message.user_comments = known.user_comments
+        message.user_comments = existing.user_comments
 
         # This also drops the flags that Babel guesses, which would make editors mistake "5% of" for a placeholder.
-        is_outdated = known.fuzzy or forms_of(known.id) != forms_of(message.id)
+        is_outdated = existing.fuzzy or to_forms(existing.id) != to_forms(message.id)
         message.flags = {"fuzzy"} if is_outdated else set()
         return message
 
-    def _text(self, audience: str, catalog: Catalog) -> str:
+    def _render(self, audience: str, catalog: Catalog) -> str:
         plural_forms = self._header.plural_forms
         catalog.mime_headers = [("Plural-Forms", plural_forms)]
         body = io.BytesIO()
@@ -122,7 +128,7 @@ class Language:
         return (header + body.getvalue().decode()).rstrip() + "\n"
 
 
-def _content(catalog: Catalog) -> list[tuple[object, ...]]:
+def _source_parts(catalog: Catalog) -> list[tuple[object, ...]]:
     """Return the parts of each message that come from the source, regardless of line breaks."""
     return [
         (message.context, message.id, message.locations, "".join("".join(message.auto_comments).split()))
@@ -131,23 +137,23 @@ def _content(catalog: Catalog) -> list[tuple[object, ...]]:
     ]
 
 
-def _reading_order(source: Source) -> tuple[bool, bool, bool, str]:
+def _reading_order(source: MessageOccurrence) -> tuple[bool, bool, bool, str]:
     """Sort screens first and rare errors last, so that even a half-finished translation is useful."""
     is_error = source.path.startswith("cloudgrpc/errors/")
     is_screen = source.path.startswith("cloudgrpc/web/")
     return source.audience != CUSTOMERS, is_error, not is_screen, source.path
 
 
-def _other_tags(message: Message) -> str:
-    wanted = sorted(TAG.findall(forms_of(message.id)[-1]))
-    are_same = all(sorted(TAG.findall(form)) == wanted for form in forms_of(message.string))
+def _check_tags(message: Message) -> str:
+    expected = sorted(TAG.findall(to_forms(message.id)[-1]))
+    are_same = all(sorted(TAG.findall(form)) == expected for form in to_forms(message.string))
     return "" if are_same else "has other tags than the English"
 
 
-def _omission(message: Message, uses: list[Source]) -> str:
+def _check_placeholders(message: Message, uses: list[MessageOccurrence]) -> str:
     """Describe a placeholder missing from the translation, or return "". It need only be in one plural form."""
     if all(use.may_omit_facts for use in uses):
         return ""
-    wanted = placeholders.names_in(" ".join(forms_of(message.id)))
-    missing = wanted - placeholders.names_in(" ".join(forms_of(message.string)))
+    expected = placeholders.find_names(" ".join(to_forms(message.id)))
+    missing = expected - placeholders.find_names(" ".join(to_forms(message.string)))
     return f"lacks the placeholder {{{min(missing)}}}" if missing else ""

@@ -23,13 +23,13 @@ def install(words: list[str]) -> None:
     environment.require_python()
     # sudo preserves a strict umask, but the service user must be able to read the build.
     os.umask(0o022)
-    needs = ["binutils", "python3-venv", "libpython3-dev"]
-    if subprocess.run(["dpkg", "--status", *needs], capture_output=True, check=False).returncode:
-        environment.say(f"installing {', '.join(needs)}")
+    packages = ["binutils", "python3-venv", "libpython3-dev"]
+    if subprocess.run(["dpkg", "--status", *packages], capture_output=True, check=False).returncode:
+        environment.say(f"installing {', '.join(packages)}")
         subprocess.run(["apt-get", "-qq", "update"], check=False)
-        command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *needs]
-        quiet = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
-        subprocess.run(command, env=quiet, stdout=subprocess.DEVNULL, check=False)
+        command = ["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *packages]
+        env = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
+        subprocess.run(command, env=env, stdout=subprocess.DEVNULL, check=False)
     # Hide the build summary, which is meant for developers. Progress and errors still go to stderr.
     with redirect_stdout(io.StringIO()):
         build.main(["--release", "--if-needed"])

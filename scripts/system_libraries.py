@@ -31,15 +31,15 @@ def write(sources: Iterable[str], record: Path = RECORD) -> None:
 
 def recorded_digest(record: Path = RECORD) -> str:
     """Return a digest of the libraries as they were at the last build."""
-    return _joined(library["sha256"] for library in json.loads(record.read_bytes()))
+    return _combine_digests(library["sha256"] for library in json.loads(record.read_bytes()))
 
 
-def present_digest(record: Path = RECORD) -> str:
+def current_digest(record: Path = RECORD) -> str:
     """Return a digest of the same libraries as they are now. Raises: OSError if one is missing."""
-    return _joined(_sha256(Path(library["path"])) for library in json.loads(record.read_bytes()))
+    return _combine_digests(_sha256(Path(library["path"])) for library in json.loads(record.read_bytes()))
 
 
-def _joined(digests: Iterable[str]) -> str:
+def _combine_digests(digests: Iterable[str]) -> str:
     return hashlib.sha256(" ".join(digests).encode()).hexdigest()
 
 

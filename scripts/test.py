@@ -45,7 +45,7 @@ EXECUTABLE_TESTS = ROOT / "tests" / "executable"
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
 # mypy arguments for the code that runs on Windows. Errors in the server modules that it imports aren't reported.
-WINDOWS_TYPES = """--platform win32 --cache-dir .mypy_cache/win32 --follow-imports silent -m environment -m run
+WINDOWS_MYPY_ARGS = """--platform win32 --cache-dir .mypy_cache/win32 --follow-imports silent -m environment -m run
     -p cloudgrpc.client -p cloudgrpc.shell -p cloudgrpc.library -p cloudgrpc.admin -p cloudgrpc.terminal
     -m cloudgrpc.cli -m cloudgrpc.trust.private_files -m cloudgrpc.setup.service_user -m cloudgrpc.network.rpc
     -m cloudgrpc.system.files -m cloudgrpc.system.console -m cloudgrpc.system.windows -m cloudgrpc.system.flushing
@@ -54,14 +54,14 @@ WINDOWS_TYPES = """--platform win32 --cache-dir .mypy_cache/win32 --follow-impor
 # clusters.
 WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # Tests in the same file share a cluster, so they all run on one worker. Slow files are listed first and start first.
-SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
+PARALLEL_ARGS = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
 SLOWEST_TESTS = 20
 SLOWEST_FILES = 10
-LINES_OF_A_MODULE = 600  # longer modules are reported, as they may be doing two jobs
+MAX_MODULE_LINES = 600  # longer modules are reported, as they may be doing two jobs
 
 
-def checks() -> dict[str, list[str]]:
+def list_checks() -> dict[str, list[str]]:
     """Return each check's command, keyed by name."""
     buf = str(BIN / "buf")
     proto = str(ROOT / "proto")
@@ -72,7 +72,7 @@ def checks() -> dict[str, list[str]]:
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
         "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", "-p", "bench", *(f"-m{name}" for name in scripts)],
-        "mypy, Windows": [str(BIN / "mypy"), *WINDOWS_TYPES.split()],
+        "mypy, Windows": [str(BIN / "mypy"), *WINDOWS_MYPY_ARGS.split()],
         # This also compiles the tests, which every worker would otherwise do at the same time.
         "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
@@ -92,28 +92,28 @@ def checks() -> dict[str, list[str]]:
 
 
 def run_checks() -> Counter[str]:
-    print(f"Running {len(checks())} checks …", flush=True)
+    print(f"Running {len(list_checks())} checks …", flush=True)
     results: Counter[str] = Counter()
     # Run two checks at the same time, because most of them use only one core.
     with ThreadPoolExecutor(2) as pool:
-        running = [pool.submit(run_check, name, command) for name, command in checks().items()]
+        running = [pool.submit(run_check, name, command) for name, command in list_checks().items()]
         for check in as_completed(running):
-            passed, words = check.result()
+            passed, output = check.result()
             results["passed" if passed else "failed"] += 1
-            print(words, flush=True)
-    if long := long_modules():
-        print(f"hint   past {LINES_OF_A_MODULE} lines: {', '.join(long)}", flush=True)
+            print(output, flush=True)
+    if long := find_long_modules():
+        print(f"hint   past {MAX_MODULE_LINES} lines: {', '.join(long)}", flush=True)
     return results
 
 
-def long_modules() -> list[str]:
-    """Return the modules longer than `LINES_OF_A_MODULE` lines, with their lengths."""
-    written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")}
-    lengths = {path: len(path.read_text(encoding="utf-8").splitlines()) for path in sorted(written)}
+def find_long_modules() -> list[str]:
+    """Return the modules longer than `MAX_MODULE_LINES` lines, with their lengths."""
+    paths = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")}
+    lengths = {path: len(path.read_text(encoding="utf-8").splitlines()) for path in sorted(paths)}
     return [
         f"{path.relative_to(ROOT)} ({lines})"
         for path, lines in lengths.items()
-        if lines > LINES_OF_A_MODULE and path.parent.name != "pb"
+        if lines > MAX_MODULE_LINES and path.parent.name != "pb"
     ]
 
 
@@ -121,7 +121,7 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
     started = time.perf_counter()
     # buf reads its configuration from the working directory, and also searches there for proto files.
     folder = ROOT / "proto" if "--config" in command else ROOT
-    ran = subprocess.run(
+    result = subprocess.run(
         command,
         cwd=folder,
         env=environment.tool_environment(),
@@ -131,20 +131,20 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
         errors="replace",
         check=False,
     )
-    line = f"{'FAILED' if ran.returncode else 'ok':6} {name:16} {time.perf_counter() - started:6.1f} s"
-    return not ran.returncode, f"{line}\n{ran.stdout}" if ran.returncode else line
+    line = f"{'FAILED' if result.returncode else 'ok':6} {name:16} {time.perf_counter() - started:6.1f} s"
+    return not result.returncode, f"{line}\n{result.stdout}" if result.returncode else line
 
 
-def needs_executable(word: str) -> bool:
+def needs_executable(arg: str) -> bool:
     """Return whether this pytest argument selects any tests of the executable."""
-    path = (ROOT / word.partition("::")[0]).resolve()
+    path = (ROOT / arg.partition("::")[0]).resolve()
     return EXECUTABLE_TESTS.is_relative_to(path) or path.is_relative_to(EXECUTABLE_TESTS)
 
 
 def build_executable() -> Counter[str]:
     """Build the executable for tests/executable, unless it exists and was built from the current sources."""
-    passed, words = run_check("executable", [sys.executable, "scripts/build.py", "--both", "--if-needed"])
-    print(words, flush=True)
+    passed, output = run_check("executable", [sys.executable, "scripts/build.py", "--both", "--if-needed"])
+    print(output, flush=True)
     return Counter(["passed" if passed else "failed"])
 
 
@@ -157,8 +157,8 @@ def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))
     cases = read_report(report)
     if cases:
-        print(times_of_files(cases))
-        print(times_of_topics(cases, topics.CI_BUDGETS_S if "--rest" in words else {}), flush=True)
+        print(format_file_times(cases))
+        print(format_topic_times(cases, topics.CI_BUDGETS_S if "--rest" in words else {}), flush=True)
     results = Counter(case.outcome for case in cases)
     # A non-zero exit code with no failed tests is still a failure: pytest found no tests, got a bad argument, or
     # crashed.
@@ -180,7 +180,7 @@ def _wait(process: subprocess.Popen[bytes]) -> int:
 
 
 @dataclass(frozen=True)
-class Case:
+class CaseResult:
     """The result of one test. Its time includes setting up any fixtures that it was the first to use."""
 
     module: str  # such as "payments.shop.test_plans"
@@ -192,13 +192,13 @@ class Case:
         return self.module.partition(".")[0]
 
 
-def read_report(report: Path) -> list[Case]:
+def read_report(report: Path) -> list[CaseResult]:
     """Return the results from pytest's JUnit file, or an empty list if pytest didn't write one."""
     if not report.exists():
         return []
     # The file was written by pytest, so it is safe to parse.
     elements = ET.parse(report).iter("testcase")  # noqa: S314
-    return [Case(_module(element), _outcome(element), float(element.get("time", 0))) for element in elements]
+    return [CaseResult(_module(element), _outcome(element), float(element.get("time", 0))) for element in elements]
 
 
 def _module(case: ET.Element) -> str:
@@ -206,20 +206,20 @@ def _module(case: ET.Element) -> str:
 
 
 def _outcome(case: ET.Element) -> str:
-    found = {child.tag for child in case}
-    if found & {"failure", "error"}:
+    tags = {child.tag for child in case}
+    if tags & {"failure", "error"}:
         return "failed"
-    return "skipped" if "skipped" in found else "passed"
+    return "skipped" if "skipped" in tags else "passed"
 
 
-def times_of_files(cases: list[Case]) -> str:
+def format_file_times(cases: list[CaseResult]) -> str:
     """Return a table of the slowest test files."""
     seconds = _total_seconds((case.module, case.seconds) for case in cases)
     rows = [f"{module:56} {total:8.1f}" for module, total in list(seconds.items())[:SLOWEST_FILES]]
     return "\n".join([f"{'file':56} {'seconds':>8}", *rows])
 
 
-def times_of_topics(cases: list[Case], budgets_s: dict[str, int]) -> str:
+def format_topic_times(cases: list[CaseResult], budgets_s: dict[str, int]) -> str:
     """Return a table of topics, slowest first. Workers run in parallel, so the sum exceeds the elapsed time."""
     counts = Counter(case.topic for case in cases)
     rows = [f"{'topic':16} {'tests':>6} {'seconds':>8}" + (f" {'budget':>7}" if budgets_s else "")]
@@ -239,17 +239,16 @@ def _total_seconds(times: Iterable[tuple[str, float]]) -> dict[str, float]:
     return dict(sorted(totals.items(), key=lambda item: item[1], reverse=True))
 
 
-def verdict(results: Counter[str]) -> str:
+def format_summary(results: Counter[str]) -> str:
     skipped = f", {results['skipped']} skipped" if results["skipped"] else ""
     return f"{results['passed']} passed, {results['failed']} failed{skipped}"
 
 
-def with_paths(words: list[str]) -> list[str]:
+def expand_topics(words: list[str]) -> list[str]:
     """Replace each topic name with its test folder."""
     known = topics.all_topics()
     return [
-        f"tests/{word}" if word in known and before not in {"-k", "-m"} else word
-        for before, word in pairwise(["", *words])
+        f"tests/{arg}" if arg in known and before not in {"-k", "-m"} else arg for before, arg in pairwise(["", *words])
     ]
 
 
@@ -276,18 +275,18 @@ def build_parser() -> argparse.ArgumentParser:
 
 def main(words: list[str]) -> int:
     parser = build_parser()
-    options, pytest_words = parser.parse_known_args(words)
-    if options.part and (options.tiers != ["--release"] or options.changed or pytest_words):
+    options, pytest_args = parser.parse_known_args(words)
+    if options.part and (options.tiers != ["--release"] or options.changed or pytest_args):
         parser.error("--part needs --release, and no other arguments")
     environment.ensure("dev")
     started = time.perf_counter()
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
         if options.changed:
-            results = run_changed([*options.tiers, *pytest_words], Path(folder))
-        elif pytest_words:
+            results = run_changed([*options.tiers, *pytest_args], Path(folder))
+        elif pytest_args:
             # Selected tests run one at a time, so that their output stays in order.
-            results = run_tests([*options.tiers, *with_paths(pytest_words)], Path(folder))
+            results = run_tests([*options.tiers, *expand_topics(pytest_args)], Path(folder))
         elif options.tiers == ["--release"]:
             results = run_release([options.part] if options.part else list(topics.RELEASE_PARTS), Path(folder))
         else:
@@ -296,7 +295,7 @@ def main(words: list[str]) -> int:
     print(f"The run took {minutes} min {seconds} s.")
     if not words:
         print("For more tests, on both databases, run: python3 scripts/test.py --full")
-    print(verdict(results))
+    print(format_summary(results))
     return 1 if results["failed"] else 0
 
 
@@ -308,7 +307,7 @@ def run_tiers(flags: list[str], folder: Path) -> Counter[str]:
         results += run_checks()
     if "--release" in flags:
         results += build_executable()
-    return results + run_tests([*flags, *SIDE_BY_SIDE], folder)
+    return results + run_tests([*flags, *PARALLEL_ARGS], folder)
 
 
 def run_release(parts: list[str], folder: Path) -> Counter[str]:
@@ -316,23 +315,23 @@ def run_release(parts: list[str], folder: Path) -> Counter[str]:
     results: Counter[str] = Counter()
     for part in parts:
         print(f"Release tests: {part}", flush=True)
-        results += run_tests(["--release", *SIDE_BY_SIDE, *with_paths(topics.topics_of_release_part(part))], folder)
+        results += run_tests(["--release", *PARALLEL_ARGS, *expand_topics(topics.release_part_topics(part))], folder)
     return results
 
 
 def run_changed(words: list[str], folder: Path) -> Counter[str]:
     """Run the checks and the affected topics, plus the default tier if a changed file has no topic."""
     paths = topics.changed_paths()
-    touched = topics.touched_topics(paths)
-    shared = [path for path in paths if not topics.topics_of(path)]
+    touched = topics.affected_topics(paths)
+    shared = [path for path in paths if not topics.topics_for_path(path)]
     print(f"Touched topics: {', '.join(touched) or 'none'}.", flush=True)
     results = run_checks()
     if shared:
         print(f"All topics share {shared[0]}, so the default tests run too.", flush=True)
         others = [f"--ignore=tests/{topic}" for topic in touched]
-        results += run_tests([*SIDE_BY_SIDE, *others, *words], folder)
+        results += run_tests([*PARALLEL_ARGS, *others, *words], folder)
     if touched:
-        results += run_tests([*SIDE_BY_SIDE, *with_paths(touched), *words], folder)
+        results += run_tests([*PARALLEL_ARGS, *expand_topics(touched), *words], folder)
     return results
 
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 # Extra topics that test these files and folders, in addition to any topic named in their path.
-FURTHER_TOPICS = {
+EXTRA_TOPICS = {
     ".github": ["repository"],
     "about": ["cli"],
     "bench": ["benchmarks"],
@@ -34,7 +34,7 @@ FURTHER_TOPICS = {
     "doctor": ["cli"],
     "files": ["trash"],
     "identities.py": ["trust"],
-    "importing": ["export"],
+    "folder_import": ["export"],
     "languages": ["translations"],
     "migrations": ["database", "upgrades"],
     "node": ["nodes", "transfers"],
@@ -114,14 +114,14 @@ def all_topics() -> list[str]:
     return sorted({path.relative_to(tests).parts[0] for path in tests.glob("*/**/test_*.py")})
 
 
-def topics_of_release_part(part: str) -> list[str]:
+def release_part_topics(part: str) -> list[str]:
     if part != OTHER_TOPICS_PART:
         return RELEASE_PARTS[part]
     named = {topic for listed in RELEASE_PARTS.values() for topic in listed}
     return [topic for topic in all_topics() if topic not in named]
 
 
-def topics_of(path: str) -> set[str]:
+def topics_for_path(path: str) -> set[str]:
     """Return the topics that test a file, or an empty set for code that all topics share.
 
     `path` is relative to the checkout.
@@ -130,12 +130,12 @@ def topics_of(path: str) -> set[str]:
     known = set(all_topics())
     if parts[0] == "tests":
         return known & {parts[1]}
-    further = {topic for part in parts for topic in FURTHER_TOPICS.get(part, [])}
-    return known.intersection(parts) | further
+    extra = {topic for part in parts for topic in EXTRA_TOPICS.get(part, [])}
+    return known.intersection(parts) | extra
 
 
-def touched_topics(paths: Iterable[str]) -> list[str]:
-    return sorted({topic for path in paths for topic in topics_of(path)})
+def affected_topics(paths: Iterable[str]) -> list[str]:
+    return sorted({topic for path in paths for topic in topics_for_path(path)})
 
 
 def changed_paths() -> list[str]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACE
+from cloudgrpc.languages.placeholders import OPTIONAL_PART, PLACEHOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -23,14 +23,14 @@ EXAMPLES = {
 CONDITIONS = {"if": "applies", "unless": "does not apply"}
 
 
-def about(english: str) -> Iterator[str]:
+def explain_syntax(english: str) -> Iterator[str]:
     if OPTIONAL_PART.search(english):
         yield "Keep each pair of square brackets around its words and placeholders."
-    for place in PLACE.finditer(english):
-        name, format_name = place.groups("")
+    for placeholder in PLACEHOLDER.finditer(english):
+        name, format_name = placeholder.groups("")
         if format_name in EXAMPLES:
-            yield f"{place[0]} is like “{EXAMPLES[format_name]}”."
+            yield f"{placeholder[0]} is like “{EXAMPLES[format_name]}”."
         elif format_name in CONDITIONS:
-            yield f"{place[0]} is invisible. Its part appears if “{name}” {CONDITIONS[format_name]}."
+            yield f"{placeholder[0]} is invisible. Its part appears if “{name}” {CONDITIONS[format_name]}."
         elif format_name.startswith("="):
-            yield f"{place[0]} is invisible. Its part appears if “{name}” is “{format_name[1:]}”."
+            yield f"{placeholder[0]} is invisible. Its part appears if “{name}” is “{format_name[1:]}”."

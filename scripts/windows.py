@@ -16,7 +16,7 @@ import environment
 
 FOLDER = environment.ROOT / "build" / "windows"
 # Rust-based packages get random numbers from this DLL. Wine 8 only provides the function under an older name.
-RANDOM = "LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n"
+RANDOM_DLL_DEF = "LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n"
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -31,10 +31,10 @@ def main() -> None:
     shutil.rmtree(FOLDER, ignore_errors=True)
     pins = [pin for pin in environment.pins("run") if "!= 'win32'" not in pin]
     pins += [pin for pin in environment.pins("dev") if pin.startswith("fsspec==")]
-    version = "{}.{}".format(*environment.OLDEST)
+    version = "{}.{}".format(*environment.MIN_PYTHON)
     with tempfile.TemporaryDirectory() as scratch:
         Path(scratch, "pins.txt").write_text("\n".join(pins), encoding="utf-8")
-        Path(scratch, "random.def").write_text(RANDOM, encoding="utf-8")
+        Path(scratch, "random.def").write_text(RANDOM_DLL_DEF, encoding="utf-8")
         conda = ["micromamba", "create", "-qy", "--platform=win-64", "-c", "conda-forge", "-r", scratch]
         pip = [str(environment.PYTHON), "-I", "-m", "pip", "install", "-q", "--no-deps", "--no-compile"]
         pip += ["--platform=win_amd64", f"--python-version={version}", "--only-binary=:all:"]

@@ -35,8 +35,8 @@ def make_stub(x265: Path, others: list[Path], folder: Path) -> Path:
     `others` lists pillow-heif's remaining libraries. Exit if they need anything that isn't in `DISPENSABLE`.
     """
     # Some C++ runtime functions are defined in both x265 and libde265. The stub must not shadow libde265's.
-    lacking = _symbols(others, "--undefined-only") - _symbols(others, "--defined-only")
-    functions = lacking & _symbols([x265], "--defined-only")
+    unresolved = _list_symbols(others, "--undefined-only") - _list_symbols(others, "--defined-only")
+    functions = unresolved & _list_symbols([x265], "--defined-only")
     unknown = sorted(name for name in functions if not DISPENSABLE.fullmatch(name))
     if unknown:
         sys.exit(
@@ -56,7 +56,7 @@ def make_stub(x265: Path, others: list[Path], folder: Path) -> Path:
     return stub
 
 
-def _symbols(libraries: list[Path], selection: str) -> set[str]:
+def _list_symbols(libraries: list[Path], selection: str) -> set[str]:
     """Return the unversioned names of the dynamic symbols selected by the given `nm` option."""
     names = set()
     for library in libraries:

@@ -19,8 +19,8 @@ from hypothesis.internal.conjecture import providers
 
 from cloudgrpc.system import clock as program_clock
 from support import migrated_database, row_limit, tiers
-from support.clients.file_transfers import someone
-from support.cluster import Cluster
+from support.clients.file_transfers import new_user
+from support.cluster import LocalCluster
 from support.moved_clock import MovedClock
 from support.processes.environment import clean_environment
 from support.program import DISK, free_port
@@ -28,19 +28,19 @@ from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
 from support.servers.s3 import S3Server
-from support.settings import CACHED, CALM
+from support.settings import CACHED, IDLE
 from support.shared_clusters import SharedCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
     from support.servers.postgres import Database
 
 pytest_plugins = ["support.metadata.fixtures"]
 
-CLUSTERS = pytest.StashKey[list[Cluster]]()
-SHARED_CLUSTERS = pytest.StashKey[dict[Cluster, SharedCluster]]()
+CLUSTERS = pytest.StashKey[list[LocalCluster]]()
+SHARED_CLUSTERS = pytest.StashKey[dict[LocalCluster, SharedCluster]]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
 
@@ -89,7 +89,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     Returning None lets pytest collect the file.
     """
     is_test_file = collection_path.match("test_*.py")
-    if is_test_file and wanted_levels(config) <= tiers.DEFAULT:
+    if is_test_file and get_selected_levels(config) <= tiers.DEFAULT:
         return None if tiers.may_have_default_tests(collection_path.read_text(encoding="utf-8")) else True
     return None
 
@@ -97,31 +97,33 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file at a time. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
-    wanted = wanted_levels(config)
-    chosen = {item: level for item, level in with_levels(items) if level in wanted}
-    config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
+    levels = get_selected_levels(config)
+    selected = {item: level for item, level in assign_levels(items) if level in levels}
+    config.hook.pytest_deselected(items=list(set(items) - set(selected)))
     # Start tests that take half an hour early, so that the other workers aren't left waiting at the end.
     long_files = {
-        item.path for item, level in chosen.items() if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL)
+        item.path
+        for item, level in selected.items()
+        if level in tiers.LONG or item.nodeid.startswith(tiers.MODEL_TEST_PATH)
     }
-    items[:] = sorted(chosen, key=lambda item: item.path not in long_files)
+    items[:] = sorted(selected, key=lambda item: item.path not in long_files)
 
 
-def wanted_levels(config: pytest.Config) -> set[tiers.Level]:
+def get_selected_levels(config: pytest.Config) -> set[tiers.SuiteLevel]:
     has_paths = config.args_source is pytest.Config.ArgsSource.ARGS
-    given = [tier for name, tier in tiers.TIERS.items() if config.getoption(f"--{name}")]
+    requested_tiers = [tier for name, tier in tiers.TIERS.items() if config.getoption(f"--{name}")]
     if has_paths and config.getoption("--soak"):
-        return set(tiers.Level)
-    if given:
-        return {level for tier in given for level in tier.levels}
+        return set(tiers.SuiteLevel)
+    if requested_tiers:
+        return {level for tier in requested_tiers for level in tier.levels}
     if has_paths:
         return tiers.SELECTED_BY_PATH
     if config.getoption("-k") or config.getoption("-m"):
-        return tiers.SELECTED_BY_WORD
+        return tiers.SELECTED_BY_KEYWORD
     return tiers.DEFAULT
 
 
-def with_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.Level]]:
+def assign_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.SuiteLevel]]:
     sampled: set[str] = set()
     for item in items:
         marks = {mark.name for mark in item.iter_markers()}
@@ -129,7 +131,7 @@ def with_levels(items: list[pytest.Item]) -> Iterator[tuple[pytest.Item, tiers.L
         is_sample = "sample" in marks and "soak" not in marks and test not in sampled
         if is_sample:
             sampled.add(test)
-        yield item, tiers.level_of(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
+        yield item, tiers.get_level(test, marks, needs_postgres=needs_postgres(item), is_sample=is_sample)
 
 
 def needs_postgres(item: pytest.Item) -> bool:
@@ -157,7 +159,7 @@ def pytest_runtest_makereport(
 
 
 @pytest.fixture(scope="session", autouse=True)
-def heeded_signals() -> None:
+def reset_ignored_signals() -> None:
     """Make sure that processes started by tests respond to all signals.
 
     The test run may have been started with some signals ignored, for example under nohup or as a script's background
@@ -174,7 +176,7 @@ def heeded_signals() -> None:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def removed_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> None:
+def clean_up_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> None:
     """Remove the temporary folder even if the test run is killed, since clusters leave gigabytes in it."""
     pytestconfig.stash[REAPER].remove_if_killed(tmp_path_factory.getbasetemp())
 
@@ -203,11 +205,11 @@ def tmp_path(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
 @pytest.fixture
 def clock(tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch) -> Iterator[MovedClock]:
     """A movable clock that drives application code in this process, and timers under `asyncio.run`."""
-    real, moved = program_clock.source(), MovedClock(tmp_path_factory.mktemp("clock"))
+    real, moved = program_clock.get_source(), MovedClock(tmp_path_factory.mktemp("clock"))
     monkeypatch.setattr(asyncio.events, "new_event_loop", moved.new_loop)
-    program_clock.use(moved)
+    program_clock.set_source(moved)
     yield moved
-    program_clock.use(real)
+    program_clock.set_source(real)
 
 
 @pytest.fixture(scope="session")
@@ -239,61 +241,61 @@ def s3() -> Iterator[S3Server]:
 
 
 @contextmanager
-def clusters_of(node: pytest.Item | pytest.Module, folder: Path) -> Iterator[Callable[..., Cluster]]:
-    made = node.stash[CLUSTERS] = []
+def cluster_factory(node: pytest.Item | pytest.Module, folder: Path) -> Iterator[Callable[..., LocalCluster]]:
+    clusters = node.stash[CLUSTERS] = []
 
-    def make(*, start: bool = True, **arguments: object) -> Cluster:
-        cluster = Cluster(folder / f"cluster{len(made)}", **arguments)  # type: ignore[arg-type]
-        made.append(cluster)
+    def make(*, start: bool = True, **arguments: object) -> LocalCluster:
+        cluster = LocalCluster(folder / f"cluster{len(clusters)}", **arguments)  # type: ignore[arg-type]
+        clusters.append(cluster)
         return cluster.start() if start else cluster
 
     yield make
-    for cluster in made:
+    for cluster in clusters:
         cluster.close()
 
 
 @pytest.fixture
-def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Callable[..., Cluster]]:
+def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Callable[..., LocalCluster]]:
     """A cluster factory, for example `make_cluster(nodes=3, start=True, upkeep_grace_s=30)`."""
-    with clusters_of(request.node, tmp_path) as make:
+    with cluster_factory(request.node, tmp_path) as make:
         yield make
 
 
 @pytest.fixture(scope="module")
 def make_shared_cluster(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
-) -> Iterator[Callable[..., Cluster]]:
+) -> Iterator[Callable[..., LocalCluster]]:
     """Like `make_cluster`, but the cluster is shared by all the tests in a module."""
-    with clusters_of(request.node, tmp_path_factory.mktemp("shared")) as make:
+    with cluster_factory(request.node, tmp_path_factory.mktemp("shared")) as make:
         yield make
 
 
 @pytest.fixture
-def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """A cluster on SQLite with one gateway, three nodes and two copies of each chunk."""
     return make_cluster()
 
 
-def start_calm_cluster(make_shared_cluster: Callable[..., Cluster], database: Database | None) -> Cluster:
-    return make_shared_cluster(nodes=2, capacity_gb=200, database=database, web_port=free_port(), **CALM, **CACHED)
+def start_idle_cluster(make_shared_cluster: Callable[..., LocalCluster], database: Database | None) -> LocalCluster:
+    return make_shared_cluster(nodes=2, capacity_gb=200, database=database, web_port=free_port(), **IDLE, **CACHED)
 
 
 @pytest.fixture(scope="module")
-def calm(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def idle_cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """A two-node cluster on SQLite with maintenance turned off, shared by the tests in one file.
 
     Clusters are never shared between files, so a file's results can't depend on jobs or data left behind by other
     files.
     """
-    return start_calm_cluster(make_shared_cluster, database=None)
+    return start_idle_cluster(make_shared_cluster, database=None)
 
 
 @pytest.fixture(scope="module")
-def calm_on_postgres(
-    make_shared_cluster: Callable[..., Cluster], postgres: Postgres, migrated_postgres: Database
-) -> Iterator[Cluster]:
+def idle_postgres_cluster(
+    make_shared_cluster: Callable[..., LocalCluster], postgres: Postgres, migrated_postgres: Database
+) -> Iterator[LocalCluster]:
     database = postgres.fresh_database(template=migrated_postgres)
-    with closing(start_calm_cluster(make_shared_cluster, database)) as cluster:
+    with closing(start_idle_cluster(make_shared_cluster, database)) as cluster:
         yield cluster
     postgres.drop(database)
 
@@ -306,7 +308,7 @@ def migrated_postgres(postgres: Postgres) -> Database:
     return database
 
 
-def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
+def get_shared_clusters(request: pytest.FixtureRequest) -> list[SharedCluster]:
     """Return the shared clusters started so far in this file, or an empty list if this test uses none."""
     if "make_shared_cluster" not in request.fixturenames:
         return []
@@ -316,13 +318,13 @@ def shared_clusters_of(request: pytest.FixtureRequest) -> list[SharedCluster]:
 
 
 @pytest.fixture(autouse=True)
-def leaves_nothing_behind(request: pytest.FixtureRequest) -> Iterator[None]:
+def check_for_leftovers(request: pytest.FixtureRequest) -> Iterator[None]:
     """Delete the jobs a test leaves on a shared cluster, and fail the test if it leaves anything else."""
-    for cluster in shared_clusters_of(request):
+    for cluster in get_shared_clusters(request):
         cluster.begin_test()
     yield
-    left = [remainder for cluster in shared_clusters_of(request) for remainder in cluster.end_test()]
-    assert not left, f"the test left this behind on a shared cluster: {', '.join(left)}"
+    leftovers = [remainder for cluster in get_shared_clusters(request) for remainder in cluster.end_test()]
+    assert not leftovers, f"the test left this behind on a shared cluster: {', '.join(leftovers)}"
 
 
 @pytest.fixture(autouse=True)
@@ -334,47 +336,47 @@ def stays_below_row_limit() -> Iterator[None]:
 
 
 @pytest.fixture
-def movable(make_cluster: Callable[..., Cluster]) -> Cluster:
-    """Like `calm`, but with a clock the test can advance. It isn't shared, since time can't be rewound."""
-    return make_cluster(nodes=2, capacity_gb=200, movable=True, web_port=free_port(), **CALM)
+def movable_cluster(make_cluster: Callable[..., LocalCluster]) -> LocalCluster:
+    """Like `idle_cluster`, but with a clock the test can advance. It isn't shared, since time can't be rewound."""
+    return make_cluster(nodes=2, capacity_gb=200, movable=True, web_port=free_port(), **IDLE)
 
 
 @pytest.fixture
-def make_production(make_cluster: Callable[..., Cluster]) -> Callable[..., Cluster]:
+def make_production(make_cluster: Callable[..., LocalCluster]) -> Callable[..., LocalCluster]:
     """A factory for clusters with the production defaults and a movable clock, for scenario tests."""
     return functools.partial(make_cluster, production=True, movable=True)
 
 
 @pytest.fixture
-def production(make_production: Callable[..., Cluster]) -> Cluster:
+def production(make_production: Callable[..., LocalCluster]) -> LocalCluster:
     """A cluster of three nodes with the production defaults and a movable clock."""
     return make_production()
 
 
-@pytest.fixture(params=["calm", "calm_on_postgres"], ids=["sqlite", "postgres"])
-def calm_on_either(request: pytest.FixtureRequest, make_shared_cluster: object) -> Cluster:
-    # `make_shared_cluster` is requested here so that `leaves_nothing_behind` knows during setup that the test uses a
+@pytest.fixture(params=["idle_cluster", "idle_postgres_cluster"], ids=["sqlite", "postgres"])
+def any_db_cluster(request: pytest.FixtureRequest, make_shared_cluster: object) -> LocalCluster:
+    # `make_shared_cluster` is requested here so that `check_for_leftovers` knows during setup that the test uses a
     # shared cluster.
-    cluster: Cluster = request.getfixturevalue(request.param)
+    cluster: LocalCluster = request.getfixturevalue(request.param)
     return cluster
 
 
 @pytest.fixture
-def user(calm: Cluster) -> User:
-    """A new user on the `calm` cluster."""
-    return someone(calm)
+def user(idle_cluster: LocalCluster) -> GrpcUser:
+    """A new user on the `idle_cluster` cluster."""
+    return new_user(idle_cluster)
 
 
 @pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
+def anna(any_db_cluster: LocalCluster) -> GrpcUser:
     """A new user. The test runs once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
+    return new_user(any_db_cluster)
 
 
 @pytest.fixture(scope="module")
-def zoe(calm: Cluster) -> User:
-    """A user on the `calm` cluster, shared by all the tests in a module."""
-    return someone(calm)
+def zoe(idle_cluster: LocalCluster) -> GrpcUser:
+    """A user on the `idle_cluster` cluster, shared by all the tests in a module."""
+    return new_user(idle_cluster)
 
 
 @pytest.fixture(scope="module")

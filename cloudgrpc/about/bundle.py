@@ -18,10 +18,10 @@ from msgspec import Struct
 from cloudgrpc.about.licences import CHECKOUT, Licence, gather, without_x265
 
 FILE = Path(__file__).with_name("bundle.json")
-GIT_S = 5.0
+GIT_TIMEOUT_S = 5.0
 
 
-class Bundle(Struct, frozen=True):
+class BuildInfo(Struct, frozen=True):
     """Information recorded at build time.
 
     `commit` is "" if unknown, and ends with "+" if there were uncommitted changes.
@@ -31,38 +31,38 @@ class Bundle(Struct, frozen=True):
     licences: list[Licence]
 
 
-def bundle() -> Bundle:
+def bundle() -> BuildInfo:
     """Return the information recorded for this build or, in a checkout, its current state."""
     if FILE.is_file():
-        return msgspec.json.decode(FILE.read_bytes(), type=Bundle)
+        return msgspec.json.decode(FILE.read_bytes(), type=BuildInfo)
     if getattr(sys, "frozen", False):
         # This executable was built without bundle.json.
-        return Bundle("", [])
-    return of_this_checkout()
+        return BuildInfo("", [])
+    return from_checkout()
 
 
-def of_this_checkout() -> Bundle:
-    return Bundle(_commit(), gather())
+def from_checkout() -> BuildInfo:
+    return BuildInfo(_get_commit(), gather())
 
 
-def _commit() -> str:
+def _get_commit() -> str:
     if not (CHECKOUT / ".git").exists():
         return ""
     try:
-        commit = _git("rev-parse", "--short=12", "HEAD")
-        return f"{commit}+" if _git("status", "--porcelain", "--untracked-files=no") else commit
+        commit = _run_git("rev-parse", "--short=12", "HEAD")
+        return f"{commit}+" if _run_git("status", "--porcelain", "--untracked-files=no") else commit
     except (OSError, subprocess.SubprocessError):
         return ""
 
 
-def _git(*words: str) -> str:
+def _run_git(*words: str) -> str:
     command = ["git", "-C", str(CHECKOUT), *words]
-    ran = subprocess.run(command, capture_output=True, text=True, check=True, timeout=GIT_S)  # noqa: S603 - all arguments are constants
-    return ran.stdout.strip()
+    result = subprocess.run(command, capture_output=True, text=True, check=True, timeout=GIT_TIMEOUT_S)  # noqa: S603 - all arguments are constants
+    return result.stdout.strip()
 
 
 if __name__ == "__main__":
-    recorded = of_this_checkout()
+    recorded = from_checkout()
     if "--without-x265" in sys.argv:
-        recorded = Bundle(recorded.commit, without_x265(recorded.licences))
+        recorded = BuildInfo(recorded.commit, without_x265(recorded.licences))
     sys.stdout.buffer.write(msgspec.json.format(msgspec.json.encode(recorded)) + b"\n")

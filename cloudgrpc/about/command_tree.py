@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.about.subcommands import Named, first_sentence, second_words, words_of
-from cloudgrpc.terminal.completion_hints import Completes, mark_of
+from cloudgrpc.about.subcommands import Subcommand, first_sentence, iter_role_subcommands, iter_subcommands
+from cloudgrpc.terminal.completion_hints import CompletionKind, get_completion_hint
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -21,18 +21,18 @@ FOLDER = "folder"
 NOTHING = ""
 # What shell completion offers for each kind of argument. It can't offer remote file names, because that would need a
 # running program and a gateway.
-ON_DISK = {
-    Completes.LOCAL: FILE,
-    Completes.LOCAL_FOLDER: FOLDER,
-    Completes.LOCAL_TO_REMOTE: FILE,
-    Completes.SIDE: FILE,
+LOCAL_COMPLETIONS = {
+    CompletionKind.LOCAL: FILE,
+    CompletionKind.LOCAL_FOLDER: FOLDER,
+    CompletionKind.LOCAL_TO_REMOTE: FILE,
+    CompletionKind.SIDE: FILE,
 }
-MANY = (argparse.ZERO_OR_MORE, argparse.ONE_OR_MORE)
-MAY_LACK = (argparse.ZERO_OR_MORE, argparse.OPTIONAL)
+REPEATED_NARGS = (argparse.ZERO_OR_MORE, argparse.ONE_OR_MORE)
+OPTIONAL_NARGS = (argparse.ZERO_OR_MORE, argparse.OPTIONAL)
 
 
 @dataclass(frozen=True)
-class Values:
+class CompletionValues:
     """The values offered by completion: `choices` if set, otherwise names of `kind` (FILE, FOLDER or NOTHING)."""
 
     kind: str = NOTHING
@@ -40,7 +40,7 @@ class Values:
 
 
 @dataclass(frozen=True)
-class Option:
+class CommandOption:
     """A command-line option.
 
     `metavar` is "" if the option takes no value. `may_lack` means that the value is optional, and `may_repeat` that the
@@ -50,24 +50,24 @@ class Option:
     names: tuple[str, ...]
     meaning: str
     metavar: str
-    values: Values
+    values: CompletionValues
     may_lack: bool
     may_repeat: bool
 
 
 @dataclass(frozen=True)
-class Argument:
+class CommandArgument:
     """A positional argument. `may_lack` means it's optional, and `is_many` that it accepts multiple values."""
 
     metavar: str
     meaning: str
-    values: Values
+    values: CompletionValues
     may_lack: bool
     is_many: bool
 
 
 @dataclass(frozen=True)
-class Word:
+class CommandNode:
     """A subcommand at any level.
 
     `path` is the words typed to run it, without "cloudgrpc". `meaning` is a one-line description.
@@ -76,81 +76,89 @@ class Word:
     path: tuple[str, ...]
     meaning: str
     parser: argparse.ArgumentParser
-    options: tuple[Option, ...]
-    arguments: tuple[Argument, ...]
-    words: tuple[Word, ...]
+    options: tuple[CommandOption, ...]
+    arguments: tuple[CommandArgument, ...]
+    words: tuple[CommandNode, ...]
 
     @property
     def name(self) -> str:
         return self.path[-1]
 
-    def all(self) -> Iterator[Word]:
+    def walk(self) -> Iterator[CommandNode]:
         """Yield this subcommand and all subcommands below it."""
         yield self
         for word in self.words:
-            yield from word.all()
+            yield from word.walk()
 
 
-def tree(parser: argparse.ArgumentParser, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> Word:
+def build_tree(
+    parser: argparse.ArgumentParser, extra_parsers: Mapping[tuple[str, str], argparse.ArgumentParser]
+) -> CommandNode:
     """Build the command tree from the top-level parser.
 
-    `further` contains subcommand parsers that aren't part of that parser, keyed by a pair of words such as ("admin",
-    "reset-database").
+    `extra_parsers` contains subcommand parsers that aren't part of that parser, keyed by a pair of words such as
+    ("admin", "reset-database").
     """
-    return _word((), Named("cloudgrpc", "", parser), further)
+    return _build_subtree((), Subcommand("cloudgrpc", "", parser), extra_parsers)
 
 
-def _word(path: tuple[str, ...], named: Named, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> Word:
+def _build_subtree(
+    path: tuple[str, ...], named: Subcommand, extra_parsers: Mapping[tuple[str, str], argparse.ArgumentParser]
+) -> CommandNode:
     """Build the tree for the subcommand at `path`.
 
-    `named` provides its parser and description. `further` contains the subcommand parsers that aren't part of any other
-    parser, keyed by role and name.
+    `named` provides its parser and description. `extra_parsers` contains the subcommand parsers that aren't part of any
+    other parser, keyed by role and name.
     """
     actions = named.parser._actions  # noqa: SLF001 - argparse has no public list of its arguments
 
     # Roles such as `admin` pass the remaining arguments on to separate parsers.
-    passes_rest_on = any(action.nargs == argparse.REMAINDER for action in actions)
-    subcommands = _subcommands_of_role(path[0], further) if passes_rest_on else list(words_of(named.parser))
+    has_remainder = any(action.nargs == argparse.REMAINDER for action in actions)
+    subcommands = (
+        _list_role_subcommands(path[0], extra_parsers) if has_remainder else list(iter_subcommands(named.parser))
+    )
 
     shown = [action for action in actions if _is_shown(action)]
-    options = [_option(action) for action in shown if action.option_strings]
-    arguments = [_argument(action) for action in shown if not action.option_strings]
-    subtrees = [_word((*path, subcommand.name), subcommand, further) for subcommand in subcommands]
-    return Word(path, named.meaning, named.parser, tuple(options), tuple(arguments), tuple(subtrees))
+    options = [_to_option(action) for action in shown if action.option_strings]
+    arguments = [_to_argument(action) for action in shown if not action.option_strings]
+    subtrees = [_build_subtree((*path, subcommand.name), subcommand, extra_parsers) for subcommand in subcommands]
+    return CommandNode(path, named.meaning, named.parser, tuple(options), tuple(arguments), tuple(subtrees))
 
 
-def _subcommands_of_role(role: str, further: Mapping[tuple[str, str], argparse.ArgumentParser]) -> list[Named]:
-    subcommands = list(second_words(role))
-    for (parser_role, name), parser in further.items():
+def _list_role_subcommands(
+    role: str, extra_parsers: Mapping[tuple[str, str], argparse.ArgumentParser]
+) -> list[Subcommand]:
+    subcommands = list(iter_role_subcommands(role))
+    for (parser_role, name), parser in extra_parsers.items():
         if parser_role == role:
-            subcommands.append(Named(name, first_sentence(parser.description), parser))
+            subcommands.append(Subcommand(name, first_sentence(parser.description), parser))
     return subcommands
 
 
 def _is_shown(action: argparse.Action) -> bool:
-    is_for_words = action.nargs in {argparse.REMAINDER, argparse.PARSER}
-    return action.help != argparse.SUPPRESS and not is_for_words
+    is_subcommand = action.nargs in {argparse.REMAINDER, argparse.PARSER}
+    return action.help != argparse.SUPPRESS and not is_subcommand
 
 
-def _option(action: argparse.Action) -> Option:
+def _to_option(action: argparse.Action) -> CommandOption:
     """Describe an argparse option for completion and the man page. `may_lack` means its value is optional."""
-    return Option(
+    return CommandOption(
         tuple(action.option_strings),
         action.help or "",
         "" if action.nargs == 0 else _metavar(action),
-        _values(action),
-        may_lack=action.nargs in MAY_LACK,
+        _get_completion_values(action),
+        may_lack=action.nargs in OPTIONAL_NARGS,
         may_repeat=type(action).__name__ == "_AppendAction",
     )
 
 
-def _argument(action: argparse.Action) -> Argument:
-    return Argument(
+def _to_argument(action: argparse.Action) -> CommandArgument:
+    return CommandArgument(
         _metavar(action),
         action.help or "",
-        _values(action),
-        may_lack=action.nargs in MAY_LACK,
-        is_many=action.nargs in MANY,
+        _get_completion_values(action),
+        may_lack=action.nargs in OPTIONAL_NARGS,
+        is_many=action.nargs in REPEATED_NARGS,
     )
 
 
@@ -160,24 +168,24 @@ def _metavar(action: argparse.Action) -> str:
     return str(action.metavar or action.dest.upper())
 
 
-def _values(action: argparse.Action) -> Values:
+def _get_completion_values(action: argparse.Action) -> CompletionValues:
     """Return what completion offers for an argument: fixed choices, local files, local folders or nothing.
 
     A command can attach a completion hint to an argument: either a tuple of choices or a kind of name. Remote file
     names are never offered, because the script would need a gateway.
     """
-    mark: Any = mark_of(action)
+    hint: Any = get_completion_hint(action)
     if action.choices is not None:
-        return Values(choices=tuple(map(str, action.choices)))
-    if isinstance(mark, tuple):
-        return Values(choices=mark)
+        return CompletionValues(choices=tuple(map(str, action.choices)))
+    if isinstance(hint, tuple):
+        return CompletionValues(choices=hint)
     # The argument is the name of a `cloudgrpc shell` command.
-    if mark is Completes.COMMAND:
-        return Values(choices=tuple(named.name for named in second_words("shell")))
-    return Values(_kind(action) if mark is None else ON_DISK.get(mark, NOTHING))
+    if hint is CompletionKind.COMMAND:
+        return CompletionValues(choices=tuple(named.name for named in iter_role_subcommands("shell")))
+    return CompletionValues(_guess_kind(action) if hint is None else LOCAL_COMPLETIONS.get(hint, NOTHING))
 
 
-def _kind(action: argparse.Action) -> str:
+def _guess_kind(action: argparse.Action) -> str:
     """Return the kind of names to offer for an argument that has no hint from `completion_hints`."""
     if action.metavar == "DIR":
         return FOLDER

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
 
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 TEXTS = Path(__file__).with_name("texts")
-IS_TEXT = re.compile(r"(licen[cs]e|copying|notice|authors|copyright)", re.IGNORECASE)
-NAME = re.compile(r"[A-Za-z0-9._-]+")
+LICENCE_FILE_PATTERN = re.compile(r"(licen[cs]e|copying|notice|authors|copyright)", re.IGNORECASE)
+PACKAGE_NAME_PATTERN = re.compile(r"[A-Za-z0-9._-]+")
 # C libraries and their licences. They're bundled in Python packages (for example, libpq in psycopg2) or are part of the
 # Python runtime in the executable. Each has a file in texts/.
 LIBRARIES = {
@@ -49,7 +49,7 @@ LIBRARIES = {
 DATA = {"unicode-cldr": "Unicode-3.0"}
 # Packages whose wheels contain libraries with a stricter licence than the package declares.
 HEIF_WITHOUT_X265 = "BSD-3-Clause AND LGPL-3.0-or-later"
-STRICTER = {"pillow_heif": f"{HEIF_WITHOUT_X265} AND {LIBRARIES['x265']}"}
+STRICTER_LICENCES = {"pillow_heif": f"{HEIF_WITHOUT_X265} AND {LIBRARIES['x265']}"}
 # Libraries in the web app's bundles.
 SCRIPTS = {
     **dict.fromkeys(["fflate", "hash-wasm", "hucre", "lean-qr", "marked", "numfmt", "preact", "preact-signals"], "MIT"),
@@ -57,7 +57,7 @@ SCRIPTS = {
     "saxen": "MIT",
 }
 # Licences whose full text is needed, because other licence texts refer to them.
-REFERRED = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
+REFERENCED_LICENCES = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
 
 
 class Licence(Struct, frozen=True):
@@ -75,30 +75,32 @@ class Licence(Struct, frozen=True):
 
 def gather() -> list[Licence]:
     """Return the licences for CloudGrpc, Python, required packages, their C libraries and web app libraries."""
-    found = [_own_licence(), _python_licence()]
-    found += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
-    found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
-    found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in DATA.items()]
-    found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
-    found += [Licence(f"{name} (full text)", "", name, _text(TEXTS / f"{name}.txt")) for name in REFERRED]
-    return found
+    licences = [_own_licence(), _python_licence()]
+    licences += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
+    licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
+    licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in DATA.items()]
+    licences += [Licence(name, "", licence, _read_text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
+    licences += [
+        Licence(f"{name} (full text)", "", name, _read_text(TEXTS / f"{name}.txt")) for name in REFERENCED_LICENCES
+    ]
+    return licences
 
 
 def of_the_page() -> str:
     """Return the full licences for the web app and its bundled libraries as a single text."""
     parts = [f"CloudGrpc (MIT)\n\n{_own_licence().text}"]
-    parts += [f"{name} ({licence})\n\n{_text(TEXTS / f'{name}.txt')}" for name, licence in sorted(SCRIPTS.items())]
+    parts += [f"{name} ({licence})\n\n{_read_text(TEXTS / f'{name}.txt')}" for name, licence in sorted(SCRIPTS.items())]
     return f"\n\n{'=' * 72}\n".join(parts)
 
 
 def without_x265(licences: list[Licence]) -> list[Licence]:
     """Return the licences that apply to an executable in which the build has replaced x265."""
     remaining = []
-    for each in licences:
-        if each.name == "pillow_heif":
-            remaining.append(structs.replace(each, licence=HEIF_WITHOUT_X265))
-        elif each.name != "x265":
-            remaining.append(each)
+    for component in licences:
+        if component.name == "pillow_heif":
+            remaining.append(structs.replace(component, licence=HEIF_WITHOUT_X265))
+        elif component.name != "x265":
+            remaining.append(component)
     return remaining
 
 
@@ -108,9 +110,9 @@ def packages() -> Iterator[metadata.Distribution]:
     PyInstaller is included because every executable contains its bootloader.
     """
     seen: set[str] = set()
-    wanted = [*_needed(), "pyinstaller"]
-    while wanted:
-        name = wanted.pop()
+    pending = [*_read_dependencies(), "pyinstaller"]
+    while pending:
+        name = pending.pop()
         key = re.sub(r"[-_.]+", "-", name).lower()
         if key in seen:
             continue
@@ -123,43 +125,49 @@ def packages() -> Iterator[metadata.Distribution]:
         yield package
         # PyInstaller's own dependencies aren't included in the executable.
         if key != "pyinstaller":
-            wanted += _names(package.requires or [])
+            pending += _parse_requirement_names(package.requires or [])
 
 
-def _needed() -> list[str]:
+def _read_dependencies() -> list[str]:
     project = CHECKOUT / "pyproject.toml"
     if project.is_file():
-        return _names(tomllib.loads(project.read_text(encoding="utf-8"))["project"]["dependencies"])
-    return _names(metadata.requires("cloudgrpc") or [])
+        return _parse_requirement_names(tomllib.loads(project.read_text(encoding="utf-8"))["project"]["dependencies"])
+    return _parse_requirement_names(metadata.requires("cloudgrpc") or [])
 
 
-def _names(requirements: Iterable[str]) -> list[str]:
-    required = [each for each in requirements if "extra ==" not in each]
-    return [found[0] for each in required if (found := NAME.match(each))]
+def _parse_requirement_names(requirements: Iterable[str]) -> list[str]:
+    required = [requirement for requirement in requirements if "extra ==" not in requirement]
+    return [match[0] for requirement in required if (match := PACKAGE_NAME_PATTERN.match(requirement))]
 
 
 def _package_licence(package: metadata.Distribution) -> Licence:
     # Match the whole path, because the `licenses` folder also contains texts that are named after bundled libraries.
-    texts = [file for file in package.files or [] if IS_TEXT.search(str(file)) and ".dist-info" in file.parts[0]]
+    texts = [
+        file for file in package.files or [] if LICENCE_FILE_PATTERN.search(str(file)) and ".dist-info" in file.parts[0]
+    ]
     paths = [Path(str(package.locate_file(file))) for file in texts] or TEXTS.glob(f"{package.name}.txt")
-    short_name = STRICTER.get(package.name) or _short_name(package.metadata)
-    return Licence(package.name, package.version, short_name, "\n\n".join(map(_text, paths)))
+    short_name = STRICTER_LICENCES.get(package.name) or _short_name(package.metadata)
+    return Licence(package.name, package.version, short_name, "\n\n".join(map(_read_text, paths)))
 
 
 def _short_name(fields: metadata.PackageMetadata) -> str:
     """Return the short name of a package's licence, from the first metadata field that has one."""
     classifiers = [
-        each.rpartition(":: ")[2] for each in fields.get_all("Classifier") or [] if each.startswith("License ::")
+        value.rpartition(":: ")[2] for value in fields.get_all("Classifier") or [] if value.startswith("License ::")
     ]
-    words = [*(fields.get_all("License-Expression") or []), *(fields.get_all("License") or []), ", ".join(classifiers)]
-    return next((each for each in words if each and "\n" not in each), "see licence text")
+    candidates = [
+        *(fields.get_all("License-Expression") or []),
+        *(fields.get_all("License") or []),
+        ", ".join(classifiers),
+    ]
+    return next((value for value in candidates if value and "\n" not in value), "see licence text")
 
 
 def _own_licence() -> Licence:
     text = CHECKOUT / "LICENSE"
     if not text.is_file():
         return _package_licence(metadata.distribution("cloudgrpc"))
-    return Licence("cloudgrpc", cloudgrpc.__version__, "MIT", _text(text))
+    return Licence("cloudgrpc", cloudgrpc.__version__, "MIT", _read_text(text))
 
 
 def _python_licence() -> Licence:
@@ -167,12 +175,12 @@ def _python_licence() -> Licence:
     version = ".".join(map(str, sys.version_info[:3]))
     # The standard library's folder.
     library = Path(re.__file__).parents[1]
-    debians = Path(f"/usr/share/doc/python{sys.version_info.major}.{sys.version_info.minor}/copyright")
-    for path in (library / "LICENSE.txt", library / "LICENSE", debians):
+    debian_path = Path(f"/usr/share/doc/python{sys.version_info.major}.{sys.version_info.minor}/copyright")
+    for path in (library / "LICENSE.txt", library / "LICENSE", debian_path):
         if path.is_file():
-            return Licence("Python", version, "PSF-2.0", _text(path))
+            return Licence("Python", version, "PSF-2.0", _read_text(path))
     return Licence("Python", version, "PSF-2.0", f"{sys.copyright}\n\nhttps://docs.python.org/3/license.html")
 
 
-def _text(path: Path) -> str:
+def _read_text(path: Path) -> str:
     return path.read_text(encoding="utf-8", errors="replace").strip()

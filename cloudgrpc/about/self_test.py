@@ -25,7 +25,7 @@ from cloudgrpc.client.transfers.folder_download import TreeDownload, tree_into
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import plan
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.core.photos.media import kind_of
+from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.decoder.samples import SAMPLES
 from cloudgrpc.errors import Exit, SelfTestFailed
@@ -115,7 +115,7 @@ class _SelfTest:
         self._gateway = gateway
         self._scratch = scratch
         self._session = Session(gateway, "")
-        self._nodes = _Nodes(cluster.plan.node_ports, secret, cluster.trust)
+        self._nodes = _NodeInspector(cluster.plan.node_ports, secret, cluster.trust)
         self._step = 0
 
     def run(self) -> None:
@@ -124,31 +124,31 @@ class _SelfTest:
         self._upload_folder(source)
         self._upload_big(big)
         self._wait_for_previews(source)
-        self._compare("verified every byte", source, big)
-        lost = self._kill_a_node()
-        self._compare(f"verified every byte again with {lost} down", source, big)
-        self._wait_until_whole(lost)
-        self._compare("verified every byte again", source, big)
+        self._download_and_verify("verified every byte", source, big)
+        lost = self._kill_fullest_node()
+        self._download_and_verify(f"verified every byte again with {lost} down", source, big)
+        self._wait_for_repair(lost)
+        self._download_and_verify("verified every byte again", source, big)
 
     def _enroll(self) -> None:
         """Create the test account through the real sign-in flow, using the code from the demo cluster."""
-        with self._report_step() as figures:
+        with self._report_step() as report:
             email = f"self-test-{secrets.token_hex(4)}@example.com"
             auth = self._gateway.auth
             call = self._gateway.call
             call(auth.SendOTP, pb.SendOTPRequest(email=email))
-            proof = call(auth.VerifyOTP, pb.VerifyOTPRequest(email=email, otp=self._code_for(email)))
+            proof = call(auth.VerifyOTP, pb.VerifyOTPRequest(email=email, otp=self._wait_for_code(email)))
             request = pb.EnrollRequest(email=email, full_name="Self Test", verification_token=proof.verification_token)
             self._session = Session(self._gateway, call(auth.Enroll, request).session_token)
-            figures.append(f"created account {email}")
+            report.append(f"created account {email}")
 
     def _make_files(self) -> tuple[Path, Path]:
         """Copy the program's own files, and create a big file of random bytes. Return both paths."""
         source = self._scratch / "cloudgrpc"
         big = self._scratch / "big.bin"
         # An executable unpacks only libraries into this folder, not the source code. Their sizes vary.
-        own = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
-        shutil.copytree(own, source, ignore=_unwanted)
+        program_folder = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
+        shutil.copytree(program_folder, source, ignore=_list_ignored_files)
         for name, sample in SAMPLES.items():
             (source / name).write_bytes(sample)
         with big.open("wb") as file:
@@ -158,7 +158,7 @@ class _SelfTest:
 
     def _upload_folder(self, source: Path) -> None:
         """Upload the folder of small files like `upload -r`, and report the rate. Raise the first failure."""
-        with self._report_step() as figures:
+        with self._report_step() as report:
             started = time.monotonic()
             outcome = TreeUpload(self._session, Transfers(self._session), Unwatched()).run(
                 plan([source], "/", "", is_recursive=True)
@@ -166,114 +166,114 @@ class _SelfTest:
             for error in outcome.failures:
                 raise error
             rate = outcome.files / (time.monotonic() - started)
-            figures.append(f"uploaded the program's own files: {outcome.files} files at {rate:.0f} files/s")
+            report.append(f"uploaded the program's own files: {outcome.files} files at {rate:.0f} files/s")
 
     def _upload_big(self, big: Path) -> None:
-        with self._report_step() as figures:
+        with self._report_step() as report:
             started = time.monotonic()
             Transfers(self._session).upload_file(big)
-            figures.append(f"uploaded {format_size(BIG_BYTES)} at {_speed(BIG_BYTES, started)}")
+            report.append(f"uploaded {format_size(BIG_BYTES)} at {_format_speed(BIG_BYTES, started)}")
 
     def _wait_for_previews(self, source: Path) -> None:
         """Wait until the gateway has generated a preview for each uploaded image and PDF. Raises: SelfTestFailed."""
-        with self._report_step() as figures:
+        with self._report_step() as report:
             deadline = time.monotonic() + PREVIEWS_S
-            pictures = [path for path in source.rglob("*") if kind_of(path.name, "")]
+            pictures = [path for path in source.rglob("*") if detect_kind(path.name, "")]
             for path in pictures:
-                state = self._stored(path).media.state
+                state = self._get_remote_file(path).media.state
                 while state == "waiting" and time.monotonic() < deadline:
                     time.sleep(LOOK_S)
-                    state = self._stored(path).media.state
+                    state = self._get_remote_file(path).media.state
                 if state != "ready":
                     raise SelfTestFailed(reason=f"no preview was generated for {path.name}")
-            figures.append(f"generated previews for {len(pictures)} images and PDFs")
+            report.append(f"generated previews for {len(pictures)} images and PDFs")
 
-    def _stored(self, path: Path) -> pb.FileEntry:
+    def _get_remote_file(self, path: Path) -> pb.FileEntry:
         request = pb.ResolvePathRequest(session_token=self._session.token, path=f"/{path.relative_to(self._scratch)}")
         return self._session.call(self._gateway.files.ResolvePath, request).file
 
-    def _compare(self, words: str, source: Path, big: Path) -> None:
+    def _download_and_verify(self, words: str, source: Path, big: Path) -> None:
         """Download the folder like `download -r`, then the big file, and compare both with the originals.
 
         `words` describes the step in the report. Only the transfers are timed.
 
         Raises: SelfTestFailed.
         """
-        with self._report_step() as figures, tempfile.TemporaryDirectory(dir=self._scratch) as folder:
-            back = Path(folder)
+        with self._report_step() as report, tempfile.TemporaryDirectory(dir=self._scratch) as folder:
+            downloads = Path(folder)
             places = Places(self._session, WorkingFolder())
             transfers = Transfers(self._session)
             started = time.monotonic()
-            tree = tree_into(places, [places.find(f"/{source.name}")], back)
+            tree = tree_into(places, [places.find(f"/{source.name}")], downloads)
             outcome = TreeDownload(transfers, Unwatched()).run(tree)
             for error in outcome.failures:
                 raise error
             rate = outcome.files / (time.monotonic() - started)
             started = time.monotonic()
-            transfers.download_file(self._stored(big).file_id, back / big.name)
-            speed = _speed(BIG_BYTES, started)
+            transfers.download_file(self._get_remote_file(big).file_id, downloads / big.name)
+            speed = _format_speed(BIG_BYTES, started)
             for path in filter(Path.is_file, [big, *source.rglob("*")]):
                 name = path.relative_to(self._scratch)
-                if not (back / name).is_file() or not filecmp.cmp(path, back / name, shallow=False):
+                if not (downloads / name).is_file() or not filecmp.cmp(path, downloads / name, shallow=False):
                     raise SelfTestFailed(reason=f"the downloaded copy of /{name} doesn't match the original")
-            figures.append(f"downloaded and {words}: {rate:.0f} files/s, large file at {speed}")
+            report.append(f"downloaded and {words}: {rate:.0f} files/s, large file at {speed}")
 
-    def _kill_a_node(self) -> str:
+    def _kill_fullest_node(self) -> str:
         """Kill the node that stores the most chunks, and return its name.
 
         Every chunk must already be fully replicated (COPIES), or later steps would fail for an unrelated reason.
 
         Raises: SelfTestFailed.
         """
-        with self._report_step() as figures:
-            held = self._nodes.chunks()
-            short = [chunk for chunk, count in _count(held).items() if count < COPIES]
-            if short:
-                raise SelfTestFailed(reason=f"{len(short)} chunks have fewer than {COPIES} copies")
-            fullest = max(held, key=lambda name: len(held[name]))
+        with self._report_step() as report:
+            chunks_by_node = self._nodes.chunks()
+            under_replicated = [chunk for chunk, count in _count_copies(chunks_by_node).items() if count < COPIES]
+            if under_replicated:
+                raise SelfTestFailed(reason=f"{len(under_replicated)} chunks have fewer than {COPIES} copies")
+            fullest = max(chunks_by_node, key=lambda name: len(chunks_by_node[name]))
             self._cluster.nodes[fullest].kill()
-            figures.append(f"killed {fullest} with SIGKILL: {len(held[fullest])} copies lost")
+            report.append(f"killed {fullest} with SIGKILL: {len(chunks_by_node[fullest])} copies lost")
         return fullest
 
-    def _wait_until_whole(self, lost: str) -> None:
+    def _wait_for_repair(self, lost: str) -> None:
         """Wait until repair has fully replicated every chunk again (COPIES), without the killed node `lost`.
 
         `known` contains every chunk that the nodes listed before the kill.
 
         Raises: SelfTestFailed after REPAIR_S.
         """
-        with self._report_step() as figures:
+        with self._report_step() as report:
             started = time.monotonic()
-            wanted = self._nodes.known
+            chunk_ids = self._nodes.known
             self._nodes.forget(lost)
-            while missing := sum(count < COPIES for count in self._nodes.counts(wanted).values()):
+            while missing := sum(count < COPIES for count in self._nodes.counts(chunk_ids).values()):
                 if time.monotonic() - started > REPAIR_S:
                     raise SelfTestFailed(reason=f"{missing} lost copies weren't restored within {REPAIR_S:.0f} s")
                 time.sleep(LOOK_S)
             seconds = time.monotonic() - started
-            figures.append(f"all {len(wanted)} chunks are back to {COPIES} copies after {seconds:.0f} s")
+            report.append(f"all {len(chunk_ids)} chunks are back to {COPIES} copies after {seconds:.0f} s")
 
-    def _code_for(self, email: str) -> str:
+    def _wait_for_code(self, email: str) -> str:
         """Return the sign-in code for an email address from the demo cluster's queue of codes."""
         deadline = time.monotonic() + CODE_S
         while True:
             try:
-                asked, code = self._cluster.codes.get(timeout=max(0.0, deadline - time.monotonic()))
+                recipient, code = self._cluster.codes.get(timeout=max(0.0, deadline - time.monotonic()))
             except queue.Empty:
                 raise SelfTestFailed(reason=f"no sign-in code arrived for {email} within {CODE_S:.0f} s") from None
-            if asked == email:
+            if recipient == email:
                 return code
 
     @contextmanager
     def _report_step(self) -> Iterator[list[str]]:
         """Print a numbered step when the block exits. The block appends the text to print to the yielded list."""
         self._step += 1
-        figures: list[str] = []
-        yield figures
-        print(f"{self._step:2}. {', '.join(figures)}", flush=True)
+        report: list[str] = []
+        yield report
+        print(f"{self._step:2}. {', '.join(report)}", flush=True)
 
 
-class _Nodes:
+class _NodeInspector:
     """Asks the nodes directly which chunks they store."""
 
     def __init__(self, ports: dict[str, int], secret: AnySecret, trust: Trust | None) -> None:
@@ -287,45 +287,45 @@ class _Nodes:
         del self._ports[name]
 
     def chunks(self) -> dict[str, set[str]]:
-        held = {name: self._listed(name, port) for name, port in self._ports.items()}
-        self.known.update(*held.values())
-        return held
+        chunks_by_node = {name: self._list_node_chunks(name, port) for name, port in self._ports.items()}
+        self.known.update(*chunks_by_node.values())
+        return chunks_by_node
 
     def counts(self, wanted: set[str]) -> Counter[str]:
-        counts = _count(self.chunks())
+        counts = _count_copies(self.chunks())
         return Counter({chunk: counts[chunk] for chunk in wanted})
 
-    def _listed(self, name: str, port: int) -> set[str]:
+    def _list_node_chunks(self, name: str, port: int) -> set[str]:
         """Return the IDs of all chunks on a node, authenticating with the cluster secret as a gateway does."""
-        with self._channel(name, rpc.address("127.0.0.1", port)) as channel:
+        with self._open_channel(name, rpc.address("127.0.0.1", port)) as channel:
             stub = NodeServiceStub(channel)
             token = ""
-            found: set[str] = set()
+            chunk_ids: set[str] = set()
             while True:
                 request = pb.ListChunksRequest(node_id=name, page_size=10_000, page_token=token)
                 try:
                     page = stub.ListChunks(request, timeout=CODE_S, metadata=((rpc.SECRET_KEY, self._secret.current),))
                 except grpc.RpcError as failure:
                     raise rpc.error_of(cast("grpc.Call", failure), name) from failure
-                found.update(page.chunk_ids)
+                chunk_ids.update(page.chunk_ids)
                 token = page.next_page_token
                 if not token:
-                    return found
+                    return chunk_ids
 
-    def _channel(self, name: str, address: str) -> grpc.Channel:
+    def _open_channel(self, name: str, address: str) -> grpc.Channel:
         if self._trust is None:
             return grpc.insecure_channel(address, options=rpc.CHANNEL_OPTIONS)
         options = [*rpc.CHANNEL_OPTIONS, rpc.as_named(node_identity(name).host)]
         return grpc.secure_channel(address, rpc.channel_credentials(self._trust.gateway), options=options)
 
 
-def _count(held: dict[str, set[str]]) -> Counter[str]:
-    return Counter(chunk for chunks in held.values() for chunk in chunks)
+def _count_copies(chunks_by_node: dict[str, set[str]]) -> Counter[str]:
+    return Counter(chunk for chunks in chunks_by_node.values() for chunk in chunks)
 
 
-def _speed(size: int, started: float) -> str:
+def _format_speed(size: int, started: float) -> str:
     return f"{format_size(int(size / (time.monotonic() - started)))}/s"
 
 
-def _unwanted(folder: str, names: list[str]) -> list[str]:
+def _list_ignored_files(folder: str, names: list[str]) -> list[str]:
     return [name for name in names if name == "__pycache__" or Path(folder, name).stat().st_size > SMALL_BYTES]

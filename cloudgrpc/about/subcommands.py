@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 # Creating the shell's commands requires a gateway address, but nothing connects to it.
-NOWHERE = "127.0.0.1:1"
+DUMMY_ADDRESS = "127.0.0.1:1"
 
 
 @dataclass(frozen=True)
-class Named:
+class Subcommand:
     """A subcommand and its parser. `meaning` is a one-line description."""
 
     name: str
@@ -33,7 +33,7 @@ class Named:
     parser: argparse.ArgumentParser
 
 
-def second_words(role: str) -> Iterator[Named]:
+def iter_role_subcommands(role: str) -> Iterator[Subcommand]:
     """Yield the subcommands of admin, certs, secrets, shell or pay.
 
     A role is the first word of the command line. Shell commands only exist on a shell object, so this creates one with
@@ -42,32 +42,32 @@ def second_words(role: str) -> Iterator[Named]:
     if role == "admin":
         yield from _admin_subcommands()
     elif role == "certs":
-        yield from words_of(certs_role.build_parser())
+        yield from iter_subcommands(certs_role.build_parser())
     elif role == "secrets":
-        yield from words_of(secrets_role.build_parser())
+        yield from iter_subcommands(secrets_role.build_parser())
     else:
-        with Gateway(NOWHERE) as gateway:
+        with Gateway(DUMMY_ADDRESS) as gateway:
             commands = Shell(gateway, SessionStore(Path())).commands
             if role == "pay":
-                yield from words_of(commands["pay"].parser)
+                yield from iter_subcommands(commands["pay"].parser)
             else:
                 for name, command in commands.items():
-                    yield Named(name, command.summary.rstrip("."), command.parser)
+                    yield Subcommand(name, command.summary.rstrip("."), command.parser)
 
 
-def words_of(parser: argparse.ArgumentParser) -> Iterator[Named]:
+def iter_subcommands(parser: argparse.ArgumentParser) -> Iterator[Subcommand]:
     """Yield the subcommands of a parser."""
     for action in parser._actions:  # noqa: SLF001 - argparse has no public list of its subcommands
         if isinstance(action, argparse._SubParsersAction):  # noqa: SLF001 - argparse has no public type for them
-            meanings = {each.dest: each.help or "" for each in action._choices_actions}  # noqa: SLF001 - argparse has no public list of their descriptions
-            for name, each in action.choices.items():
-                yield Named(name, first_sentence(meanings.get(name)), each)
+            descriptions = {choice.dest: choice.help or "" for choice in action._choices_actions}  # noqa: SLF001 - argparse has no public list of their descriptions
+            for name, choice in action.choices.items():
+                yield Subcommand(name, first_sentence(descriptions.get(name)), choice)
 
 
-def _admin_subcommands() -> Iterator[Named]:
+def _admin_subcommands() -> Iterator[Subcommand]:
     for name, module in SUBCOMMANDS.items():
         parser = importlib.import_module(module).parser_of(name)
-        yield Named(name, first_sentence(parser.description), parser)
+        yield Subcommand(name, first_sentence(parser.description), parser)
 
 
 def first_sentence(text: str | None) -> str:

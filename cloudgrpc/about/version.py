@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.bundle import Bundle, bundle
+from cloudgrpc.about.bundle import BuildInfo, bundle
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema_steps
 from cloudgrpc.meta.database import inspection
@@ -25,35 +25,45 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 # Packages whose versions are useful in bug reports.
-PARTS = ("grpcio", "protobuf", "cryptography", "peewee", "psycopg2-binary", "msgspec", "uvloop", "cmd2", "textual")
+REPORTED_PACKAGES = (
+    "grpcio",
+    "protobuf",
+    "cryptography",
+    "peewee",
+    "psycopg2-binary",
+    "msgspec",
+    "uvloop",
+    "cmd2",
+    "textual",
+)
 CONNECT_S = 2
 RULE = "=" * 79
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> None:
     """Print the version, components and schemas, or the licences. `bundle` provides the build information."""
-    made = bundle()
+    build = bundle()
     if args.licences:
-        _show_licences(made.licences, is_json=args.json)
+        _print_licences(build.licences, is_json=args.json)
         return
-    facts = _facts(made) | {"schema": _schema(load)}
+    info = _collect_versions(build) | {"schema": _read_schema_info(load)}
     if args.json:
-        print_json(facts)
+        print_json(info)
     else:
-        _show(facts)
+        _print_versions(info)
 
 
-def _facts(made: Bundle) -> dict[str, object]:
+def _collect_versions(build: BuildInfo) -> dict[str, object]:
     """Return the program and component versions. Unknown values are null in JSON and omitted from text."""
     import ssl
 
     from cryptography.hazmat.backends.openssl import backend
 
-    versions = {each.name.lower(): each.version for each in made.licences}
+    versions = {item.name.lower(): item.version for item in build.licences}
     is_frozen = bool(getattr(sys, "frozen", False))
     return {
         "version": __version__,
-        "commit": made.commit or None,
+        "commit": build.commit or None,
         "form": "executable" if is_frozen else "source",
         "place": sys.executable if is_frozen else str(Path(__file__).parents[1]),
         "python": platform.python_version(),
@@ -63,50 +73,57 @@ def _facts(made: Bundle) -> dict[str, object]:
             "OpenSSL": backend.openssl_version_text().removeprefix("OpenSSL "),
             "Python's OpenSSL": ssl.OPENSSL_VERSION.removeprefix("OpenSSL "),
         },
-        "packages": {name: versions[name] for name in PARTS if name in versions},
+        "packages": {name: versions[name] for name in REPORTED_PACKAGES if name in versions},
     }
 
 
-def _schema(load: Callable[[], Config]) -> dict[str, object]:
+def _read_schema_info(load: Callable[[], Config]) -> dict[str, object]:
     """Return the latest migration this program knows ("known") and the last one in the database ("here").
 
     "database" describes the configured database, and "server" is the PostgreSQL version. If the settings or the
     database can't be read, the reason is returned in "fault" instead of being raised. `cloudgrpc upgrade` reads these
     keys from other releases.
     """
-    versions: dict[str, object] = {"known": schema_steps.known()[-1], "database": None, "here": None, "server": None}
+    versions: dict[str, object] = {
+        "known": schema_steps.list_names()[-1],
+        "database": None,
+        "here": None,
+        "server": None,
+    }
     try:
         config = load()
         versions["database"] = db.describe(config.database, config.data_folder)
         path = config.data_folder / db.SQLITE_FILE
         if config.database.host:
-            versions["server"], steps = inspection.postgres_steps(config.database, CONNECT_S)
+            versions["server"], steps = inspection.read_postgres_migrations(config.database, CONNECT_S)
         else:
-            steps = inspection.sqlite_steps(path) if path.exists() else []
+            steps = inspection.read_sqlite_migrations(path) if path.exists() else []
     except CloudError as error:
         return versions | {"fault": str(error)}
     return versions | {"here": steps[-1] if steps else None}
 
 
-def _show(facts: dict[str, object]) -> None:
-    """Print the version, followed by a two-column table of the data from `_facts` and `_schema`."""
+def _print_versions(facts: dict[str, object]) -> None:
+    """Print the version, followed by a two-column table of the data from `_collect_versions` and
+    `_read_schema_info`.
+    """
     commit = f", commit {facts['commit']}" if facts["commit"] else ""
     rows = [("", f"cloudgrpc {facts['version']}{commit}"), ("running as", f"{facts['form']}, {facts['place']}")]
     rows += [("Python", f"{facts['python']} on {facts['platform']}")]
     for group in ("engines", "packages"):
-        named = facts[group]
-        assert isinstance(named, dict)  # noqa: S101 - `_facts` always returns it as a dict
-        rows += list(named.items())
+        components = facts[group]
+        assert isinstance(components, dict)  # noqa: S101 - `_collect_versions` always returns it as a dict
+        rows += list(components.items())
     versions = facts["schema"]
-    assert isinstance(versions, dict)  # noqa: S101 - `_schema` always returns a dict
+    assert isinstance(versions, dict)  # noqa: S101 - `_read_schema_info` always returns a dict
     rows += [("schema", f"{versions['known']} (latest supported by this version)")]
-    rows += [("database", _database_words(versions))]
+    rows += [("database", _describe_database(versions))]
     width = max(len(name) for name, _ in rows) + 2
-    for name, words in rows:
-        print(f"  {name:<{width}}{words}" if name else words)
+    for name, text in rows:
+        print(f"  {name:<{width}}{text}" if name else text)
 
 
-def _database_words(versions: dict[str, object]) -> str:
+def _describe_database(versions: dict[str, object]) -> str:
     if "fault" in versions:
         return str(versions["fault"])
     server = f", server {versions['server']}" if versions["server"] else ""
@@ -114,17 +131,17 @@ def _database_words(versions: dict[str, object]) -> str:
     return f"{versions['database']}{server}: {step}"
 
 
-def _show_licences(licences: list[Licence], *, is_json: bool) -> None:
+def _print_licences(licences: list[Licence], *, is_json: bool) -> None:
     if is_json:
-        print_json([{name: getattr(each, name) for name in each.__struct_fields__} for each in licences])
+        print_json([{name: getattr(item, name) for name in item.__struct_fields__} for item in licences])
         return
-    width = max((len(_titled(each)) for each in licences), default=0) + 2
+    width = max((len(_format_title(item)) for item in licences), default=0) + 2
     print("This program includes the following software. The full licence texts follow the list.\n")
-    for each in licences:
-        print(f"  {_titled(each):<{width}}{each.licence}")
-    for each in licences:
-        print(f"\n{RULE}\n{_titled(each)}: {each.licence}\n{RULE}\n\n{each.text}")
+    for item in licences:
+        print(f"  {_format_title(item):<{width}}{item.licence}")
+    for item in licences:
+        print(f"\n{RULE}\n{_format_title(item)}: {item.licence}\n{RULE}\n\n{item.text}")
 
 
-def _titled(licence: Licence) -> str:
+def _format_title(licence: Licence) -> str:
     return f"{licence.name} {licence.version}".strip()

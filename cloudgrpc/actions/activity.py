@@ -19,26 +19,26 @@ if TYPE_CHECKING:
 CHECK_INTERVAL_S = 2.0
 
 # How long the cluster counts as active after a change, since one task's result often creates work for another.
-ACTIVE_S = 30.0
+ACTIVE_WINDOW_S = 30.0
 
 # A longer gap between checks means the machine was suspended or its clock was changed, so a lot of work may be due.
-GAP_US = 60_000_000
+MAX_CHECK_GAP_US = 60_000_000
 
 
-class Activity:
+class ActivityMonitor:
     """Tracks whether the cluster is active. `wakes` counts the changes detected so far."""
 
     def __init__(self, database: Database, round_s: float) -> None:
         self.interval_s = min(CHECK_INTERVAL_S, round_s)
         self.wakes = 0
         self._db = database
-        self._sample = activity.Sample()
+        self._sample = activity.ActivitySample()
         self._changed_at = 0
         self._quiet_checks = 0
 
     @property
     def is_active(self) -> bool:
-        return self._quiet_checks * self.interval_s < ACTIVE_S
+        return self._quiet_checks * self.interval_s < ACTIVE_WINDOW_S
 
     def idle_since(self) -> int | None:
         """Return the database time of the last change, or None while the cluster is active."""
@@ -58,7 +58,10 @@ class Activity:
         except DatabaseUnavailable:
             self.wake()
             return
-        if sample.fingerprint != self._sample.fingerprint or abs(sample.read_at - self._sample.read_at) > GAP_US:
+        if (
+            sample.fingerprint != self._sample.fingerprint
+            or abs(sample.read_at - self._sample.read_at) > MAX_CHECK_GAP_US
+        ):
             self._changed_at = sample.read_at
             self.wake()
         else:

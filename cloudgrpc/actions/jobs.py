@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import jobs
-from cloudgrpc.core.monitoring.concerns import Concern, JobsFailing, JobsGivenUp
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, JobsFailing, JobsGivenUp
 from cloudgrpc.errors import CloudError, DatabaseUnavailable, DataLost, Limit, NotNow, Unavailable
 from cloudgrpc.meta.jobs import queue
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.jobs import JobKind
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.jobs.queue import Attempt, FailureCount
+    from cloudgrpc.meta.jobs.queue import FailureCount, JobAttempt
 
 RENEWALS_PER_LEASE = 4
 
@@ -36,7 +36,7 @@ class Jobs:
     @contextlib.asynccontextmanager
     async def running(
         self,
-        attempt: Attempt,
+        attempt: JobAttempt,
         *,
         check: Callable[[], Awaitable[None]] | None = None,
         counts_faults: bool = True,
@@ -48,7 +48,7 @@ class Jobs:
         error from it only postpones the job. If `counts_faults` is False, errors don't count towards giving up on the
         job.
         """
-        renewing = asyncio.create_task(self._renew(attempt))
+        renewal_task = asyncio.create_task(self._renew(attempt))
         has_begun = False
         try:
             if check:
@@ -60,35 +60,35 @@ class Jobs:
             await self._record(partial(queue.postpone, attempt, delay_us=0))
             raise
         except Exception as error:
-            await self._record(_outcome_of(attempt, error, has_begun=has_begun, counts_faults=counts_faults))
+            await self._record(_update_for_error(attempt, error, has_begun=has_begun, counts_faults=counts_faults))
             raise
         finally:
-            renewing.cancel()
+            renewal_task.cancel()
 
     async def run_due(self, kind: JobKind, do: Callable[[str], Awaitable[None]]) -> None:
         """Call `do` with the subject of each due job. The callback must remove or reschedule the job."""
         account_id = ""
-        while due := await self._db.read(queue.next_due, kind, account_id):
+        while due := await self._db.read(queue.find_next_due, kind, account_id):
             account_id = due.account_id
-            if attempt := await self._db.run(queue.take, kind, due.subject):
+            if attempt := await self._db.run(queue.claim, kind, due.subject):
                 async with self.running(attempt):
                     await do(due.subject)
 
-    async def tidy(self) -> None:
+    async def clean_up(self) -> None:
         """Delete the jobs that were given up more than a day ago."""
         while await self._db.read(queue.has_outdated):
             await self._db.run(queue.delete_outdated)
 
-    async def concerns(self) -> list[Concern]:
+    async def concerns(self) -> list[AdminWarning]:
         """Return warnings about jobs that were given up within the last day and jobs that keep failing."""
-        concerns: list[Concern] = []
-        if given_up := await self._db.read(queue.given_up):
-            concerns.append(JobsGivenUp(count=_total(given_up), details=_details(given_up)))
-        if failing := await self._db.read(queue.failing):
-            concerns.append(JobsFailing(count=_total(failing), details=_details(failing)))
-        return concerns
+        warnings: list[AdminWarning] = []
+        if given_up := await self._db.read(queue.count_given_up):
+            warnings.append(JobsGivenUp(count=_count_jobs(given_up), details=_describe_failures(given_up)))
+        if failing := await self._db.read(queue.count_failing):
+            warnings.append(JobsFailing(count=_count_jobs(failing), details=_describe_failures(failing)))
+        return warnings
 
-    async def _renew(self, attempt: Attempt) -> None:
+    async def _renew(self, attempt: JobAttempt) -> None:
         interval_s = attempt.kind.lease_us / 1_000_000 / RENEWALS_PER_LEASE
         while True:
             await asyncio.sleep(interval_s)
@@ -100,15 +100,17 @@ class Jobs:
             await self._db.run(change)
 
 
-def _total(groups: Sequence[FailureCount]) -> int:
+def _count_jobs(groups: Sequence[FailureCount]) -> int:
     return sum(group.count for group in groups)
 
 
-def _details(groups: Sequence[FailureCount]) -> str:
+def _describe_failures(groups: Sequence[FailureCount]) -> str:
     return ", ".join(f"{group.count} {group.kind} ({group.reason})" for group in groups)
 
 
-def _outcome_of(attempt: Attempt, error: Exception, *, has_begun: bool, counts_faults: bool) -> Callable[[], None]:
+def _update_for_error(
+    attempt: JobAttempt, error: Exception, *, has_begun: bool, counts_faults: bool
+) -> Callable[[], None]:
     """Return the queue update to apply after an attempt fails with this error."""
     is_transient = isinstance(error, TRANSIENT_ERRORS)
     if is_transient and not has_begun:

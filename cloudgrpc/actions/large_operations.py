@@ -23,7 +23,7 @@ from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps
 from cloudgrpc.meta.jobs import continuations
 from cloudgrpc.meta.jobs.continuations import Step
 from cloudgrpc.meta.links import links
-from cloudgrpc.system.turns import Turns
+from cloudgrpc.system.fair_semaphore import FairSemaphore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.folder_copies import Draft, FolderCopy
-    from cloudgrpc.meta.files.tree import Limits
+    from cloudgrpc.meta.files.tree import DriveLimits
 
 T = TypeVar("T")
 
@@ -41,10 +41,10 @@ MAX_CONCURRENT_COPIES_PER_ACCOUNT = 1
 
 
 class LargeOperations:
-    def __init__(self, database: Database, limits: Limits, job_runner: Jobs) -> None:
+    def __init__(self, database: Database, limits: DriveLimits, job_runner: Jobs) -> None:
         self._db = database
         self._jobs = job_runner
-        self._copies = Turns(MAX_CONCURRENT_COPIES, MAX_CONCURRENT_COPIES_PER_ACCOUNT)
+        self._copies = FairSemaphore(MAX_CONCURRENT_COPIES, MAX_CONCURRENT_COPIES_PER_ACCOUNT)
         self._steps: dict[Step, Callable[..., None]] = {
             Step.DISABLE_KEY_LINKS: links.continue_ending_key_links,
             Step.ERASE_ACCOUNT: closed_accounts.erase_contents,

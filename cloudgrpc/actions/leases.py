@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.db import Database
 
-LEASE = "upkeep"
+MAINTENANCE_LEASE = "upkeep"
 
 
 class Leases:
@@ -47,10 +47,10 @@ class Leases:
             # unreachable database would be delayed by one timeout for each of the other tasks.
             if self._last_failure and self._last_failure is not earlier_failure:
                 raise self._last_failure
-            moment = clock.monotonic()
-            if moment >= self._known_until_s:
+            now_s = clock.monotonic()
+            if now_s >= self._known_until_s:
                 await self._renew()
-                self._known_until_s = moment + self._round_s
+                self._known_until_s = now_s + self._round_s
             return name in self._held
 
     async def _renew(self) -> None:
@@ -60,7 +60,7 @@ class Leases:
         self._failed_writes = self._db.failed_writes
         span_us = lease_us(self._round_s)
         try:
-            held = await self._db.run(nodes.hold_leases, self._names, self._holder, span_us, must_write=must_write)
+            held = await self._db.run(nodes.acquire_leases, self._names, self._holder, span_us, must_write=must_write)
         except DatabaseUnavailable as error:
             self._last_failure = error
             self.failed_s = clock.monotonic()

@@ -29,7 +29,7 @@ def read_token(token: str, *shape: type) -> Any:
         values = None
     if (
         not isinstance(values, list)
-        or [type(one) for one in values] != list(shape)
+        or [type(value) for value in values] != list(shape)
         or not all(map(_can_be_stored, values))
     ):
         raise InvalidField(field="page_token", reason="must come from a previous list response")

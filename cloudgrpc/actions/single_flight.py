@@ -24,7 +24,7 @@ class SingleFlight(Generic[T]):
         self._seconds = seconds
         self._running: asyncio.Task[T] | None = None
 
-    async def ask(self) -> T:
+    async def get_result(self) -> T:
         """Return the result of the call in progress, starting a new call if there isn't one.
 
         Raises: TimeoutError, and anything that `work` raises.

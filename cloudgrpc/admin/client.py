@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.client import paging
-from cloudgrpc.client.payments import named
+from cloudgrpc.client.payments import find_by_prefix
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -52,7 +52,7 @@ class PaymentFilter:
 
 
 @dataclass(frozen=True)
-class Start:
+class EventStreamStart:
     """Where an event stream starts: after the event `after_id`, or at the RFC 3339 timestamp `since`."""
 
     after_id: int | None = None
@@ -60,7 +60,7 @@ class Start:
 
 
 @dataclass(frozen=True)
-class Kinds:
+class EventSelection:
     """A filter for events.
 
     In `types`, a prefix such as "node." matches every type that starts with it. An empty `types` matches all types, and
@@ -112,7 +112,9 @@ class AdminClient:
         request = pb.ReclaimSpaceRequest(admin_key=self._key, dry_run=dry_run, until_us=until_us)
         return self._gateway.call(self._admin.ReclaimSpace, request, RECLAIM_TIMEOUT_S)
 
-    def events(self, kinds: Kinds, start: Start, stop_at_end: bool = False) -> Iterator[pb.SystemEvent]:
+    def events(
+        self, kinds: EventSelection, start: EventStreamStart, stop_at_end: bool = False
+    ) -> Iterator[pb.SystemEvent]:
         """Yield past events in order, then wait for new ones unless `stop_at_end` is set."""
         request = pb.StreamEventsRequest(
             admin_key=self._key,
@@ -124,17 +126,17 @@ class AdminClient:
         )
         return self._gateway.stream(self._admin.StreamSystemEvents, request)
 
-    def last_events(self, kinds: Kinds, limit: int) -> list[pb.SystemEvent]:
+    def last_events(self, kinds: EventSelection, limit: int) -> list[pb.SystemEvent]:
         """Return the latest `limit` events that match the filter, oldest first."""
-        newest = self.status().last_event_id
-        back = limit
+        latest_id = self.status().last_event_id
+        window = limit
         while True:
             # The ID range includes events that don't match the filter, so widen it until there are enough matches.
-            after_id = max(0, newest - back)
-            found = deque(self.events(kinds, Start(after_id), stop_at_end=True), limit)
-            if len(found) >= limit or not after_id:
-                return list(found)
-            back *= 8
+            after_id = max(0, latest_id - window)
+            events = deque(self.events(kinds, EventStreamStart(after_id), stop_at_end=True), limit)
+            if len(events) >= limit or not after_id:
+                return list(events)
+            window *= 8
 
     def check(self) -> Iterator[pb.CheckClusterResponse]:
         return self._gateway.stream(self._admin.CheckCluster, pb.CheckClusterRequest(admin_key=self._key))
@@ -180,18 +182,20 @@ class AdminClient:
 
         Raises: GatewayNotEmpty, NotRestored, BackupUnreadable, and anything that `pieces` raises.
         """
-        faults: list[Exception] = []
+        errors: list[Exception] = []
         try:
-            return self._admin.RestoreMetadata(self._restoring(pieces, faults, is_later), timeout=RESTORE_TIMEOUT_S)
+            return self._admin.RestoreMetadata(
+                self._restore_requests(pieces, errors, is_later), timeout=RESTORE_TIMEOUT_S
+            )
         except grpc.RpcError as failure:
-            if faults:
-                raise faults[0] from failure
+            if errors:
+                raise errors[0] from failure
             raise self._gateway.error_of(failure) from failure
 
-    def _restoring(
-        self, pieces: Iterable[bytes], faults: list[Exception], is_later: bool
+    def _restore_requests(
+        self, pieces: Iterable[bytes], errors: list[Exception], is_later: bool
     ) -> Iterator[pb.RestoreMetadataRequest]:
-        """Yield the requests for `restore`, recording in `faults` any exception that `pieces` raises.
+        """Yield the requests for `restore`, recording in `errors` any exception that `pieces` raises.
 
         gRPC consumes this iterator in a separate thread and doesn't propagate the exception.
         """
@@ -200,7 +204,7 @@ class AdminClient:
             for piece in pieces:
                 yield pb.RestoreMetadataRequest(data=piece)
         except Exception as fault:
-            faults.append(fault)
+            errors.append(fault)
             raise
 
     def restored_access(
@@ -346,12 +350,12 @@ class AdminClient:
         # Use a long timeout, because the gateway fetches the balance from Campay.
         return self._gateway.call(self._admin.GetPaymentTotals, request, CAMPAY_TIMEOUT_S)
 
-    def payment(self, beginning: str) -> pb.PaymentRecord:
+    def payment(self, id_prefix: str) -> pb.PaymentRecord:
         """Return the payment with the given ID prefix.
 
         Raises: PaymentUnknown; UsageWrong if several payments match.
         """
-        return named(beginning, self.payments(PaymentFilter(id_begins=beginning.strip().lower())))
+        return find_by_prefix(id_prefix, self.payments(PaymentFilter(id_begins=id_prefix.strip().lower())))
 
     def reconcile_payment(self, payment_id: str) -> pb.ReconcilePaymentResponse:
         request = pb.ReconcilePaymentRequest(admin_key=self._key, payment_id=payment_id)
@@ -377,9 +381,9 @@ class AdminClient:
     ) -> pb.PaymentRecord:
         """Confirm a claimed transfer, using the transaction ID and amount from the admin's statement.
 
-        `difference` is "" or a `transfers.Difference`, which decides what the customer gets if the amount doesn't match
-        the order. To attach a different transaction from the one the customer claimed, pass `claimed_id`: the
-        transaction ID that they entered, or "" if there is none.
+        `difference` is "" or a `transfers.AmountDifferenceAction`, which decides what the customer gets if the amount
+        doesn't match the order. To attach a different transaction from the one the customer claimed, pass `claimed_id`:
+        the transaction ID that they entered, or "" if there is none.
         """
         request = pb.ConfirmPaymentRequest(
             admin_key=self._key,
@@ -392,7 +396,7 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.ConfirmPayment, request).payment
 
-    def refuse_payment(
+    def reject_payment(
         self, payment_id: str, reason: str, returned_amount: int, transaction_id: str
     ) -> pb.PaymentRecord:
         request = pb.RefusePaymentRequest(
@@ -429,7 +433,7 @@ class AdminClient:
     def places(self) -> pb.GetPaymentPlacesResponse:
         return self._gateway.call(self._admin.GetPaymentPlaces, pb.GetPaymentPlacesRequest(admin_key=self._key))
 
-    def set_places(self, places: list[pb.PaymentPlace]) -> pb.SetPaymentPlacesResponse:
+    def set_payment_numbers(self, places: list[pb.PaymentPlace]) -> pb.SetPaymentPlacesResponse:
         request = pb.SetPaymentPlacesRequest(admin_key=self._key, places=places)
         return self._gateway.call(self._admin.SetPaymentPlaces, request)
 
@@ -537,7 +541,7 @@ class AdminClient:
         for page in paging.pages(self._gateway, self._admin.ListAllLinks, request, VIEW_TIMEOUT_S):
             yield from page.links
 
-    def end_links(self, user: str, link: str) -> int:
+    def disable_links(self, user: str, link: str) -> int:
         request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)
         return self._gateway.call(self._admin.EndLinks, request, COUNT_TIMEOUT_S).ended
 
@@ -563,6 +567,6 @@ class AdminClient:
         request = pb.ListUserKeysRequest(admin_key=self._key, user=user)
         return list(self._gateway.call(self._admin.ListUserKeys, request, VIEW_TIMEOUT_S).keys)
 
-    def end_user_key(self, user: str, name: str) -> None:
+    def revoke_user_key(self, user: str, name: str) -> None:
         request = pb.EndUserKeyRequest(admin_key=self._key, user=user, key_id=name)
         self._gateway.call(self._admin.EndUserKey, request, VIEW_TIMEOUT_S)

@@ -5,31 +5,31 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import Start
+from cloudgrpc.admin.client import EventStreamStart
 from cloudgrpc.errors import GatewayUnreachable, Internal, TooSlow, Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.admin.client import AdminClient, Kinds
+    from cloudgrpc.admin.client import AdminClient, EventSelection
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 RETRY_S = 1.0
 # Errors raised while the gateway is stopping, offline or starting.
-PASSING = (Unavailable, TooSlow, Internal)
+TRANSIENT_ERRORS = (Unavailable, TooSlow, Internal)
 
 
 def follow(
     client: AdminClient,
-    kinds: Kinds,
-    start: Start,
-    notice: Callable[[CloudError | None], object],
+    kinds: EventSelection,
+    start: EventStreamStart,
+    on_connection_change: Callable[[CloudError | None], object],
     pause: Callable[[float], object] = time.sleep,
 ) -> Iterator[pb.SystemEvent]:
     """Yield events indefinitely, reconnecting whenever the connection is lost.
 
-    `notice` is called with the error when the connection is lost, and with None when it's restored.
+    `on_connection_change` is called with the error when the connection is lost, and with None when it's restored.
 
     Raises: any error that isn't transient, such as AdminKeyWrong.
     """
@@ -41,14 +41,14 @@ def follow(
                 # the next event.
                 client.status()
                 is_lost = False
-                notice(None)
+                on_connection_change(None)
             for event in client.events(kinds, start):
-                start = Start(event.event_id)
+                start = EventStreamStart(event.event_id)
                 yield event
             error: CloudError = GatewayUnreachable(address=client.address)
-        except PASSING as failure:
+        except TRANSIENT_ERRORS as failure:
             error = failure
         if not is_lost:
             is_lost = True
-            notice(error)
+            on_connection_change(error)
         pause(RETRY_S)

@@ -22,12 +22,12 @@ _USAGES = (
     ("accounts", "user rename WHO [--name NAME] [--email EMAIL]", "change an account's name or email address"),
     ("accounts", "user remove WHO", "delete an account and its files now"),
     ("sign_in_links", "sign-in-link ADDRESS", "let a user sign in without an emailed code"),
-    ("importing", "import FOLDER --to ADDRESS", "copy a folder into a user's drive"),
+    ("folder_import", "import FOLDER --to ADDRESS", "copy a folder into a user's drive"),
     ("invitations", "invite [add|revoke EMAIL]", "list, send or revoke invitations"),
     ("site", "site [set|reset|terms]", "sign-up rules, name, logo, terms and contact"),
     ("site", "site announce --en TEXT --fr TEXT", "send an announcement to all users"),
     ("prices", "price [set|remove|reset|example]", "manage storage plans and prices"),
-    ("places", "places [add|remove]", "manage the payment numbers customers pay to"),
+    ("payment_numbers", "places [add|remove]", "manage the payment numbers customers pay to"),
     ("transactions", "transactions [add|keep]", "list money received on your payment numbers"),
     ("forwarder", "forwarder [ACTION]", "forward payment SMS messages from your phone"),
     ("vouchers", "voucher [add|list|revoke]", "manage vouchers for storage plans"),
@@ -52,7 +52,7 @@ _USAGES = (
     ("database", "backup FILE", "back up the metadata to a file"),
     ("node_backups", "backups [--now|--restore NAME]", "list, create or restore backups on the nodes"),
     ("database", "restore FILE", "restore a backup to an empty gateway, which\nstays read-only until it's reconciled"),
-    ("moving", "move [--cancel|--from BACKUP]", "move this installation to another server"),
+    ("server_move", "move [--cancel|--from BACKUP]", "move this installation to another server"),
     ("database", "reconcile [--open] [--force]", "show progress after a restore, or allow\nwrites again"),
     (
         "restored_access",
@@ -77,7 +77,7 @@ _USAGES = (
     ("payments", "payment close ID --reason TEXT", "close a payment that won't complete"),
 )
 # Subcommands that open the database directly, without a gateway. Their modules are in servers/database.
-ON_DATABASE = {
+DATABASE_SUBCOMMANDS = {
     usage.split()[0]: f"cloudgrpc.servers.database.{module}"
     for module, usage, _ in _USAGES
     if module in {"migrate", "reset"}
@@ -85,17 +85,17 @@ ON_DATABASE = {
 SUBCOMMANDS = {
     name: f"cloudgrpc.admin.commands.{module}"
     for module, usage, _ in _USAGES
-    if (name := usage.split()[0]) not in ON_DATABASE
+    if (name := usage.split()[0]) not in DATABASE_SUBCOMMANDS
 }
 USAGE_WIDTH = 33
 
 
 def _subcommand_help() -> str:
-    below = "\n  " + " " * USAGE_WIDTH
+    line_break = "\n  " + " " * USAGE_WIDTH
     lines = ""
     for _, usage, text in _USAGES:
-        head = usage.ljust(USAGE_WIDTH) if len(usage) < USAGE_WIDTH else usage + below
-        lines += "  " + head + text.replace("\n", below) + "\n"
+        head = usage.ljust(USAGE_WIDTH) if len(usage) < USAGE_WIDTH else usage + line_break
+        lines += "  " + head + text.replace("\n", line_break) + "\n"
     return lines
 
 
@@ -154,13 +154,13 @@ for confirmation unless you pass --yes:
     views.add_argument("--payments", action="store_true", help="payments and totals, newest first")
     views.add_argument("--events", action="store_true", help="past events, newest last")
     views.add_argument("--monitor", action="store_true", help="live events, until you press Ctrl-C")
-    which = admin.add_argument_group("filters and output")
-    which.add_argument(
+    filters = admin.add_argument_group("filters and output")
+    filters.add_argument(
         "--search",
         metavar="TEXT",
         help="only accounts with TEXT in their email address or name, or payments with this Campay or SMS reference",
     )
-    which.add_argument(
+    filters.add_argument(
         "--since",
         metavar="T",
         help=(
@@ -168,24 +168,24 @@ for confirmation unless you pass --yes:
             "can also give an event ID to show only later events"
         ),
     )
-    which.add_argument(
+    filters.add_argument(
         "--until", metavar="T", help="only payments started before this time; a date includes the whole day"
     )
-    which.add_argument("--attention", action="store_true", help="only payments that need attention, with the reason")
-    which.add_argument(
+    filters.add_argument("--attention", action="store_true", help="only payments that need attention, with the reason")
+    filters.add_argument(
         "--type",
         metavar="T",
         action="append",
         help="only events of this type, such as node.offline, or with this prefix, such as 'node.'; can be repeated",
     )
-    which.add_argument(
+    filters.add_argument(
         "-n",
         "--lines",
         metavar="N",
         type=int,
         help="number of payments (default: 20) or events (default: 50) to show; 0 shows all",
     )
-    which.add_argument("--json", action="store_true", help="print as JSON; with --monitor, one object per line")
+    filters.add_argument("--json", action="store_true", help="print as JSON; with --monitor, one object per line")
     admin.add_argument(
         "words", metavar="SUBCOMMAND …", nargs=argparse.REMAINDER, help="see above; add --help for details"
     )
@@ -268,7 +268,7 @@ Rotate a secret without downtime. Each step tells you what to run next:
     secrets.add_argument("words", metavar="SUBCOMMAND …", nargs=argparse.REMAINDER)
 
 
-def on_database_parser(subcommand: str, common: argparse.ArgumentParser) -> argparse.ArgumentParser:
+def build_database_parser(subcommand: str, common: argparse.ArgumentParser) -> argparse.ArgumentParser:
     """Build the parser for a subcommand that opens the database directly, while no gateway is using it."""
     parser = argparse.ArgumentParser(
         prog=f"cloudgrpc admin {subcommand}", parents=[common], formatter_class=argparse.RawDescriptionHelpFormatter

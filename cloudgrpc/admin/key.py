@@ -9,25 +9,25 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import AdminKeyMissing
 from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.secrets import folder_of
+from cloudgrpc.trust.secrets import secrets_folder
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
-def admin_key(config: Config, *, may_ask: bool = True) -> str:
+def load_admin_key(config: Config, *, may_ask: bool = True) -> str:
     """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if other users can read the file."""
-    path = folder_of(config) / "admin.key"
+    path = secrets_folder(config) / "admin.key"
     # The file only exists on the gateway's machine.
     key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip()
     if not key and may_ask:
-        key = _ask_for_key()
+        key = _prompt_for_key()
     if not key:
         raise AdminKeyMissing(place=path)
     return key
 
 
-def _ask_for_key() -> str:
+def _prompt_for_key() -> str:
     """Prompt for the admin key. Return "" if there's no terminal or no input."""
     if not (sys.stdin.isatty() and sys.stderr.isatty()):
         return ""

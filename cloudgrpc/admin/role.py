@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.flags import SUBCOMMANDS
-from cloudgrpc.admin.key import admin_key
+from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.admin.views import selection
-from cloudgrpc.client.gateway_choice import gateway_address
+from cloudgrpc.client.gateway_choice import validate_address
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
@@ -28,22 +28,22 @@ def run(config: Config, args: argparse.Namespace) -> int:
     try:
         if args.words:
             return _run_subcommand(config, args)
-        return _show_view(config, args) if selection.given(args) else _run_dashboard(config, args)
+        return _show_view(config, args) if selection.get_passed_flags(args) else _run_dashboard(config, args)
     except CloudError as error:
         render.print_failure(error)
         return error.exit_code
 
 
 def _show_view(config: Config, args: argparse.Namespace) -> int:
-    name = selection.chosen(args)
+    name = selection.choose_view(args)
     view = importlib.import_module(f"cloudgrpc.admin.views.{selection.VIEWS[name].module}")
-    wanted = view.wanted(args)
-    with gateway_of(config, args) as gateway:
-        client = AdminClient(gateway, admin_key(config))
+    options = view.wanted(args)
+    with connect_to_gateway(config, args) as gateway:
+        client = AdminClient(gateway, load_admin_key(config))
         # The options are already validated. Parse them again because relative times must use the cluster's clock.
         if args.since or args.until:
-            wanted = view.wanted(args, client.now())
-        return view.show(client, wanted) or Exit.OK
+            options = view.wanted(args, client.now())
+        return view.show(client, options) or Exit.OK
 
 
 def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
@@ -51,8 +51,8 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
     if not all(stream.isatty() for stream in (sys.stdin, sys.stdout, sys.stderr)):
         flags = ", ".join(f"--{name}" for name in selection.VIEWS)
         raise UsageWrong(reason=f"the dashboard requires a terminal; in scripts, use {flags} with --json")
-    with gateway_of(config, args) as gateway:
-        client = AdminClient(gateway, admin_key(config))
+    with connect_to_gateway(config, args) as gateway:
+        client = AdminClient(gateway, load_admin_key(config))
         # Make a request first, so that errors such as a wrong key appear before the dashboard takes over the screen.
         client.status()
         from cloudgrpc.admin.dashboard import app
@@ -62,16 +62,16 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
 
 
 def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
-    if selection.given(args):
+    if selection.get_passed_flags(args):
         raise UsageWrong(
             reason="you can't combine a subcommand with a view; put the subcommand's options after its name"
         )
     options = parsed(args.words)
     options.settings = config
     options.invocation = args.invocation
-    with gateway_of(config, args) as gateway:
+    with connect_to_gateway(config, args) as gateway:
         with args.invocation.as_service():
-            key = admin_key(config)
+            key = load_admin_key(config)
         return options.handler(AdminClient(gateway, key), options) or Exit.OK
 
 
@@ -94,7 +94,7 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
     return options
 
 
-def gateway_of(config: Config, args: argparse.Namespace) -> Gateway:
-    address = gateway_address(args.gateway) if args.gateway else config.gateway_address
+def connect_to_gateway(config: Config, args: argparse.Namespace) -> Gateway:
+    address = validate_address(args.gateway) if args.gateway else config.gateway_address
     # When running as root, don't leave any files in the service user's home folder.
     return connect(config, address, wants_system=args.tls, remembers=args.invocation.service_home is None)

@@ -14,10 +14,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.access_keys import is_access_key
-from cloudgrpc.core.accounts.operators import Operator, Role
-from cloudgrpc.core.nodes.peers import VISITOR, Visitor
+from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
+from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
 from cloudgrpc.errors import CloudError, ImportSessionLimited, Internal, NotOffered
-from cloudgrpc.network.rpc_rules import name_of, needs_next_role, rules
+from cloudgrpc.network.rpc_rules import method_name, needs_next_role, rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import clock
 
@@ -30,9 +30,9 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.actions.monitoring.overload import Overload
+    from cloudgrpc.actions.monitoring.overload import AdmissionControl
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.system.meters import ProcessMetrics
 
     OnError = Callable[[str, CloudError], None]
     AdaptAdvice = Callable[[CloudError], Awaitable[None]]
@@ -45,10 +45,10 @@ PREFIX = "/cloudstorage."
 NODE_SERVICE = f"{PREFIX}NodeService/"
 ADMIN_SERVICE = f"{PREFIX}AdminService/"
 # Services whose requests can be queued, so that sign-in, payments, admins and nodes are served first.
-DEFERRABLE = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
+DEFERRABLE_SERVICES = tuple(f"{PREFIX}{topic}Service/" for topic in ("File", "History", "Sharing", "Upload", "Direct"))
 # The only non-read requests allowed while the server is stopped for a move. They don't change anything that the move
 # has to preserve.
-WHILE_STOPPED = (
+ALLOWED_WHILE_STOPPED = (
     NODE_SERVICE,
     *(
         f"{PREFIX}{name}"
@@ -74,11 +74,11 @@ IMPORT_RPCS = frozenset(
         "SharingService/CreateAlbum",
     }
 )
-ROLES = {pb.Rule.VIEW_ROLE: Role.VIEW, pb.Rule.OPERATE_ROLE: Role.OPERATE, pb.Rule.OWN_ROLE: Role.OWN}
-NEXT_ROLE = {Role.VIEW: Role.OPERATE, Role.OPERATE: Role.OWN}
+ROLES = {pb.Rule.VIEW_ROLE: AdminRole.VIEW, pb.Rule.OPERATE_ROLE: AdminRole.OPERATE, pb.Rule.OWN_ROLE: AdminRole.OWN}
+NEXT_ROLE = {AdminRole.VIEW: AdminRole.OPERATE, AdminRole.OPERATE: AdminRole.OWN}
 
 
-def is_change(method: str) -> bool:
+def is_write(method: str) -> bool:
     """Return whether this method is rejected when the server or the access key is read-only."""
     # Health checks and admin console sign-in don't have a rule.
     rule = rules().get(method.removeprefix(PREFIX))
@@ -97,39 +97,41 @@ class GuardedRpc:
     answer: Callable[..., Any]
 
 
-class Guard:
+class CredentialGuard:
     """Check the credentials required by an RPC's rule, and pass the authenticated caller to the servicer."""
 
     def __init__(self, accounts: Accounts, admins: AdminKeys) -> None:
         self._accounts = accounts
         self._admins = admins
 
-    def rpcs_of(self, *servicers: object) -> list[GuardedRpc]:
+    def wrap_servicers(self, *servicers: object) -> list[GuardedRpc]:
         """Return the servicers' RPCs, wrapped in access checks. Raises: as `rules`.
 
         Each servicer's class must have the same name as its service.
         """
         return [
-            GuardedRpc(method, self._guarded(method, getattr(servicer, method.name)))
+            GuardedRpc(method, self._wrap_handler(method, getattr(servicer, method.name)))
             for servicer in servicers
             for method in pb.DESCRIPTOR.services_by_name[type(servicer).__name__].methods
         ]
 
-    def _guarded(self, method: MethodDescriptor, serve: Callable[..., Any]) -> Callable[..., Any]:
+    def _wrap_handler(self, method: MethodDescriptor, serve: Callable[..., Any]) -> Callable[..., Any]:
         """Wrap an RPC handler so that it runs after the access check and receives the authenticated caller."""
-        rule = rules()[name_of(method)]
+        rule = rules()[method_name(method)]
 
         async def answer(request: object, *more: object) -> object:
-            return await serve(request, await self._caller(method, rule, request), *more)
+            return await serve(request, await self._authenticate(method, rule, request), *more)
 
         async def stream(request: object, *more: object) -> AsyncIterator[object]:
-            async with aclosing(serve(request, await self._caller(method, rule, request), *more)) as answers:
-                async for one in answers:
-                    yield one
+            async with aclosing(serve(request, await self._authenticate(method, rule, request), *more)) as responses:
+                async for response in responses:
+                    yield response
 
         return stream if inspect.isasyncgenfunction(serve) else answer
 
-    async def _caller(self, method: MethodDescriptor, rule: pb.Rule, request: Any) -> Caller | Operator | None:
+    async def _authenticate(
+        self, method: MethodDescriptor, rule: pb.Rule, request: Any
+    ) -> Caller | AdminIdentity | None:
         """Check a request's credentials against the RPC's rule. Return the calling user, the admin, or None.
 
         A proof is a secret in the request, such as a verification token. `reader` and `writer` accept a session or an
@@ -141,43 +143,45 @@ class Guard:
         if is_anonymous or rule.callers in {pb.Rule.ANYBODY, pb.Rule.PROOF}:
             return None
         if role := ROLES.get(rule.callers):
-            needs = NEXT_ROLE[role] if needs_next_role(rule, request) else role
-            return await self._admins.check(request.admin_key, needs)
+            required_role = NEXT_ROLE[role] if needs_next_role(rule, request) else role
+            return await self._admins.check(request.admin_key, required_role)
         accounts = self._accounts
-        token = _token_in(request)
+        token = _get_session_token(request)
         match rule.callers:
             case pb.Rule.SESSION_OR_KEY:
-                return await (accounts.reader if rule.effect == pb.Rule.READS else accounts.writer)(token)
+                return await (
+                    accounts.authenticate_reader if rule.effect == pb.Rule.READS else accounts.authenticate_writer
+                )(token)
             case pb.Rule.ANY_SESSION_OR_KEY if is_access_key(token):
-                return await accounts.key_holder(token)
+                return await accounts.authenticate_key(token)
             case pb.Rule.ANY_SESSION | pb.Rule.ANY_SESSION_OR_KEY:
                 return _check_import_scope(await accounts.owner(token), method, rule)
             case pb.Rule.SESSION | pb.Rule.ANYBODY_OR_SESSION:
-                return _check_import_scope(await accounts.caller(token), method, rule)
+                return _check_import_scope(await accounts.authenticate(token), method, rule)
         # The remaining caller types are machines, which only NodeService can authenticate.
         raise NotOffered(method=method.name)
 
 
 def _check_import_scope(caller: Caller, method: MethodDescriptor, rule: pb.Rule) -> Caller:
     """Return the caller of an RPC that needs a session. Raises: ImportSessionLimited."""
-    if caller.is_import and rule.effect != pb.Rule.READS and name_of(method) not in IMPORT_RPCS:
+    if caller.is_import and rule.effect != pb.Rule.READS and method_name(method) not in IMPORT_RPCS:
         raise ImportSessionLimited
     return caller
 
 
-def _token_in(request: Any) -> str:
+def _get_session_token(request: Any) -> str:
     return str((request if hasattr(request, "session_token") else request.metadata).session_token)
 
 
-def count(meters: Meters, method: str, began: float, status: str) -> None:
+def count(meters: ProcessMetrics, method: str, started: float, status: str) -> None:
     """Record metrics for a finished request.
 
-    `began` comes from `clock.monotonic`, and `status` is the name of a gRPC status code.
+    `started` comes from `clock.monotonic`, and `status` is the name of a gRPC status code.
     """
-    meters.count_request(method.removeprefix("/"), status, clock.monotonic() - began)
+    meters.count_request(method.removeprefix("/"), status, clock.monotonic() - started)
 
 
-def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
+def report_error(method: str, error: Exception, on_error: OnError) -> CloudError:
     """Log an exception and return the error to send to the client.
 
     `on_error(method, error)` is called for every CloudError. Other exceptions could reveal internal details, so they're
@@ -195,14 +199,14 @@ def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
     return Internal(reference=reference)
 
 
-class Calls:
+class RequestRunner:
     """Admission control for requests in all protocols. Also runs requests for protocols that have no interceptors."""
 
     def __init__(
         self,
-        meters: Meters,
+        meters: ProcessMetrics,
         limiter: PeerLimiter,
-        overload: Overload,
+        overload: AdmissionControl,
         restore_mode: RestoreMode,
         on_error: OnError,
         *,
@@ -217,7 +221,7 @@ class Calls:
         self._restore_mode = restore_mode
         self._on_error = on_error
 
-    async def admit(self, method: str, visitor: Visitor) -> None:
+    async def admit(self, method: str, visitor: PeerInfo) -> None:
         """Record who is making this request, and count it against their IP address's rate limit.
 
         NodeService requests aren't counted. Raises: TooManyCalls, Overloaded, DriveRestored, DriveMoving.
@@ -225,7 +229,7 @@ class Calls:
         VISITOR.set(visitor)
         if visitor.host and not method.startswith(NODE_SERVICE):
             self._limiter.take(visitor)
-        if method.startswith(DEFERRABLE):
+        if method.startswith(DEFERRABLE_SERVICES):
             # When the gateway is overloaded, these requests are queued or rejected.
             await self._overload.admit(visitor.host)
         rule = rules().get(method.removeprefix(PREFIX))
@@ -235,24 +239,24 @@ class Calls:
             await self._wait_for_first_check()
         # If the server is stopped for a move during this request, its remaining transactions fail, so the final backup
         # doesn't miss anything.
-        self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(WHILE_STOPPED))
-        if is_change(method):
+        self._restore_mode.guard_changes(is_on=not is_reading and not method.startswith(ALLOWED_WHILE_STOPPED))
+        if is_write(method):
             await self._restore_mode.check()
 
-    async def run(self, method: str, visitor: Visitor, work: Callable[[], Awaitable[None]]) -> None:
+    async def run(self, method: str, visitor: PeerInfo, work: Callable[[], Awaitable[None]]) -> None:
         """Run `work` as a request to `method`. Raises: CloudError for every failure, ready to send to the client."""
-        began = clock.monotonic()
+        started = clock.monotonic()
         status = "CANCELLED"
         try:
             await self.admit(method, visitor)
             await work()
             status = "OK"
         except Exception as error:
-            failure = reported(method, error, self._on_error)
+            failure = report_error(method, error, self._on_error)
             status = failure.status
             await self._adapt_advice(failure)
             if failure is error:
                 raise
             raise failure from error
         finally:
-            count(self._meters, method, began, status)
+            count(self._meters, method, started, status)

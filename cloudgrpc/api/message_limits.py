@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 MAX_ELEMENTS = 4096
 
 MAX_TEXT_BYTES = 64 << 10
-TOO_MANY = f"must have at most {MAX_ELEMENTS} elements"
+TOO_MANY_ELEMENTS = f"must have at most {MAX_ELEMENTS} elements"
 
 # Protobuf wire types.
 _VARINT = 0
-_WITH_LENGTH = 2
+_LENGTH_DELIMITED = 2
 _FIXED_BYTES = {1: 8, 5: 4}
 
 
@@ -35,29 +35,29 @@ def check(packed: bytes, kind: Descriptor) -> None:
     """
     # Each element takes at least two bytes, so a shorter message can't have too many.
     if len(packed) > 2 * MAX_ELEMENTS:
-        for count, name in enumerate(_fields(packed, 0, len(packed), kind), 1):
+        for count, name in enumerate(_iter_field_names(packed, 0, len(packed), kind), 1):
             if count > MAX_ELEMENTS:
-                raise InvalidField(field=name, reason=TOO_MANY)
+                raise InvalidField(field=name, reason=TOO_MANY_ELEMENTS)
 
 
-def _fields(packed: bytes, at: int, end: int, kind: Descriptor) -> Iterator[str]:
+def _iter_field_names(packed: bytes, offset: int, end: int, kind: Descriptor) -> Iterator[str]:
     """Yield the field name of each element, including those in nested messages.
 
     Raises: InvalidField if a string is too long.
     """
-    while at < end:
-        tag, at = read_varint(packed, at)
+    while offset < end:
+        tag, offset = read_varint(packed, offset)
         field = kind.fields_by_number.get(tag >> 3)
         wire_type = tag & 7
         yield field.name if field else "message"
         if wire_type == _VARINT:
-            _, at = read_varint(packed, at)
-        elif wire_type != _WITH_LENGTH:
-            at += _FIXED_BYTES.get(wire_type, 0)
+            _, offset = read_varint(packed, offset)
+        elif wire_type != _LENGTH_DELIMITED:
+            offset += _FIXED_BYTES.get(wire_type, 0)
         else:
-            length, start = read_varint(packed, at)
-            at = start + length
+            length, start = read_varint(packed, offset)
+            offset = start + length
             if field and field.message_type:
-                yield from _fields(packed, start, min(at, end), field.message_type)
+                yield from _iter_field_names(packed, start, min(offset, end), field.message_type)
             elif field and field.type != field.TYPE_BYTES and length > MAX_TEXT_BYTES:
                 raise InvalidField(field=field.name, reason=f"must be at most {MAX_TEXT_BYTES} bytes")

@@ -1,4 +1,4 @@
-"""The `Chunk` type and the interface shared by all chunk stores.
+"""The `ChunkData` type and the interface shared by all chunk stores.
 
 The disk, bucket, remote node and replicated stores all implement `ChunkStore`.
 """
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import TypeVar
 
-    from cloudgrpc.chunks.folder import Identity
+    from cloudgrpc.chunks.folder import StoreIdentity
     from cloudgrpc.core.nodes.problems import NodeProblem
     from cloudgrpc.errors import CloudError
 
@@ -33,7 +33,7 @@ CHECKSUM = re.compile(r"[0-9a-f]{32}\Z")
 
 
 @dataclass
-class Chunk:
+class ChunkData:
     """A chunk's data, the random ID that it's stored under, and its checksum in hex."""
 
     chunk_id: str
@@ -43,9 +43,9 @@ class Chunk:
     wire: bytes | None = field(default=None, repr=False, compare=False)
 
     @classmethod
-    def of_parts(cls, chunk_id: str, parts: Sequence[bytes | memoryview]) -> Chunk:
+    def from_parts(cls, chunk_id: str, parts: Sequence[bytes | memoryview]) -> ChunkData:
         """Build a chunk that is ready to send. The parts are copied only once, straight into the node request."""
-        checksum = checksum_of(*parts)
+        checksum = compute_checksum(*parts)
         packed, data = wire.pack_store_request(chunk_id, parts, checksum)
         return cls(chunk_id, data, checksum, packed)
 
@@ -85,7 +85,7 @@ class ChunkStore(Protocol):
     def name(self) -> str:
         """The name that `put` returns for this store."""
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         """Store a chunk durably, and return the names of the stores that now have it.
 
         This is idempotent: storing the same chunk again succeeds and changes nothing.
@@ -93,7 +93,7 @@ class ChunkStore(Protocol):
         Raises: InvalidField, ChunkRefused (data doesn't match the checksum), DiskFull, DiskFailed, NodeUnavailable.
         """
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         """Return the chunk after verifying its bytes against its checksum.
 
         Raises: InvalidField, ChunkMissing, ChunkCorrupt, DiskFailed, NodeUnavailable.
@@ -109,10 +109,10 @@ class ChunkStore(Protocol):
         """Return up to `limit` stored chunk IDs after `after`, in order. Pass "" for the first page."""
 
 
-class Fetching(ChunkStore, Protocol):
+class FetchingStore(ChunkStore, Protocol):
     """A store that can also return a chunk without verifying it."""
 
-    async def fetch(self, chunk_id: str) -> Chunk:
+    async def fetch(self, chunk_id: str) -> ChunkData:
         """Return the chunk like `get`, but unverified. The caller must check the data against the checksum."""
 
 
@@ -126,23 +126,23 @@ class NodeStore(ChunkStore, Protocol):
     reads_at_once: int
 
     @property
-    def identity(self) -> Identity:
+    def identity(self) -> StoreIdentity:
         """The node and cluster that the chunks belong to."""
 
     @property
     def path(self) -> Path | str:
         """The folder or URL where the chunks are stored."""
 
-    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+    async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
         """Store chunks with distinct IDs, and return None or an error for each. Raises: InvalidField."""
 
-    async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
         """Call `make` with the chunk and return the result.
 
         The chunk's data is only valid until `make` returns. Raises: the same errors as `get`.
         """
 
-    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[ChunkData | CloudError]:
         """For each ID, return the chunk, or the error that `get` would raise.
 
         Raises: InvalidField if an ID is invalid or the chunks total more than `max_bytes`.
@@ -171,12 +171,12 @@ def check_id(chunk_id: str, field: str = "chunk_id") -> str:
     return chunk_id
 
 
-def check_after(after: str) -> str:
+def check_page_token(after: str) -> str:
     """Check that a page token is a chunk ID or "", and return it. Raises: InvalidField."""
     return check_id(after, "page_token") if after else after
 
 
-def expected(chunk: Chunk, checksum: str) -> Chunk:
+def require_checksum(chunk: ChunkData, checksum: str) -> ChunkData:
     """Return the chunk if it has the expected checksum.
 
     Any other data under this ID counts as corruption, even if it matches the checksum stored with it.
@@ -188,7 +188,7 @@ def expected(chunk: Chunk, checksum: str) -> Chunk:
     return chunk
 
 
-def check_chunk(chunk: Chunk) -> None:
+def check_chunk(chunk: ChunkData) -> None:
     """Validate the format of a chunk's ID and checksum. The store itself verifies that the data matches.
 
     Raises: InvalidField.
@@ -198,7 +198,7 @@ def check_chunk(chunk: Chunk) -> None:
         raise InvalidField(field="checksum", reason="must be 32 hexadecimal digits")
 
 
-def checksum_of(*parts: bytes | memoryview) -> str:
+def compute_checksum(*parts: bytes | memoryview) -> str:
     """Return the XXH3-128 checksum of the concatenated parts, in hex.
 
     This detects corruption but not tampering: someone could construct two chunks with the same checksum. It's the

@@ -25,7 +25,7 @@ URL = re.compile(r"(s3|gs|az)://[a-z0-9][a-z0-9._-]{1,221}(/[A-Za-z0-9_][A-Za-z0
 ENDPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?(/[\w.-]*)*\Z", re.ASCII)
 PROVIDER_VARIABLES = ("AWS_", "GOOGLE_", "AZURE_", "AZURITE_")
 # Substrings of obstore's error messages and what they mean, most specific first.
-CAUSES = {
+ERROR_CAUSES = {
     "InvalidCertificate": "its TLS certificate isn't trusted; check the ca_file setting",
     "BadScheme": "to use an http:// URL, set it as endpoint in [store]",
     "TimedOut": "the request timed out",
@@ -35,7 +35,7 @@ CAUSES = {
 }
 
 # The maximum number of objects in one S3 list response.
-LIST_PAGE = 1000
+LIST_PAGE_SIZE = 1000
 
 
 class BucketError(Exception):
@@ -64,21 +64,21 @@ class Bucket:
                 )
             )
         self.url = url.rstrip("/")
-        self._client = _client(self.url, settings)
+        self._client = _create_client(self.url, settings)
 
     async def read(self, key: str) -> memoryview | None:
         """Return an object's content, or None if the object or the bucket doesn't exist."""
-        with _failures(), contextlib.suppress(FileNotFoundError):
+        with _translate_errors(), contextlib.suppress(FileNotFoundError):
             return memoryview(await (await self._client.get_async(key)).bytes_async())
         return None
 
     async def size(self, key: str) -> int | None:
-        with _failures(), contextlib.suppress(FileNotFoundError):
+        with _translate_errors(), contextlib.suppress(FileNotFoundError):
             return (await self._client.head_async(key))["size"]
         return None
 
     async def write(self, key: str, data: bytes) -> None:
-        with _failures():
+        with _translate_errors():
             # Use a single request: the parts of an interrupted multipart upload are left behind and still billed.
             await self._client.put_async(key, data, use_multipart=False)
 
@@ -87,7 +87,7 @@ class Bucket:
         from obstore.exceptions import AlreadyExistsError
 
         try:
-            with _failures(), contextlib.suppress(AlreadyExistsError):
+            with _translate_errors(), contextlib.suppress(AlreadyExistsError):
                 await self._client.put_async(key, data, mode="create")
         except BucketError as error:
             # 501 (Not Implemented) means that the server doesn't support conditional writes.
@@ -96,20 +96,20 @@ class Bucket:
             await self.write(key, data)
 
     async def delete(self, key: str) -> None:
-        with _failures(), contextlib.suppress(FileNotFoundError):
+        with _translate_errors(), contextlib.suppress(FileNotFoundError):
             await self._client.delete_async(key)
 
-    async def listing(self, folder: str, after: str = "") -> AsyncGenerator[tuple[str, int]]:
+    async def list_objects(self, folder: str, after: str = "") -> AsyncGenerator[tuple[str, int]]:
         """Yield the key and size of each object in a folder, in key order, starting after `after`."""
-        with _failures():
-            async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE):
+        with _translate_errors():
+            async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE_SIZE):
                 for entry in page:
                     # Some servers, such as Azurite, ignore the offset.
                     if entry["path"] > after:
                         yield entry["path"], entry["size"]
 
 
-def _client(url: str, settings: Store) -> ObjectStore:
+def _create_client(url: str, settings: Store) -> ObjectStore:
     _check_settings(url, settings)
     options = _provider_options(url, settings)
     from obstore.exceptions import BaseError
@@ -172,26 +172,26 @@ def _http_options(settings: Store) -> ClientConfig:
 
 
 @contextlib.contextmanager
-def _failures() -> Iterator[None]:
+def _translate_errors() -> Iterator[None]:
     from obstore.exceptions import BaseError
 
     try:
         yield
     except (BaseError, OSError, ValueError, NotImplementedError) as error:
-        raise _summary(str(error)) from None
+        raise _summarise_error(str(error)) from None
 
 
-def _summary(report: str) -> BucketError:
+def _summarise_error(message: str) -> BucketError:
     """Reduce an obstore error message to its cause.
 
     The full message is dozens of lines long and may contain signed URLs.
     """
-    if status := re.search(r"status code: ((\d{3})[\w ]*)", report):
-        code = re.search(r"<Code>(\w+)</Code>", report)
+    if status := re.search(r"status code: ((\d{3})[\w ]*)", message):
+        code = re.search(r"<Code>(\w+)</Code>", message)
         return BucketError(f"HTTP {status[1]}" + (f" ({code[1]})" if code else ""), int(status[2]))
-    if "redirect" in report:
+    if "redirect" in message:
         return BucketError("the bucket is in a different region", 301)
-    for mark, reason in CAUSES.items():
-        if mark in report:
+    for substring, reason in ERROR_CAUSES.items():
+        if substring in message:
             return BucketError(reason)
-    return BucketError(re.sub(r"\?\S*", "", report.partition("\n")[0])[:300])
+    return BucketError(re.sub(r"\?\S*", "", message.partition("\n")[0])[:300])

@@ -15,13 +15,13 @@ import socket
 import msgspec
 
 from cloudgrpc.chunks.bucket import Bucket, BucketError
-from cloudgrpc.chunks.folder import Identity
+from cloudgrpc.chunks.folder import StoreIdentity
 from cloudgrpc.errors import NodeForeign, StoreForeign, StoreMismatch
 
-KEY = "identity.json"
+IDENTITY_KEY = "identity.json"
 
 
-class Record(Identity, frozen=True):
+class BucketIdentity(StoreIdentity, frozen=True):
     """The content of identity.json. `process` identifies the process that joined the cluster most recently."""
 
     process: str = ""
@@ -30,7 +30,7 @@ class Record(Identity, frozen=True):
 class BucketOwner:
     """This process's claim on a prefix. Any method can raise BucketError or StoreForeign."""
 
-    def __init__(self, bucket: Bucket, identity: Identity) -> None:
+    def __init__(self, bucket: Bucket, identity: StoreIdentity) -> None:
         self.identity = identity
         self._bucket = bucket
         self._process = f"{os.getpid()} on {socket.gethostname()}, run {secrets.token_hex(4)}"
@@ -46,8 +46,8 @@ class BucketOwner:
         """
         record = await _read(bucket)
         if record is None and not instance_id:
-            await _refuse_used(bucket)
-            await bucket.create(KEY, msgspec.json.encode(Record(node_id, secrets.token_hex(16))))
+            await _require_empty(bucket)
+            await bucket.create(IDENTITY_KEY, msgspec.json.encode(BucketIdentity(node_id, secrets.token_hex(16))))
             # Read the record back, because another node may have created it first.
             record = await _read_existing(bucket)
         if record is not None and record.node_id != node_id:
@@ -65,12 +65,12 @@ class BucketOwner:
         if record.cluster_id not in {None, cluster_id}:
             raise NodeForeign(node_id=record.node_id, theirs=record.cluster_id, ours=cluster_id)
         if not self._has_taken_over:
-            record = Record(record.node_id, record.instance_id, cluster_id, self._process)
-            await self._bucket.write(KEY, msgspec.json.encode(record))
+            record = BucketIdentity(record.node_id, record.instance_id, cluster_id, self._process)
+            await self._bucket.write(IDENTITY_KEY, msgspec.json.encode(record))
             self.identity = record
             self._has_taken_over = True
 
-    async def check(self) -> Record:
+    async def check(self) -> BucketIdentity:
         """Confirm that the prefix can be read and is still ours."""
         # Capture the flag before reading, because a read that overlaps with `adopt` may return the old record.
         had_taken_over = self._has_taken_over
@@ -84,23 +84,23 @@ class BucketOwner:
         return record
 
 
-async def _read(bucket: Bucket) -> Record | None:
-    stored = await bucket.read(KEY)
+async def _read(bucket: Bucket) -> BucketIdentity | None:
+    stored = await bucket.read(IDENTITY_KEY)
     try:
-        return None if stored is None else msgspec.json.decode(stored, type=Record)
+        return None if stored is None else msgspec.json.decode(stored, type=BucketIdentity)
     except ValueError as error:
-        raise StoreForeign(url=bucket.url, owner=f"a node whose {KEY} is damaged ({error})") from error
+        raise StoreForeign(url=bucket.url, owner=f"a node whose {IDENTITY_KEY} is damaged ({error})") from error
 
 
-async def _read_existing(bucket: Bucket) -> Record:
+async def _read_existing(bucket: Bucket) -> BucketIdentity:
     record = await _read(bucket)
     if record is None:
-        raise BucketError(f"the bucket or its {KEY} no longer exists")
+        raise BucketError(f"the bucket or its {IDENTITY_KEY} no longer exists")
     return record
 
 
-async def _refuse_used(bucket: Bucket) -> None:
-    async with contextlib.aclosing(bucket.listing("")) as listing:
+async def _require_empty(bucket: Bucket) -> None:
+    async with contextlib.aclosing(bucket.list_objects("")) as listing:
         async for key, _ in listing:
-            if key != KEY:
-                raise StoreForeign(url=bucket.url, owner=f"another program (it contains objects but no {KEY})")
+            if key != IDENTITY_KEY:
+                raise StoreForeign(url=bucket.url, owner=f"another program (it contains objects but no {IDENTITY_KEY})")

@@ -17,7 +17,16 @@ import secrets
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakValueDictionary
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskUsage, FreeSpace, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import (
+    CHUNK_ID,
+    ChunkData,
+    DiskUsage,
+    FreeSpace,
+    check_chunk,
+    check_id,
+    check_page_token,
+    compute_checksum,
+)
 from cloudgrpc.chunks.bucket import Bucket, BucketError
 from cloudgrpc.chunks.bucket_owner import BucketOwner
 from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
@@ -37,7 +46,7 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterator, Sequence
 
-    from cloudgrpc.chunks.folder import Identity
+    from cloudgrpc.chunks.folder import StoreIdentity
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer")
@@ -45,10 +54,10 @@ Answer = TypeVar("Answer")
 log = logging.getLogger(__name__)
 
 # The number of concurrent requests per batch. Each request to a cloud provider takes tens of milliseconds.
-AT_ONCE = 32
+MAX_CONCURRENT_REQUESTS = 32
 
 # The HTTP statuses for an object that has been archived, or that the server has lost.
-UNREADABLE = frozenset({403, 500})
+UNREADABLE_STATUSES = frozenset({403, 500})
 
 
 class BucketStore:
@@ -76,8 +85,8 @@ class BucketStore:
     async def open(cls, bucket: Bucket, node_id: str, *, capacity_bytes: int, instance_id: str = "") -> BucketStore:
         """Claim the prefix and count its chunks. Raises: the same errors as `BucketOwner.claim`."""
         store = cls(bucket, await BucketOwner.claim(bucket, node_id, instance_id), capacity_bytes)
-        await _each(store._count_folder, [f"chunks/{digit:x}" for digit in range(16)])
-        store._quarantined = len([key async for key, _ in bucket.listing("quarantine")])
+        await _run_concurrently(store._count_folder, [f"chunks/{digit:x}" for digit in range(16)])
+        store._quarantined = len([key async for key, _ in bucket.list_objects("quarantine")])
         return store
 
     @property
@@ -85,26 +94,29 @@ class BucketStore:
         return self.identity.node_id
 
     @property
-    def identity(self) -> Identity:
+    def identity(self) -> StoreIdentity:
         return self._owner.identity
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         check_chunk(chunk)
-        if checksum_of(chunk.data) != chunk.checksum:
+        if compute_checksum(chunk.data) != chunk.checksum:
             raise ChunkRefused(chunk_id=chunk.chunk_id)
         async with self._lock(chunk.chunk_id):
-            with self._failures():
+            with self._translate_errors():
                 await self._put(chunk)
         return (self.name,)
 
-    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+    async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
         for chunk in chunks:
             check_chunk(chunk)
-        return [outcome if isinstance(outcome, CloudError) else None for outcome in await _each(self.put, chunks)]
+        return [
+            outcome if isinstance(outcome, CloudError) else None
+            for outcome in await _run_concurrently(self.put, chunks)
+        ]
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         check_id(chunk_id)
-        with self._failures():
+        with self._translate_errors():
             if chunk := _unpack(chunk_id, await self._read(chunk_id)):
                 return chunk
             async with self._lock(chunk_id):
@@ -117,34 +129,37 @@ class BucketStore:
                     await self._quarantine(chunk_id, stored)
         raise ChunkCorrupt(chunk_id=chunk_id)
 
-    async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
         return make(await self.get(chunk_id))
 
-    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[ChunkData | CloudError]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        outcomes: list[Chunk | CloudError] = []
-        for start in range(0, len(chunk_ids), AT_ONCE):
-            outcomes += await _each(self.get, chunk_ids[start : start + AT_ONCE])
-            if sum(len(one.data) for one in outcomes if isinstance(one, Chunk)) > max_bytes:
+        outcomes: list[ChunkData | CloudError] = []
+        for start in range(0, len(chunk_ids), MAX_CONCURRENT_REQUESTS):
+            outcomes += await _run_concurrently(self.get, chunk_ids[start : start + MAX_CONCURRENT_REQUESTS])
+            if sum(len(outcome.data) for outcome in outcomes if isinstance(outcome, ChunkData)) > max_bytes:
                 raise InvalidField(field="chunk_ids", reason=f"must not request more than {max_bytes} bytes at a time")
         return [
-            Chunk(one.chunk_id, bytes(one.data), one.checksum) if isinstance(one, Chunk) else one for one in outcomes
+            ChunkData(outcome.chunk_id, bytes(outcome.data), outcome.checksum)
+            if isinstance(outcome, ChunkData)
+            else outcome
+            for outcome in outcomes
         ]
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        with self._failures():
+        with self._translate_errors():
             await self._owner.check()
-        failures = await _each(self._delete, chunk_ids)
+        failures = await _run_concurrently(self._delete, chunk_ids)
         return [chunk_id for chunk_id, failure in zip(chunk_ids, failures, strict=True) if failure]
 
     async def page(self, after: str, limit: int) -> list[str]:
-        check_after(after)
+        check_page_token(after)
         ids: list[str] = []
-        with self._failures():
-            async with contextlib.aclosing(self._bucket.listing("chunks", after and _key(after))) as listing:
+        with self._translate_errors():
+            async with contextlib.aclosing(self._bucket.list_objects("chunks", after and _key(after))) as listing:
                 async for key, _ in listing:
                     if not _is_chunk(key):
                         continue
@@ -159,7 +174,7 @@ class BucketStore:
         return ids
 
     async def adopt(self, cluster_id: str) -> None:
-        with self._failures():
+        with self._translate_errors():
             await self._owner.adopt(cluster_id)
 
     async def usage(self) -> DiskUsage:
@@ -169,12 +184,12 @@ class BucketStore:
         chunks.
         """
         if self._outage:
-            raise self._unavailable(self._outage)
+            raise self._unavailable_error(self._outage)
         problem: problems.NodeProblem | None = None
         if self.used_bytes >= self.capacity_bytes:
-            problem = problems.Full(used_bytes=self.used_bytes, capacity_bytes=self.capacity_bytes)
+            problem = problems.CapacityReached(used_bytes=self.used_bytes, capacity_bytes=self.capacity_bytes)
         elif self._write_failure:
-            problem = problems.StoreRefuses(error=self._write_failure)
+            problem = problems.StoreRejectsWrites(error=self._write_failure)
         return DiskUsage(self.used_bytes, self.chunk_count, problem)
 
     async def free_space(self) -> FreeSpace:
@@ -204,7 +219,7 @@ class BucketStore:
             log.info("%s has recovered", self.path)
         self._outage = ""
         idle = [chunk_id for chunk_id in self._unconfirmed if not self._lock(chunk_id).locked()]
-        await _each(self._look_up, idle[:AT_ONCE])
+        await _run_concurrently(self._try_confirm, idle[:MAX_CONCURRENT_REQUESTS])
 
     async def _probe(self) -> None:
         """Try a small test write after a failed chunk write. The node reports as read-only while this fails."""
@@ -216,7 +231,7 @@ class BucketStore:
             self._write_failure = ""
             self._is_probe_due = False
 
-    async def _put(self, chunk: Chunk) -> None:
+    async def _put(self, chunk: ChunkData) -> None:
         """Store a chunk unless an intact copy exists. Quarantine any other readable object with its ID."""
         chunk_id = chunk.chunk_id
         await self._confirm(chunk_id)
@@ -224,27 +239,27 @@ class BucketStore:
         try:
             stored = await self._bucket.read(_key(chunk_id))
         except BucketError as error:
-            if error.status not in UNREADABLE:
+            if error.status not in UNREADABLE_STATUSES:
                 raise
             await self._replace_unreadable(chunk)
             return
         if stored is not None:
-            kept = _unpack(chunk_id, stored)
-            if kept and kept.checksum == chunk.checksum:
+            existing = _unpack(chunk_id, stored)
+            if existing and existing.checksum == chunk.checksum:
                 return
             await self._quarantine(chunk_id, stored)
         await self._write_new(chunk)
 
-    async def _replace_unreadable(self, chunk: Chunk) -> None:
+    async def _replace_unreadable(self, chunk: ChunkData) -> None:
         """Overwrite an unreadable object. Deleting it first could lose a copy that's only temporarily unreadable."""
         size = await self._bucket.size(_key(chunk.chunk_id))
         if size is None:
             await self._write_new(chunk)
         else:
             await self._write(chunk)
-            self._count(0, len(chunk.data) - _length(size))
+            self._adjust_usage(0, len(chunk.data) - _data_length(size))
 
-    async def _write_new(self, chunk: Chunk) -> None:
+    async def _write_new(self, chunk: ChunkData) -> None:
         """Write a chunk that isn't stored yet, and add it to the usage counters. Raises: DiskFull.
 
         Even if the write fails, the object may exist. The chunk then stays in `_unconfirmed` until `_confirm` looks it
@@ -254,14 +269,14 @@ class BucketStore:
         if self.used_bytes + length > self.capacity_bytes:
             raise DiskFull(node_id=self.name)
         # Count the chunk before writing it, so that concurrent writers can't exceed the node's capacity.
-        self._count(1, length)
+        self._adjust_usage(1, length)
         self._unconfirmed[chunk.chunk_id] = length
         await self._write(chunk)
         del self._unconfirmed[chunk.chunk_id]
 
-    async def _write(self, chunk: Chunk) -> None:
+    async def _write(self, chunk: ChunkData) -> None:
         try:
-            await self._bucket.write(_key(chunk.chunk_id), _header(chunk) + chunk.data)
+            await self._bucket.write(_key(chunk.chunk_id), _pack_header(chunk) + chunk.data)
         except (BucketError, asyncio.CancelledError):
             self._is_probe_due = True
             raise
@@ -274,7 +289,7 @@ class BucketStore:
         try:
             stored = await self._bucket.read(_key(chunk_id))
         except BucketError as error:
-            if error.status not in UNREADABLE:
+            if error.status not in UNREADABLE_STATUSES:
                 raise
             await self._owner.check()
             raise DiskFailed(node_id=self.name, reason=f"couldn't read chunk {chunk_id}: {error}") from error
@@ -292,16 +307,16 @@ class BucketStore:
 
     async def _delete(self, chunk_id: str) -> None:
         async with self._lock(chunk_id):
-            with self._failures():
+            with self._translate_errors():
                 if (size := await self._bucket.size(_key(chunk_id))) is not None:
                     await self._remove(chunk_id, size)
 
     async def _remove(self, chunk_id: str, size: int) -> None:
-        self._unconfirmed[chunk_id] = _length(size)
+        self._unconfirmed[chunk_id] = _data_length(size)
         await self._bucket.delete(_key(chunk_id))
-        self._count(-1, -self._unconfirmed.pop(chunk_id))
+        self._adjust_usage(-1, -self._unconfirmed.pop(chunk_id))
 
-    async def _look_up(self, chunk_id: str) -> None:
+    async def _try_confirm(self, chunk_id: str) -> None:
         async with self._lock(chunk_id):
             with contextlib.suppress(BucketError):
                 await self._confirm(chunk_id)
@@ -310,15 +325,15 @@ class BucketStore:
         """Correct the usage counters if a write or delete of this chunk got no response."""
         if chunk_id in self._unconfirmed:
             if await self._bucket.size(_key(chunk_id)) is None:
-                self._count(-1, -self._unconfirmed[chunk_id])
+                self._adjust_usage(-1, -self._unconfirmed[chunk_id])
             del self._unconfirmed[chunk_id]
 
     async def _count_folder(self, folder: str) -> None:
-        async for key, size in self._bucket.listing(folder):
+        async for key, size in self._bucket.list_objects(folder):
             if _is_chunk(key):
-                self._count(1, _length(size))
+                self._adjust_usage(1, _data_length(size))
 
-    def _count(self, chunks: int, length: int) -> None:
+    def _adjust_usage(self, chunks: int, length: int) -> None:
         # The totals could go negative if someone else modified objects after they were counted.
         self.chunk_count = max(self.chunk_count + chunks, 0)
         self.used_bytes = max(self.used_bytes + length, 0)
@@ -327,24 +342,26 @@ class BucketStore:
         return self._locks.setdefault(chunk_id, asyncio.Lock())
 
     @contextlib.contextmanager
-    def _failures(self) -> Iterator[None]:
+    def _translate_errors(self) -> Iterator[None]:
         try:
             yield
         except (BucketError, StoreForeign) as error:
             if not self._outage:
                 log.warning("%s: %s", self.path, error)
-            raise self._unavailable(str(error)) from error
+            raise self._unavailable_error(str(error)) from error
 
-    def _unavailable(self, reason: str) -> NodeUnavailable:
+    def _unavailable_error(self, reason: str) -> NodeUnavailable:
         return NodeUnavailable(node_id=self.name, reason=f"its object store failed: {reason.rstrip('.')}")
 
 
-async def _each(work: Callable[[Item], Awaitable[Answer]], items: Sequence[Item]) -> list[Answer | CloudError]:
+async def _run_concurrently(
+    work: Callable[[Item], Awaitable[Answer]], items: Sequence[Item]
+) -> list[Answer | CloudError]:
     """Run `work` on the items concurrently, and return the result or CloudError for each.
 
     Any other exception cancels the remaining work.
     """
-    slots = asyncio.Semaphore(AT_ONCE)
+    slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
 
     async def outcome(item: Item) -> Answer | CloudError:
         async with slots:
@@ -369,16 +386,16 @@ def _is_chunk(key: str) -> bool:
     return bool(CHUNK_ID.match(key[-32:])) and key == _key(key[-32:])
 
 
-def _length(object_bytes: int) -> int:
+def _data_length(object_bytes: int) -> int:
     return max(object_bytes - HEADER.size, 0)
 
 
-def _header(chunk: Chunk) -> bytes:
+def _pack_header(chunk: ChunkData) -> bytes:
     return HEADER.pack(MAGIC, VERSION, FLAGS, len(chunk.data), bytes.fromhex(chunk.checksum))
 
 
-def _unpack(chunk_id: str, stored: memoryview) -> Chunk | None:
+def _unpack(chunk_id: str, stored: memoryview) -> ChunkData | None:
     """Parse a stored object into a chunk, or return None if it's damaged."""
     data = stored[HEADER.size :]
-    chunk = Chunk(chunk_id, data, checksum_of(data))
-    return chunk if stored[: HEADER.size] == _header(chunk) else None
+    chunk = ChunkData(chunk_id, data, compute_checksum(data))
+    return chunk if stored[: HEADER.size] == _pack_header(chunk) else None

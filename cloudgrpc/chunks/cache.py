@@ -22,12 +22,12 @@ from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.system.turns import ACCOUNT
+from cloudgrpc.system.fair_semaphore import ACCOUNT
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.chunks.base import ChunkData
 
 log = logging.getLogger(__name__)
 
@@ -41,13 +41,13 @@ MIN_COUNTED_BYTES = 32 << 10
 PROTECTED_SHARE = 0.2
 
 # An account that uses more than this fraction of a priority's bytes evicts its own chunks instead of other accounts'.
-MAX_SHARE_OF_ACCOUNT = 0.5
+MAX_ACCOUNT_SHARE = 0.5
 
 # The maximum amount of data waiting in memory to be written. New chunks aren't cached while the backlog is full.
 MAX_UNWRITTEN_BYTES = 32 << 20
 
 
-class Priority(IntEnum):
+class CachePriority(IntEnum):
     """How valuable a chunk is to keep in the cache. The lowest priority is evicted first."""
 
     CONTENT = 0
@@ -56,7 +56,7 @@ class Priority(IntEnum):
     THUMBNAIL = 3
 
 
-class _Indexed(NamedTuple):
+class _CacheEntry(NamedTuple):
     """A chunk's index entry. `account` is the account that used the chunk most recently."""
 
     counted_bytes: int
@@ -68,7 +68,7 @@ class _FoundFile(NamedTuple):
 
     modified_s: float
     chunk_id: str
-    priority: Priority
+    priority: CachePriority
     counted_bytes: int
 
 
@@ -83,9 +83,9 @@ class ChunkCache:
         self._max_bytes = max_bytes
         self._reserve_bytes = reserve_bytes
         # For each priority, the chunks keyed by ID, least recently used first.
-        self._index = {priority: OrderedDict[str, _Indexed]() for priority in Priority}
-        self._used_bytes = dict.fromkeys(Priority, 0)
-        self._used_bytes_by_account = {priority: Counter[str]() for priority in Priority}
+        self._index = {priority: OrderedDict[str, _CacheEntry]() for priority in CachePriority}
+        self._used_bytes = dict.fromkeys(CachePriority, 0)
+        self._used_bytes_by_account = {priority: Counter[str]() for priority in CachePriority}
         self._unwritten: dict[str, bytes | memoryview] = {}
         self._unwritten_bytes = 0
         # A single thread does all writes and deletes, so that they happen in order.
@@ -94,7 +94,7 @@ class ChunkCache:
     def chunk_ids(self) -> list[str]:
         return [chunk_id for chunks in self._index.values() for chunk_id in chunks]
 
-    def priority_of(self, chunk_id: str) -> Priority | None:
+    def get_priority(self, chunk_id: str) -> CachePriority | None:
         """Return a chunk's cache priority, or None if it isn't cached."""
         for priority, chunks in self._index.items():
             if chunk_id in chunks:
@@ -103,7 +103,7 @@ class ChunkCache:
 
     async def get(self, chunk_id: str) -> bytes | memoryview | None:
         """Return the unverified bytes of a chunk, or None if it is not cached."""
-        priority = self.priority_of(chunk_id)
+        priority = self.get_priority(chunk_id)
         if priority is None:
             return None
 
@@ -121,16 +121,16 @@ class ChunkCache:
             return await asyncio.to_thread(_read, path, counted_bytes)
         except OSError:
             # If the priority changed during the read, the chunk has a new file, which may be intact.
-            if self.priority_of(chunk_id) is priority:
+            if self.get_priority(chunk_id) is priority:
                 self.discard(chunk_id)
             return None
 
-    def put(self, chunk: Chunk, priority: Priority) -> None:
+    def put(self, chunk: ChunkData, priority: CachePriority) -> None:
         """Cache an encrypted chunk if it fits, or raise its priority. Return without waiting for the disk."""
         chunk_id = chunk.chunk_id
         counted_bytes = max(len(chunk.data), MIN_COUNTED_BYTES)
-        present_priority = self.priority_of(chunk_id)
-        if present_priority is not None and present_priority >= priority:
+        current_priority = self.get_priority(chunk_id)
+        if current_priority is not None and current_priority >= priority:
             return
         is_disk_behind = chunk_id in self._unwritten or self._unwritten_bytes + counted_bytes > MAX_UNWRITTEN_BYTES
         if is_disk_behind or counted_bytes > self._max_bytes:
@@ -151,7 +151,7 @@ class ChunkCache:
 
     def discard(self, chunk_id: str) -> None:
         """Remove a chunk from the cache, if it is there."""
-        priority = self.priority_of(chunk_id)
+        priority = self.get_priority(chunk_id)
         if priority is not None:
             self._remove_from_index(chunk_id, priority)
             self._delete_file(chunk_id, priority)
@@ -166,13 +166,13 @@ class ChunkCache:
 
     async def load(self) -> None:
         """Index the chunks left on disk by an earlier process, as older than everything already cached."""
-        files = await asyncio.wrap_future(self._writer.submit(self._files_newest_first))
+        files = await asyncio.wrap_future(self._writer.submit(self._list_files_newest_first))
         for file in files:
-            present_priority = self.priority_of(file.chunk_id)
-            if present_priority is None:
+            current_priority = self.get_priority(file.chunk_id)
+            if current_priority is None:
                 self._add_to_index(file.chunk_id, file.priority, file.counted_bytes)
                 self._index[file.priority].move_to_end(file.chunk_id, last=False)
-            elif present_priority is not file.priority:
+            elif current_priority is not file.priority:
                 self._delete_file(file.chunk_id, file.priority)
 
     def _total_bytes(self) -> int:
@@ -185,28 +185,28 @@ class ChunkCache:
         the cache.
         """
         protected_bytes = limit_bytes * PROTECTED_SHARE
-        priority = next(priority for priority in Priority if self._used_bytes[priority] > protected_bytes)
+        priority = next(priority for priority in CachePriority if self._used_bytes[priority] > protected_bytes)
         chunks = self._index[priority]
         account = ACCOUNT.get()
-        if self._used_bytes_by_account[priority][account] > self._used_bytes[priority] * MAX_SHARE_OF_ACCOUNT:
+        if self._used_bytes_by_account[priority][account] > self._used_bytes[priority] * MAX_ACCOUNT_SHARE:
             return next(chunk_id for chunk_id, indexed in chunks.items() if indexed.account == account)
         return next(iter(chunks))
 
-    def _add_to_index(self, chunk_id: str, priority: Priority, counted_bytes: int) -> None:
+    def _add_to_index(self, chunk_id: str, priority: CachePriority, counted_bytes: int) -> None:
         # The account is "" for a new preview that no one has viewed yet.
         account = ACCOUNT.get()
-        self._index[priority][chunk_id] = _Indexed(counted_bytes, account)
+        self._index[priority][chunk_id] = _CacheEntry(counted_bytes, account)
         self._used_bytes[priority] += counted_bytes
         self._used_bytes_by_account[priority][account] += counted_bytes
 
-    def _remove_from_index(self, chunk_id: str, priority: Priority) -> int:
+    def _remove_from_index(self, chunk_id: str, priority: CachePriority) -> int:
         """Remove a chunk from the index, and return its counted size."""
         counted_bytes, account = self._index[priority].pop(chunk_id)
         self._used_bytes[priority] -= counted_bytes
         self._used_bytes_by_account[priority][account] -= counted_bytes
         return counted_bytes
 
-    def _write_behind(self, chunk: Chunk, priority: Priority, counted_bytes: int) -> None:
+    def _write_behind(self, chunk: ChunkData, priority: CachePriority, counted_bytes: int) -> None:
         """Write a chunk on the background thread. Until that finishes, `get` serves the chunk from memory."""
 
         def finish(writing: asyncio.Future[None]) -> None:
@@ -222,7 +222,7 @@ class ChunkCache:
         del self._unwritten[chunk_id]
         self._unwritten_bytes -= counted_bytes
 
-    def _path(self, chunk_id: str, priority: Priority) -> Path:
+    def _path(self, chunk_id: str, priority: CachePriority) -> Path:
         return self._folder / f"{chunk_id}.{priority.value}"
 
     def _write_file(self, path: Path, data: bytes | memoryview) -> None:
@@ -230,23 +230,23 @@ class ChunkCache:
             self._folder.mkdir(mode=0o700, parents=True)
         path.write_bytes(data)
 
-    def _delete_file(self, chunk_id: str, priority: Priority) -> None:
+    def _delete_file(self, chunk_id: str, priority: CachePriority) -> None:
         self._writer.submit(self._path(chunk_id, priority).unlink)
 
-    def _files_newest_first(self) -> list[_FoundFile]:
+    def _list_files_newest_first(self) -> list[_FoundFile]:
         """List the chunk files in the cache folder, skipping unreadable files and unrecognised names."""
-        found = []
+        cache_files = []
         with suppress(OSError), os.scandir(self._folder) as files:
             for file in files:
-                name = FILE_NAME.fullmatch(file.name)
-                if not name:
+                match = FILE_NAME.fullmatch(file.name)
+                if not match:
                     continue
                 with suppress(OSError):
                     status = file.stat()
-                    priority = Priority(int(name["priority"]))
+                    priority = CachePriority(int(match["priority"]))
                     counted_bytes = max(status.st_size, MIN_COUNTED_BYTES)
-                    found.append(_FoundFile(status.st_mtime, name["chunk_id"], priority, counted_bytes))
-        return sorted(found, reverse=True)
+                    cache_files.append(_FoundFile(status.st_mtime, match["chunk_id"], priority, counted_bytes))
+        return sorted(cache_files, reverse=True)
 
 
 def _read(path: Path, counted_bytes: int) -> bytes:
@@ -257,7 +257,7 @@ def _read(path: Path, counted_bytes: int) -> bytes:
 
 def _free_bytes(folder: Path) -> int:
     """Return the free space on the disk that contains the folder, or will once the folder is created."""
-    for place in (folder, *folder.parents):
+    for path in (folder, *folder.parents):
         with suppress(OSError):
-            return shutil.disk_usage(place).free
+            return shutil.disk_usage(path).free
     return 0

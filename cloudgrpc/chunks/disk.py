@@ -24,18 +24,18 @@ from typing import TYPE_CHECKING
 from cloudgrpc.chunks.base import (
     CHUNK_ID,
     LAST_ID,
-    Chunk,
+    ChunkData,
     DiskUsage,
     FreeSpace,
-    check_after,
     check_chunk,
     check_id,
-    checksum_of,
+    check_page_token,
+    compute_checksum,
 )
-from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
-from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
-from cloudgrpc.chunks.listings import Listings
-from cloudgrpc.chunks.read_only import ReadOnly
+from cloudgrpc.chunks.durable_io import FULL_ERRNOS, DiskOperations, NewFile, run_sequentially, write_together
+from cloudgrpc.chunks.folder import PREFIXES, NodeFolder, StoreIdentity
+from cloudgrpc.chunks.listings import ChunkListingCache
+from cloudgrpc.chunks.read_only import ReadOnlyTracker
 from cloudgrpc.chunks.tombstones import Tombstones
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
 from cloudgrpc.system.clock import monotonic
@@ -59,7 +59,7 @@ FLAGS = 0
 THREADS = 8
 
 # The number of concurrent flushes for a batch of chunks.
-FLUSHES = 8
+FLUSH_THREADS = 8
 
 
 class DiskStore:
@@ -73,7 +73,7 @@ class DiskStore:
         *,
         capacity_bytes: int,
         reserve_bytes: int = 0,
-        disk: Os | None = None,
+        disk: DiskOperations | None = None,
         clock: Callable[[], float] = monotonic,
     ) -> None:
         self.capacity_bytes = capacity_bytes
@@ -81,18 +81,18 @@ class DiskStore:
         self.chunk_count = 0
         self._folder = folder
         self._reserve_bytes = reserve_bytes
-        self._disk = disk or Os()
-        self._read_only = ReadOnly(folder, self._disk, reserve_bytes, clock)
+        self._disk = disk or DiskOperations()
+        self._read_only = ReadOnlyTracker(folder, self._disk, reserve_bytes, clock)
         if folder.trouble is not None:
-            self._read_only.note_failure(folder.trouble)
+            self._read_only.record_failure(folder.trouble)
         self._tombstones = Tombstones(clock)
-        self._listings = Listings()
+        self._listings = ChunkListingCache()
         self._counting = threading.Lock()
         # One writer per subfolder at a time, so that checks made before a rename still hold after it.
         self._writing = {prefix: threading.Lock() for prefix in PREFIXES}
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="disk")
         # A separate pool, because threads in the pool above wait for these tasks. Sharing one pool could deadlock.
-        self._flushing = ThreadPoolExecutor(FLUSHES, thread_name_prefix="flush")
+        self._flushing = ThreadPoolExecutor(FLUSH_THREADS, thread_name_prefix="flush")
 
     @classmethod
     def open(
@@ -102,7 +102,7 @@ class DiskStore:
         *,
         capacity_bytes: int,
         reserve_bytes: int = 0,
-        disk: Os | None = None,
+        disk: DiskOperations | None = None,
         clock: Callable[[], float] = monotonic,
     ) -> DiskStore:
         """Open and lock the node's folder, blocking until all of its chunks have been counted.
@@ -112,11 +112,11 @@ class DiskStore:
 
         Raises: FolderForeign, FolderInUse, LocalFile, DiskFailed.
         """
-        disk = disk or Os()
+        disk = disk or DiskOperations()
         folder = NodeFolder.open(path, node_id, disk)
         store = cls(folder, capacity_bytes=capacity_bytes, reserve_bytes=reserve_bytes, disk=disk, clock=clock)
         try:
-            with store._failures():
+            with store._translate_errors():
                 store._count_all()
         except DiskFailed:
             store.close()
@@ -128,29 +128,29 @@ class DiskStore:
         return self._folder.identity.node_id
 
     @property
-    def identity(self) -> Identity:
+    def identity(self) -> StoreIdentity:
         return self._folder.identity
 
     @property
     def path(self) -> Path:
         return self._folder.path
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         (outcome,) = await self.put_each([chunk])
         if outcome is not None:
             raise outcome
         return (self.name,)
 
-    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+    async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
         """Store chunks with distinct IDs independently of each other, and return None or an error for each.
 
         Raises: InvalidField, in which case nothing is stored.
         """
         for chunk in chunks:
             check_chunk(chunk)
-        return await self._threaded(lambda: self._put_each(chunks))
+        return await self._run_in_thread(lambda: self._put_each(chunks))
 
-    def put_new(self, chunk: Chunk) -> None:
+    def put_new(self, chunk: ChunkData) -> None:
         """Store a chunk uploaded by a client, and block until it's on disk.
 
         Raises: the same errors as `put`. ChunkRefused is also raised if a different intact chunk has this ID, or if the
@@ -176,49 +176,49 @@ class DiskStore:
         except FileNotFoundError:
             raise ChunkMissing(chunk_id=chunk_id) from None
         except OSError as error:
-            raise self._failure(error, writing=False) from error
+            raise self._handle_os_error(error, writing=False) from error
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))
 
-    async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+    async def get_as(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
         """Call `make` with the chunk and return the result.
 
         `make` runs on one of this store's threads, and the chunk's data is only valid until it returns. Raises: the
         same errors as `get`.
         """
         check_id(chunk_id)
-        return await self._threaded(lambda: self._get(chunk_id, make))
+        return await self._run_in_thread(lambda: self._get(chunk_id, make))
 
-    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[ChunkData | CloudError]:
         """For each ID, return the chunk, or the error that `get` would raise.
 
         Raises: InvalidField if an ID is invalid or the chunks total more than `max_bytes`.
         """
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        return await self._threaded(lambda: list(self._get_each(chunk_ids, max_bytes)))
+        return await self._run_in_thread(lambda: list(self._get_each(chunk_ids, max_bytes)))
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        return await self._threaded(lambda: [one for one in chunk_ids if not self._delete(one)])
+        return await self._run_in_thread(lambda: [chunk_id for chunk_id in chunk_ids if not self._delete(chunk_id)])
 
     async def page(self, after: str, limit: int) -> list[str]:
-        check_after(after)
-        return await self._threaded(lambda: self._page(after, limit))
+        check_page_token(after)
+        return await self._run_in_thread(lambda: self._page(after, limit))
 
     async def adopt(self, cluster_id: str) -> None:
         """Assign this store to a cluster. Raises: NodeForeign if it belongs to another cluster; DiskFailed."""
-        await self._threaded(lambda: self._adopt(cluster_id))
+        await self._run_in_thread(lambda: self._adopt(cluster_id))
 
     async def usage(self) -> DiskUsage:
         """Return the usage to report in a heartbeat, and start a test write if one is due."""
-        return await self._threaded(self._usage)
+        return await self._run_in_thread(self._usage)
 
     async def free_space(self) -> FreeSpace:
         """Return the disk's free space and the number of chunks in quarantine. Raises: DiskFailed."""
-        return await self._threaded(self._free_space)
+        return await self._run_in_thread(self._free_space)
 
     def close(self) -> None:
         """Wait for pending work to finish, then unlock the folder for other processes."""
@@ -226,10 +226,10 @@ class DiskStore:
         self._flushing.shutdown()
         self._folder.close()
 
-    async def _threaded(self, work: Callable[[], Answer]) -> Answer:
+    async def _run_in_thread(self, work: Callable[[], Answer]) -> Answer:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
 
-    def _put_each(self, chunks: Sequence[Chunk], *, may_replace: bool = True) -> list[CloudError | None]:
+    def _put_each(self, chunks: Sequence[ChunkData], *, may_replace: bool = True) -> list[CloudError | None]:
         """Write chunks durably, sharing flushes between them, and return None or an error for each.
 
         `may_replace` is False for a chunk uploaded by a client, which must not replace another intact chunk or
@@ -240,49 +240,49 @@ class DiskStore:
         with contextlib.ExitStack() as locks:
             # Taking the locks in a fixed order prevents deadlocks.
             for prefix in sorted({chunk.chunk_id[:2] for chunk in chunks}):
-                locks.enter_context(self._changing(prefix))
-            for number, chunk in enumerate(chunks):
+                locks.enter_context(self._lock_subfolder(prefix))
+            for index, chunk in enumerate(chunks):
                 try:
                     file = self._prepare(chunk, may_replace=may_replace)
                 except CloudError as error:
-                    outcomes[number] = error
+                    outcomes[index] = error
                 else:
                     if file is not None:
-                        files[number] = file
-            for number, failure in zip(
+                        files[index] = file
+            for index, failure in zip(
                 files, write_together(self._disk, list(files.values()), self._run_parallel), strict=True
             ):
                 if failure is not None:
-                    self._count(-1, -len(chunks[number].data))
-                    outcomes[number] = self._failure(failure, writing=True)
-        return [outcomes.get(number) for number in range(len(chunks))]
+                    self._adjust_usage(-1, -len(chunks[index].data))
+                    outcomes[index] = self._handle_os_error(failure, writing=True)
+        return [outcomes.get(index) for index in range(len(chunks))]
 
     def _run_parallel(self, work: Callable[[Answer], None], items: Sequence[Answer]) -> None:
         """Run `work` for each item, on up to FLUSHES threads at a time."""
         if len(items) <= 1:
-            in_turn(work, items)
+            run_sequentially(work, items)
         else:
-            shares = [items[number::FLUSHES] for number in range(min(FLUSHES, len(items)))]
-            list(self._flushing.map(partial(in_turn, work), shares))
+            batches = [items[number::FLUSH_THREADS] for number in range(min(FLUSH_THREADS, len(items)))]
+            list(self._flushing.map(partial(run_sequentially, work), batches))
 
-    def _prepare(self, chunk: Chunk, *, may_replace: bool) -> NewFile | None:
+    def _prepare(self, chunk: ChunkData, *, may_replace: bool) -> NewFile | None:
         """Reserve storage for a chunk and return the file to write, or None if the chunk is already stored.
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
         """
-        if checksum_of(chunk.data) != chunk.checksum or (not may_replace and chunk.chunk_id in self._tombstones):
+        if compute_checksum(chunk.data) != chunk.checksum or (not may_replace and chunk.chunk_id in self._tombstones):
             raise ChunkRefused(chunk_id=chunk.chunk_id)
-        path = self._folder.of(chunk.chunk_id)
-        with self._failures(writing=True):
-            if self._keeps_already(path, chunk.checksum, may_replace=may_replace):
+        path = self._folder.chunk_path(chunk.chunk_id)
+        with self._translate_errors(writing=True):
+            if self._is_already_stored(path, chunk.checksum, may_replace=may_replace):
                 # An earlier attempt may have been interrupted after its rename but before this flush.
                 self._disk.fsync_folder(path.parent)
                 return None
             self._reserve(len(chunk.data))
-        aside = self._folder.tmp / f"{chunk.chunk_id}.{secrets.token_hex(4)}"
-        return NewFile(aside, path, [_header(chunk), chunk.data])
+        temp_path = self._folder.tmp / f"{chunk.chunk_id}.{secrets.token_hex(4)}"
+        return NewFile(temp_path, path, [_pack_header(chunk), chunk.data])
 
-    def _keeps_already(self, path: Path, checksum: str, *, may_replace: bool) -> bool:
+    def _is_already_stored(self, path: Path, checksum: str, *, may_replace: bool) -> bool:
         """Return whether this exact chunk is already stored intact. Quarantine any other file at its path.
 
         Raises: ChunkRefused if that file is a different intact chunk and `may_replace` is False.
@@ -305,14 +305,14 @@ class DiskStore:
         self._quarantine(path)
         return False
 
-    def _get(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+    def _get(self, chunk_id: str, make: Callable[[ChunkData], Answer]) -> Answer:
         """Call `make` with the verified chunk and return the result. Quarantine the file if it's damaged."""
-        path = self._folder.of(chunk_id)
-        with self._failures():
+        path = self._folder.chunk_path(chunk_id)
+        with self._translate_errors():
             try:
                 return make(self._read(path))
             except ChunkCorrupt:
-                with self._changing(path.parent.name):
+                with self._lock_subfolder(path.parent.name):
                     # Read again under the lock: a writer may have replaced the damaged file in the meantime.
                     try:
                         return make(self._read(path))
@@ -320,11 +320,11 @@ class DiskStore:
                         self._quarantine(path)
                         raise
 
-    def _get_each(self, chunk_ids: Sequence[str], free_bytes: int) -> Iterator[Chunk | CloudError]:
+    def _get_each(self, chunk_ids: Sequence[str], free_bytes: int) -> Iterator[ChunkData | CloudError]:
         """Yield each chunk or its error. `free_bytes` is the size limit for the response."""
         for chunk_id in chunk_ids:
             try:
-                chunk = self._get(chunk_id, lambda read: Chunk(read.chunk_id, bytes(read.data), read.checksum))
+                chunk = self._get(chunk_id, lambda read: ChunkData(read.chunk_id, bytes(read.data), read.checksum))
             except CloudError as error:
                 yield error
                 continue
@@ -333,8 +333,8 @@ class DiskStore:
                 raise InvalidField(field="chunk_ids", reason="must not request more data than fits in one response")
             yield chunk
 
-    def _read(self, path: Path) -> Chunk:
-        """Read and verify a chunk. `Os.read` may later reuse the buffer that contains its data.
+    def _read(self, path: Path) -> ChunkData:
+        """Read and verify a chunk. `DiskOperations.read` may later reuse the buffer that contains its data.
 
         Raises: ChunkMissing, ChunkCorrupt, OSError.
         """
@@ -346,13 +346,13 @@ class DiskStore:
                 # lost.
                 raise
             raise ChunkMissing(chunk_id=path.name) from None
-        return verified(path.name, head, data)
+        return verify_chunk(path.name, head, data)
 
     def _quarantine(self, path: Path) -> None:
         target = self._folder.quarantine / f"{path.name}.{secrets.token_hex(4)}"
         stored_bytes = _stored_bytes(path.stat().st_size)
         self._disk.rename(path, target)
-        self._count(-1, -stored_bytes)
+        self._adjust_usage(-1, -stored_bytes)
         log.error("chunk %s is damaged; moved to %s", path.name, target)
 
     def _delete(self, chunk_id: str) -> bool:
@@ -360,8 +360,8 @@ class DiskStore:
 
         No flush is needed: if the file reappears after a power failure, it will be garbage-collected again.
         """
-        path = self._folder.of(chunk_id)
-        with self._changing(path.parent.name):
+        path = self._folder.chunk_path(chunk_id)
+        with self._lock_subfolder(path.parent.name):
             self._tombstones.add(chunk_id)
             try:
                 stored_bytes = _stored_bytes(path.stat().st_size)
@@ -371,17 +371,17 @@ class DiskStore:
             except OSError as error:
                 log.warning("couldn't delete chunk %s: %s", chunk_id, error)
                 return False
-        self._count(-1, -stored_bytes)
-        self._read_only.note_space_freed()
+        self._adjust_usage(-1, -stored_bytes)
+        self._read_only.record_space_freed()
         return True
 
     def _page(self, after: str, limit: int) -> list[str]:
         """Return up to `limit` chunk IDs after `after`, in order. There is one subfolder per ID prefix."""
         ids: list[str] = []
-        with self._failures():
+        with self._translate_errors():
             # This request is just a probe to check that the disk is readable.
             if after == LAST_ID:
-                next(self._chunks_in(after[:2]), None)
+                next(self._scan_subfolder(after[:2]), None)
                 return []
             for prefix in PREFIXES:
                 if len(ids) < limit and prefix >= after[:2]:
@@ -392,44 +392,44 @@ class DiskStore:
         return ids
 
     def _list(self, prefix: str) -> list[str]:
-        return sorted(entry.name for entry in self._chunks_in(prefix))
+        return sorted(entry.name for entry in self._scan_subfolder(prefix))
 
     @contextlib.contextmanager
-    def _changing(self, prefix: str) -> Iterator[None]:
+    def _lock_subfolder(self, prefix: str) -> Iterator[None]:
         """Hold a subfolder's write lock, and invalidate its cached listing afterwards."""
         with self._writing[prefix]:
             try:
                 yield
             finally:
-                self._listings.note_write(prefix)
+                self._listings.record_write(prefix)
 
-    def _chunks_in(self, prefix: str) -> Iterator[os.DirEntry[str]]:
+    def _scan_subfolder(self, prefix: str) -> Iterator[os.DirEntry[str]]:
         with os.scandir(f"{self._folder.path}/{prefix}") as entries:
             for entry in entries:
                 if CHUNK_ID.match(entry.name) and entry.name.startswith(prefix):
                     yield entry
 
     def _adopt(self, cluster_id: str) -> None:
-        with self._failures():
+        with self._translate_errors():
             self._folder.adopt(cluster_id)
 
     def _usage(self) -> DiskUsage:
-        if trial := self._read_only.trial():
+        if test_write := self._read_only.prepare_write_test():
             # Don't wait for the test write, so that heartbeats continue even if the disk hangs.
-            self._threads.submit(trial)
-        problem = self._read_only.problem(self.used_bytes, self.capacity_bytes)
+            self._threads.submit(test_write)
+        problem = self._read_only.find_problem(self.used_bytes, self.capacity_bytes)
         return DiskUsage(self.used_bytes, self.chunk_count, problem)
 
     def _free_space(self) -> FreeSpace:
-        with self._failures():
+        with self._translate_errors():
             quarantined = sum(1 for _ in self._folder.quarantine.iterdir())
             return FreeSpace(self._disk.free_bytes(self._folder.path), quarantined)
 
     def _count_all(self) -> None:
         for prefix in PREFIXES:
-            for entry in self._chunks_in(prefix):
+            for entry in self._scan_subfolder(prefix):
                 try:
-                    self._count(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
+                    self._adjust_usage(1, _stored_bytes(entry.stat(follow_symlinks=False).st_size))
                 except OSError as error:
                     # One damaged inode must not take the disk's other chunks offline.
                     log.warning("couldn't read %s: %s", entry.path, error)
@@ -440,47 +440,47 @@ class DiskStore:
         Raises: DiskFull, OSError.
         """
         if self._disk.free_bytes(self._folder.path) - length < self._reserve_bytes:
-            self._read_only.note_no_space(length)
+            self._read_only.record_no_space(length)
             raise DiskFull(node_id=self.name)
         with self._counting:
             if self.used_bytes + length > self.capacity_bytes:
-                self._read_only.note_no_space(length)
+                self._read_only.record_no_space(length)
                 raise DiskFull(node_id=self.name)
             self.used_bytes += length
             self.chunk_count += 1
 
-    def _count(self, chunks: int, length: int) -> None:
+    def _adjust_usage(self, chunks: int, length: int) -> None:
         with self._counting:
             self.chunk_count += chunks
             # The total could go negative if a file's size changed after it was counted.
             self.used_bytes = max(self.used_bytes + length, 0)
 
     @contextlib.contextmanager
-    def _failures(self, *, writing: bool = False) -> Iterator[None]:
+    def _translate_errors(self, *, writing: bool = False) -> Iterator[None]:
         """Convert OSError to DiskFull or DiskFailed. A failed write makes the node temporarily read-only."""
         try:
             yield
         except OSError as error:
-            raise self._failure(error, writing=writing) from error
+            raise self._handle_os_error(error, writing=writing) from error
 
-    def _failure(self, error: OSError, *, writing: bool) -> CloudError:
+    def _handle_os_error(self, error: OSError, *, writing: bool) -> CloudError:
         if writing:
-            self._read_only.note_failure(error)
+            self._read_only.record_failure(error)
         log.error("%s: %s", self._folder.path, error)
         if error.errno in FULL_ERRNOS:
             return DiskFull(node_id=self.name)
         return DiskFailed(node_id=self.name, reason=system_reason(error))
 
 
-def verified(chunk_id: str, head: bytes, data: bytes | memoryview) -> Chunk:
+def verify_chunk(chunk_id: str, head: bytes, data: bytes | memoryview) -> ChunkData:
     """Build a chunk from a file's header and data. Raises: ChunkCorrupt if they don't match."""
-    checksum = checksum_of(data)
+    checksum = compute_checksum(data)
     if head != HEADER.pack(MAGIC, VERSION, FLAGS, len(data), bytes.fromhex(checksum)):
         raise ChunkCorrupt(chunk_id=chunk_id)
-    return Chunk(chunk_id, data, checksum)
+    return ChunkData(chunk_id, data, checksum)
 
 
-def _header(chunk: Chunk) -> bytes:
+def _pack_header(chunk: ChunkData) -> bytes:
     return HEADER.pack(MAGIC, VERSION, FLAGS, len(chunk.data), bytes.fromhex(chunk.checksum))
 
 

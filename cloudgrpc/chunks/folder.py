@@ -21,23 +21,23 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc.chunks.durable import NewFile, write_durably
+from cloudgrpc.chunks.durable_io import NewFile, write_durably
 from cloudgrpc.errors import FolderForeign, FolderInUse, LocalFile, NodeForeign
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.durable import Os
+    from cloudgrpc.chunks.durable_io import DiskOperations
 
 PREFIXES = tuple(f"{number:02x}" for number in range(256))
 # The files allowed in a folder that has no identity.json; anything else means that it belongs to another program. A
 # crash during a node's first start can leave the first two behind, and a new disk comes with lost+found. If a node's
 # disk is replaced while it's running, it writes its recovery kit to the new folder, initially under a temporary name.
-BEFORE_IDENTITY = re.compile(r"lock|identity\.json\.new|lost\+found|recovery\.sealed|\.recovery-[0-9a-f]{8}")
+ALLOWED_WITHOUT_IDENTITY = re.compile(r"lock|identity\.json\.new|lost\+found|recovery\.sealed|\.recovery-[0-9a-f]{8}")
 
 
-class Identity(Struct, frozen=True):
+class StoreIdentity(Struct, frozen=True):
     """The content of identity.json."""
 
     node_id: str
@@ -51,7 +51,7 @@ class NodeFolder:
     `trouble` is the error, if any, that prevented writing when the folder was opened. The folder can still be read.
     """
 
-    def __init__(self, path: Path, disk: Os, lock: int, identity: Identity) -> None:
+    def __init__(self, path: Path, disk: DiskOperations, lock: int, identity: StoreIdentity) -> None:
         self.path = path
         self.identity = identity
         self.tmp = path / "tmp"
@@ -61,7 +61,7 @@ class NodeFolder:
         self._lock: int | None = lock
 
     @classmethod
-    def open(cls, path: Path, node_id: str, disk: Os) -> NodeFolder:
+    def open(cls, path: Path, node_id: str, disk: DiskOperations) -> NodeFolder:
         """Lock the folder and create any missing files and subfolders.
 
         If an existing node's folder isn't writable, it's opened read-only and the error is stored in `trouble`.
@@ -69,13 +69,13 @@ class NodeFolder:
         Raises: FolderForeign (nothing was changed), FolderInUse, LocalFile.
         """
         try:
-            _refuse_foreign(path, node_id)
+            _check_ownership(path, node_id)
             _make_root(path, disk)
             lock = _lock(path, disk)
             try:
                 # Read again: another process may have created the identity between the first read and the lock.
-                existing = _refuse_foreign(path, node_id)
-                folder = cls(path, disk, lock, existing or Identity(node_id, secrets.token_hex(16)))
+                existing = _check_ownership(path, node_id)
+                folder = cls(path, disk, lock, existing or StoreIdentity(node_id, secrets.token_hex(16)))
                 try:
                     folder._prepare()
                 except OSError as error:
@@ -94,13 +94,13 @@ class NodeFolder:
 
         Raises: NodeForeign if the folder belongs to another cluster; OSError.
         """
-        ours = self.identity.cluster_id
-        if ours is None:
-            self._write(Identity(self.identity.node_id, self.identity.instance_id, cluster_id))
-        elif ours != cluster_id:
-            raise NodeForeign(node_id=self.identity.node_id, theirs=ours, ours=cluster_id)
+        current_id = self.identity.cluster_id
+        if current_id is None:
+            self._write(StoreIdentity(self.identity.node_id, self.identity.instance_id, cluster_id))
+        elif current_id != cluster_id:
+            raise NodeForeign(node_id=self.identity.node_id, theirs=current_id, ours=cluster_id)
 
-    def of(self, chunk_id: str) -> Path:
+    def chunk_path(self, chunk_id: str) -> Path:
         return self.path.joinpath(chunk_id[:2], chunk_id)
 
     def name_of(self, chunk_id: str) -> str:
@@ -124,11 +124,11 @@ class NodeFolder:
         for leftover in self.tmp.iterdir():
             self._disk.unlink(leftover)
 
-    def _write(self, identity: Identity) -> None:
+    def _write(self, identity: StoreIdentity) -> None:
         target = _identity_path(self.path)
-        aside = target.with_suffix(".json.new")
-        aside.unlink(missing_ok=True)
-        write_durably(self._disk, NewFile(aside, target, [msgspec.json.encode(identity) + b"\n"]))
+        temp_path = target.with_suffix(".json.new")
+        temp_path.unlink(missing_ok=True)
+        write_durably(self._disk, NewFile(temp_path, target, [msgspec.json.encode(identity) + b"\n"]))
         self.identity = identity
 
 
@@ -136,16 +136,16 @@ def _identity_path(path: Path) -> Path:
     return path / "identity.json"
 
 
-def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
+def _check_ownership(path: Path, node_id: str) -> StoreIdentity | None:
     """Return the folder's identity, or None if the folder is new.
 
     Raises: FolderForeign unless the folder is new or belongs to this node.
     """
     try:
-        identity = msgspec.json.decode(_identity_path(path).read_bytes(), type=Identity)
+        identity = msgspec.json.decode(_identity_path(path).read_bytes(), type=StoreIdentity)
     except FileNotFoundError:
         # Never replace a lost identity with a new one: the gateway would consider all the old identity's chunks lost.
-        if path.is_dir() and not all(BEFORE_IDENTITY.fullmatch(entry.name) for entry in path.iterdir()):
+        if path.is_dir() and not all(ALLOWED_WITHOUT_IDENTITY.fullmatch(entry.name) for entry in path.iterdir()):
             raise FolderForeign(folder=path, owner="another program (it contains files but no identity.json)") from None
         return None
     except msgspec.DecodeError as error:
@@ -155,7 +155,7 @@ def _refuse_foreign(path: Path, node_id: str) -> Identity | None:
     return identity
 
 
-def _make_root(path: Path, disk: Os) -> None:
+def _make_root(path: Path, disk: DiskOperations) -> None:
     if not path.is_dir():
         # Make the parent folder private too, because a gateway may store its data there later.
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -163,7 +163,7 @@ def _make_root(path: Path, disk: Os) -> None:
         disk.fsync_folder(path.parent)
 
 
-def _lock(path: Path, disk: Os) -> int:
+def _lock(path: Path, disk: DiskOperations) -> int:
     # Lock a file, since NFS can't lock folders. The lock is released when the process exits, even if it crashes.
     lock = path / "lock"
     try:

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.chunks.base import CHUNK_ID, check_id
-from cloudgrpc.chunks.disk import HEADER, verified
-from cloudgrpc.chunks.folder import PREFIXES, Identity
+from cloudgrpc.chunks.disk import HEADER, verify_chunk
+from cloudgrpc.chunks.folder import PREFIXES, StoreIdentity
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.chunks.base import ChunkData
 
 
 class FolderReader:
@@ -31,10 +31,10 @@ class FolderReader:
         self._path = path
         self._damaged_ids: set[str] = set()
 
-    def identity(self) -> Identity | None:
+    def identity(self) -> StoreIdentity | None:
         """Return the node's identity, or None if identity.json is missing or damaged."""
         try:
-            return msgspec.json.decode((self._path / "identity.json").read_bytes(), type=Identity)
+            return msgspec.json.decode((self._path / "identity.json").read_bytes(), type=StoreIdentity)
         except (OSError, ValueError):
             return None
 
@@ -42,7 +42,7 @@ class FolderReader:
         identity = self.identity()
         return identity.cluster_id if identity else None
 
-    def read(self, chunk_id: str) -> Chunk:
+    def read(self, chunk_id: str) -> ChunkData:
         """Read a chunk and verify its checksum. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""
         try:
             content = self._path.joinpath(check_id(chunk_id)[:2], chunk_id).read_bytes()
@@ -50,9 +50,9 @@ class FolderReader:
             raise ChunkMissing(chunk_id=chunk_id) from None
         except OSError as error:
             raise DiskFailed(node_id=self.name, reason=system_reason(error)) from error
-        return verified(chunk_id, content[: HEADER.size], memoryview(content)[HEADER.size :])
+        return verify_chunk(chunk_id, content[: HEADER.size], memoryview(content)[HEADER.size :])
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         """Read a chunk, treating an unreadable file as a damaged chunk so that the caller keeps using the disk."""
         try:
             return self.read(chunk_id)

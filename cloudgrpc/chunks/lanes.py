@@ -20,13 +20,13 @@ if TYPE_CHECKING:
 Answer = TypeVar("Answer")
 
 # Minimum size of a measured transfer. Smaller transfers are dominated by round-trip time, not speed.
-MEASURED_BYTES = 256 << 10
+MIN_MEASURED_BYTES = 256 << 10
 
 # Smaller transfers, such as batches of small files, bypass the queue.
-QUEUED_BYTES = (2 << 20) + (64 << 10)
+MIN_QUEUED_BYTES = (2 << 20) + (64 << 10)
 
 # Chunks can share the lane as long as their combined transfer time is within this limit.
-SHARED_S = 4.0
+MAX_SHARED_S = 4.0
 
 SLOW_BYTES_S = 2 << 20
 
@@ -34,14 +34,14 @@ SLOW_BYTES_S = 2 << 20
 ASSUMED_BYTES_S = 4 << 20
 
 # How long a measured speed stays valid without another transfer.
-TRUSTED_S = 600.0
+SPEED_TTL_S = 600.0
 
-SHORTEST_WINDOW_S = 0.7
-LONGEST_WINDOW_S = 5.0
+MIN_WINDOW_S = 0.7
+MAX_WINDOW_S = 5.0
 LAGGED_S = 30.0
 
 
-class Lane:
+class TransferLane:
     """One direction of a node connection. `bytes_s` is the last measured speed, or 0."""
 
     def __init__(self) -> None:
@@ -63,7 +63,7 @@ class Lane:
         return 0 < self._trusted_bytes_s < SLOW_BYTES_S
 
     @property
-    def is_crowded(self) -> bool:
+    def is_congested(self) -> bool:
         """Whether a new chunk would have to wait behind a slow transfer."""
         return self.is_slow and bool(self._queued_bytes)
 
@@ -71,7 +71,7 @@ class Lane:
     def has_lagged(self) -> bool:
         return clock.monotonic() - self._lagged_at < LAGGED_S
 
-    def note_lag(self) -> None:
+    def record_lag(self) -> None:
         """Record that a transfer took much longer than expected."""
         self._lagged_at = clock.monotonic()
 
@@ -93,7 +93,7 @@ class Lane:
         def ended(_: object) -> None:
             self._queued_bytes -= length
 
-        task = asyncio.create_task(self._in_turn(length, work))
+        task = asyncio.create_task(self._run_queued(length, work))
         task.add_done_callback(ended)
         return task
 
@@ -104,49 +104,49 @@ class Lane:
         """
         self._queued_bytes += length
         try:
-            return await self._in_turn(length, work)
+            return await self._run_queued(length, work)
         finally:
             self._queued_bytes -= length
 
-    def note_moved(self, length: int) -> None:
+    def record_progress(self, length: int) -> None:
         """Record bytes just transferred, so the speed is known long before a slow transfer finishes."""
-        moment = clock.monotonic()
+        now = clock.monotonic()
         if not self._running:
             return
-        self._window.append((moment, length))
-        while moment - self._window[0][0] > LONGEST_WINDOW_S:
+        self._window.append((now, length))
+        while now - self._window[0][0] > MAX_WINDOW_S:
             self._window.popleft()
         first_at, first_bytes = self._window[0]
-        if moment - first_at >= SHORTEST_WINDOW_S:
-            self.bytes_s = (sum(moved for _, moved in self._window) - first_bytes) / (moment - first_at)
-            self._measured_at = moment
-            self._watched_at = moment
+        if now - first_at >= MIN_WINDOW_S:
+            self.bytes_s = (sum(moved for _, moved in self._window) - first_bytes) / (now - first_at)
+            self._measured_at = now
+            self._watched_at = now
 
     @property
     def _trusted_bytes_s(self) -> float:
-        return self.bytes_s if clock.monotonic() - self._measured_at < TRUSTED_S else 0.0
+        return self.bytes_s if clock.monotonic() - self._measured_at < SPEED_TTL_S else 0.0
 
-    async def _in_turn(self, length: int, work: Callable[[], Awaitable[Answer]]) -> Answer:
+    async def _run_queued(self, length: int, work: Callable[[], Awaitable[Answer]]) -> Answer:
         """Wait until the lane has capacity for `length` bytes, run the transfer, and update the measured speed."""
-        if length < MEASURED_BYTES:
+        if length < MIN_MEASURED_BYTES:
             return await work()
         turn: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        if length < QUEUED_BYTES:
+        if length < MIN_QUEUED_BYTES:
             self._admit(length, turn)
         else:
             self._waiting.append((length, turn))
             self._admit_waiting()
         try:
             await turn
-            began = clock.monotonic()
+            started_at = clock.monotonic()
             shared_bytes = sum(self._running)
-            answer = await work()
+            result = await work()
         except NodeUnavailable as error:
             self._fail_waiting(error)
             raise
         else:
-            self._note_done(shared_bytes, began)
-            return answer
+            self._record_finished(shared_bytes, started_at)
+            return result
         finally:
             if turn.done() and not turn.cancelled() and not turn.exception():
                 self._running.remove(length)
@@ -159,7 +159,7 @@ class Lane:
         turn.set_result(None)
 
     def _admit_waiting(self) -> None:
-        while self._waiting and sum(self._running) <= self._trusted_bytes_s * SHARED_S:
+        while self._waiting and sum(self._running) <= self._trusted_bytes_s * MAX_SHARED_S:
             length, turn = self._waiting.popleft()
             if not turn.done():
                 self._admit(length, turn)
@@ -171,14 +171,14 @@ class Lane:
             if not turn.done():
                 turn.set_exception(error)
 
-    def _note_done(self, length: int, began: float) -> None:
-        """Update the speed from a finished transfer, unless `note_moved` already measured it.
+    def _record_finished(self, length: int, started_at: float) -> None:
+        """Update the speed from a finished transfer, unless `record_progress` already measured it.
 
         `length` is the total size of all transfers that were running when this one started, because they shared the
         lane.
         """
-        moment = clock.monotonic()
-        if self._watched_at < began < moment:
-            speed = length / (moment - began)
+        now = clock.monotonic()
+        if self._watched_at < started_at < now:
+            speed = length / (now - started_at)
             self.bytes_s = (speed + (self._trusted_bytes_s or speed)) / 2
-            self._measured_at = moment
+            self._measured_at = now

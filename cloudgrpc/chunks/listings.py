@@ -11,10 +11,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # More than one listing is cached because an inventory and a check can run concurrently.
-KEPT = 3
+MAX_CACHED_LISTINGS = 3
 
 
-class Listings:
+class ChunkListingCache:
     """Caches the listings of the subfolders in which recent pages ended.
 
     If a listing omitted a stored chunk, the gateway would consider that chunk lost. A listing is therefore only reused
@@ -27,7 +27,7 @@ class Listings:
         self._writes = Counter[str]()
         self._kept: dict[str, tuple[tuple[int, int], list[str]]] = {}
 
-    def note_write(self, prefix: str) -> None:
+    def record_write(self, prefix: str) -> None:
         """Record a change to a subfolder. Call this after making the change and before acknowledging it."""
         with self._lock:
             self._writes[prefix] += 1
@@ -36,13 +36,13 @@ class Listings:
         """Return up to `limit` names after `after`. `read` returns all names of the subfolder, sorted."""
         with self._lock:
             state = self._writes[prefix], modified_ns
-            kept_state, names = self._kept.pop(prefix, (None, []))
-        if kept_state != state or not after.startswith(prefix):
+            cached_state, names = self._kept.pop(prefix, (None, []))
+        if cached_state != state or not after.startswith(prefix):
             names = read()
         first = bisect.bisect_right(names, after)
         if first + limit <= len(names):
             with self._lock:
                 self._kept[prefix] = state, names
-                if len(self._kept) > KEPT:
+                if len(self._kept) > MAX_CACHED_LISTINGS:
                     del self._kept[next(iter(self._kept))]
         return names[first : first + limit]

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
 # Maximum chunks and bytes per batch. The byte limit is half of gRPC's message size limit.
-AT_ONCE = 64
+MAX_CHUNKS = 64
 MAX_BYTES = 2 << 20
-MAX_CALLS = 1
+MAX_CONCURRENT_REQUESTS = 1
 
 
 class PutBatcher:
@@ -38,7 +38,7 @@ class PutBatcher:
         """Send a message, possibly as part of a batch. Raises: the error for this message."""
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._waiting.append((message, done))
-        if self._calls < MAX_CALLS:
+        if self._calls < MAX_CONCURRENT_REQUESTS:
             self._calls += 1
             sender = asyncio.create_task(self._send_waiting())
             self._senders.add(sender)
@@ -51,7 +51,7 @@ class PutBatcher:
             count = _count_fitting(message for message, _ in self._waiting)
             batch = self._waiting[:count]
             self._waiting = self._waiting[count:]
-            for (_, done), outcome in zip(batch, await self._outcomes(batch), strict=True):
+            for (_, done), outcome in zip(batch, await self._send_batch(batch), strict=True):
                 if done.cancelled():
                     continue
                 if outcome is None:
@@ -61,7 +61,7 @@ class PutBatcher:
         # Don't `await` between the queue check and this line: the next `put` must see that no sender is running.
         self._calls -= 1
 
-    async def _outcomes(self, batch: Sequence[tuple[bytes, object]]) -> Sequence[BaseException | None]:
+    async def _send_batch(self, batch: Sequence[tuple[bytes, object]]) -> Sequence[BaseException | None]:
         """Send a batch and return one result per message, even on failure, because each has a waiting caller."""
         try:
             outcomes = await self._send([message for message, _ in batch])
@@ -78,5 +78,5 @@ def _count_fitting(messages: Iterable[bytes]) -> int:
     """Return how many of the messages fit in one batch (at least one)."""
     sums = itertools.accumulate(map(len, messages))
     return max(
-        1, sum(1 for _ in itertools.takewhile(lambda length: length <= MAX_BYTES, itertools.islice(sums, AT_ONCE)))
+        1, sum(1 for _ in itertools.takewhile(lambda length: length <= MAX_BYTES, itertools.islice(sums, MAX_CHUNKS)))
     )

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.chunks.base import LAST_ID, Chunk, check_after, check_chunk, check_id, checksum_of
-from cloudgrpc.chunks.line import Line, Load
+from cloudgrpc.chunks.base import LAST_ID, ChunkData, check_chunk, check_id, check_page_token, compute_checksum
+from cloudgrpc.chunks.connection_monitor import ConnectionMonitor, PayloadRoute
 from cloudgrpc.chunks.put_batches import PutBatcher
-from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
-from cloudgrpc.core.replication.scrub import Verified
+from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
+from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.core.transfers.tickets import DirectAccess
 from cloudgrpc.errors import CATALOGUE, ChunkCorrupt, CloudError, Internal, NodeUnavailable
 from cloudgrpc.network import rpc
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from typing import TypeVar
 
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.core.replication.scrub import Claim
+    from cloudgrpc.core.replication.scrub import ExpectedChunk
     from cloudgrpc.system.tcp_counters import Peers
 
     Answer = TypeVar("Answer")
@@ -37,22 +37,22 @@ IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
 
 # Maximum size of a put that is batched with others for the same node. Enough for a small file plus its header.
-SMALL_BYTES = 257 << 10
+MAX_BATCHED_BYTES = 257 << 10
 
 # Minimum disk read speed in bytes per second. A slower node is treated as failing.
-SLOWEST_READ = 4 << 20
+MIN_READ_BYTES_S = 4 << 20
 
 # gRPC error messages for requests on a connection that the node closed for reaching its maximum age. Either the request
 # arrived just as it closed, or chunks delayed the response to the node's last ping by 20 s. All node requests are safe
 # to retry.
-AGED = "max_age"
-PING_LATE = "ping timeout"
+MAX_AGE_ERROR = "max_age"
+PING_TIMEOUT_ERROR = "ping timeout"
 
 # Attempts after these errors are limited, because the node controls the error message.
-TRIES = 5
+MAX_ATTEMPTS = 5
 
 
-class _Calls:
+class _NodeRpcs:
     """A node's RPC methods, bound to one connection."""
 
     def __init__(self, channel: grpc.aio.Channel) -> None:
@@ -107,45 +107,45 @@ class RemoteStore:
         # On a slow connection, small chunks would wait for seconds behind the buffers filled by a large chunk. They get
         # a separate connection, which is only opened in that case.
         self._channel, self._bypass = (
-            ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected) for _ in range(2)
+            ClusterChannel(host, port, _NodeRpcs, current_tls=current_tls, expected=expected) for _ in range(2)
         )
         # Monitors traffic to and from the node, to tell a slow request from a stalled one.
-        self.line = Line(host, port, self._answers, carriers)
+        self.line = ConnectionMonitor(host, port, self._ping, carriers)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         check_chunk(chunk)
         if chunk.wire is None:
             # Keep a single copy of the data, as a view into the message. With two copies, the gateway's memory use grew
             # by 215 MiB instead of 175 MiB.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
-        if len(chunk.wire) > SMALL_BYTES:
+        if len(chunk.wire) > MAX_BATCHED_BYTES:
             await self._send(lambda calls: calls.store, chunk.wire)
         else:
             await self._batcher.put(chunk.wire)
         return (self.name,)
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         chunk = await self.fetch(chunk_id)
-        if checksum_of(chunk.data) != chunk.checksum:
+        if compute_checksum(chunk.data) != chunk.checksum:
             raise ChunkCorrupt(chunk_id=chunk_id)
         return chunk
 
-    async def fetch(self, chunk_id: str) -> Chunk:
+    async def fetch(self, chunk_id: str) -> ChunkData:
         """Return a chunk like `get`, but unverified. The caller must check the data against the checksum."""
         packed = await self._call(lambda calls: calls.retrieve, pb.RetrieveChunkRequest(chunk_id=check_id(chunk_id)))
         data, rest = split_data(packed)
-        return Chunk(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
+        return ChunkData(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
 
-    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[ChunkData | CloudError]:
         """Fetch up to 64 small chunks, returning for each what `fetch` would return or raise.
 
         Raises: NodeUnavailable.
         """
         request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
 
-        def retrieve(calls: _Calls) -> Any:
+        def retrieve(calls: _NodeRpcs) -> Any:
             return (self._bypass.calls if self.line.inward.is_slow else calls).stub.RetrieveChunks
 
         try:
@@ -154,20 +154,20 @@ class RemoteStore:
             cause = error.__cause__
             if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
                 # Older nodes don't have this RPC. That isn't a node failure, so fetch the chunks individually.
-                return await asyncio.gather(*map(self._fetch_outcome, chunk_ids))
+                return await asyncio.gather(*map(self._fetch_or_error, chunk_ids))
             if not self._closed:
                 self._watch(error)
             raise
         if len(response.chunks) != len(chunk_ids):
             raise self._unavailable("it didn't return a result for every chunk")
-        outcomes: list[Chunk | CloudError] = []
-        for chunk_id, one in zip(chunk_ids, response.chunks, strict=True):
-            failure = _outcome(one.outcome)
+        outcomes: list[ChunkData | CloudError] = []
+        for chunk_id, result in zip(chunk_ids, response.chunks, strict=True):
+            failure = _error_from_outcome(result.outcome)
             self._watch(failure)
-            outcomes.append(failure or Chunk(chunk_id, one.chunk_data, one.checksum))
+            outcomes.append(failure or ChunkData(chunk_id, result.chunk_data, result.checksum))
         return outcomes
 
-    async def _fetch_outcome(self, chunk_id: str) -> Chunk | CloudError:
+    async def _fetch_or_error(self, chunk_id: str) -> ChunkData | CloudError:
         try:
             return await self.fetch(chunk_id)
         except CloudError as error:
@@ -176,20 +176,20 @@ class RemoteStore:
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        still_here: list[str] = []
+        failed_ids: list[str] = []
         for start in range(0, len(chunk_ids), IDS_PER_DELETE):
             batch = pb.DeleteChunksRequest(chunk_ids=chunk_ids[start : start + IDS_PER_DELETE])
-            still_here += (
-                await self._call(lambda calls: calls.stub.DeleteChunks, batch, load=Load.OUTWARD)
+            failed_ids += (
+                await self._call(lambda calls: calls.stub.DeleteChunks, batch, load=PayloadRoute.OUTWARD)
             ).failed_chunk_ids
-        return still_here
+        return failed_ids
 
     async def page(self, after: str, limit: int) -> list[str]:
-        check_after(after)
+        check_page_token(after)
         ids: list[str] = []
         while len(ids) < limit:
-            wanted = pb.ListChunksRequest(page_size=min(limit - len(ids), IDS_PER_PAGE), page_token=after)
-            response = await self._call(lambda calls: calls.stub.ListChunks, wanted)
+            request = pb.ListChunksRequest(page_size=min(limit - len(ids), IDS_PER_PAGE), page_token=after)
+            response = await self._call(lambda calls: calls.stub.ListChunks, request)
             ids += response.chunk_ids
             after = response.next_page_token
             if not after:
@@ -204,7 +204,7 @@ class RemoteStore:
         Raises: the errors of `get` on the source and of `put` on this node; ChunkCorrupt if the source has different
         data under this ID.
         """
-        check_chunk(Chunk(chunk_id, b"", checksum))
+        check_chunk(ChunkData(chunk_id, b"", checksum))
         request = pb.CopyChunkRequest(
             chunk_id=chunk_id, checksum=checksum, source_host=host, source_port=port, source_node_id=source_id
         )
@@ -212,25 +212,25 @@ class RemoteStore:
         await self._call(
             lambda calls: calls.stub.CopyChunk,
             request,
-            load=Load.ELSEWHERE,
+            load=PayloadRoute.ELSEWHERE,
             watch=lambda failure: self._watch(None if failure and failure.is_told else failure),
         )
 
-    async def verify(self, claims: Sequence[Claim]) -> Verified:
+    async def verify(self, claims: Sequence[ExpectedChunk]) -> VerificationResult:
         """Ask this node to read up to 1000 chunks and verify their checksums.
 
         Raises: NodeUnavailable if no results were received.
         """
         request = pb.VerifyChunksRequest(
-            chunks=[pb.ChunkClaim(chunk_id=check_id(one.chunk_id), checksum=one.checksum) for one in claims]
+            chunks=[pb.ChunkClaim(chunk_id=check_id(claim.chunk_id), checksum=claim.checksum) for claim in claims]
         )
-        read_s = sum(one.length for one in claims) / SLOWEST_READ
+        read_s = sum(claim.length for claim in claims) / MIN_READ_BYTES_S
         timeouts = 1 + math.ceil(read_s / self._timeout_s)
         response = await self._call(lambda calls: calls.stub.VerifyChunks, request, timeouts=timeouts)
-        outcomes = [_outcome(outcome) for outcome in response.outcomes]
+        outcomes = [_error_from_outcome(outcome) for outcome in response.outcomes]
         if len(outcomes) != len(claims):
             raise self._unavailable("it didn't return a result for every chunk")
-        return Verified(outcomes, response.bytes_read)
+        return VerificationResult(outcomes, response.bytes_read)
 
     async def direct_access(self) -> DirectAccess | None:
         """Return how clients can access this node directly, or None if they can't.
@@ -243,11 +243,11 @@ class RemoteStore:
         is_offered = 0 < reply.port <= 65535 and reply.keys
         return DirectAccess(reply.host, reply.port, reply.keys[:2], reply.clock_ms) if is_offered else None
 
-    async def upkeep_limits(self) -> UpkeepLimits:
+    async def upkeep_limits(self) -> MaintenanceLimits:
         """Return this node's current limits for repair and scrubbing. Raises: same as `direct_access`."""
         request = pb.GetUpkeepLimitsRequest()
         reply = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, watch=lambda _: None)
-        return UpkeepLimits(reply.paused, max(0.0, reply.repair_mib_s), max(0.0, reply.scrub_mib_s))
+        return MaintenanceLimits(reply.paused, max(0.0, reply.repair_mib_s), max(0.0, reply.scrub_mib_s))
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
         """Store several small chunks and return one result per chunk: None or an error.
@@ -259,7 +259,7 @@ class RemoteStore:
             pack_store_requests(packed),
             watch=lambda failure: failure and self._watch(failure),
         )
-        outcomes = [_outcome(outcome) for outcome in response.outcomes]
+        outcomes = [_error_from_outcome(outcome) for outcome in response.outcomes]
         for outcome in outcomes:
             self._watch(outcome)
         return outcomes
@@ -270,27 +270,27 @@ class RemoteStore:
         await asyncio.gather(self._channel.close(), self._bypass.close())
         await self.line.close()
 
-    async def _answers(self) -> bool:
+    async def _ping(self) -> bool:
         try:
             await self.page(LAST_ID, 1)
         except CloudError:
             return False
         return True
 
-    async def _send(self, method: Callable[[_Calls], Any], message: bytes, watch: Watch | None = None) -> Any:
+    async def _send(self, method: Callable[[_NodeRpcs], Any], message: bytes, watch: Watch | None = None) -> Any:
         """Queue a message containing chunks on the outward lane, then send it with `_call`."""
         return await self.line.outward.run(
-            len(message), lambda: self._call(method, message, 1, watch, load=Load.OUTWARD)
+            len(message), lambda: self._call(method, message, 1, watch, load=PayloadRoute.OUTWARD)
         )
 
     async def _call(
         self,
-        method: Callable[[_Calls], Any],
+        method: Callable[[_NodeRpcs], Any],
         request: object,
         timeouts: int = 1,
         watch: Watch | None = None,
         *,
-        load: Load = Load.INWARD,
+        load: PayloadRoute = PayloadRoute.INWARD,
     ) -> Any:
         """Send a request to the node and return the response.
 
@@ -304,9 +304,9 @@ class RemoteStore:
         watch = watch or self._watch
         try:
             async with self.line.limit(load, self._timeout_s * timeouts):
-                answer = await self._call_with_retries(method, request)
+                response = await self._call_with_retries(method, request)
         except (grpc.aio.AioRpcError, TimeoutError) as failure:
-            error = await self._error(failure, self._timeout_s * timeouts)
+            error = await self._convert_error(failure, self._timeout_s * timeouts)
             if not self._closed:
                 watch(error)
             raise error from failure
@@ -317,28 +317,28 @@ class RemoteStore:
                 raise self._unavailable("the connection was closed") from error
             raise
         watch(None)
-        return answer
+        return response
 
-    async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object) -> Any:
+    async def _call_with_retries(self, method: Callable[[_NodeRpcs], Any], request: object) -> Any:
         """Send a request, retrying if the connection reached its maximum age or broke during a long transfer.
 
-        All node requests are safe to retry. After `TRIES` attempts, the last error is raised.
+        All node requests are safe to retry. After `MAX_ATTEMPTS` attempts, the last error is raised.
         """
         metadata = ((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id))
-        for tries_left in reversed(range(TRIES)):
-            began = clock.monotonic()
+        for attempts_left in reversed(range(MAX_ATTEMPTS)):
+            started_at = clock.monotonic()
             try:
                 return await method(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
-                is_aged = any(text in (failure.details() or "") for text in (AGED, PING_LATE))
+                is_aged = any(text in (failure.details() or "") for text in (MAX_AGE_ERROR, PING_TIMEOUT_ERROR))
                 # A request only lasts this long on a connection that is slow but working. In that case a tunnel can
                 # reach its maximum age too.
-                was_slow = clock.monotonic() - began > self._timeout_s and not _is_from_node(failure)
-                if self._closed or not tries_left or not (is_aged or was_slow):
+                was_slow = clock.monotonic() - started_at > self._timeout_s and not _is_from_node(failure)
+                if self._closed or not attempts_left or not (is_aged or was_slow):
                     raise
         raise AssertionError("the last attempt always returns or raises")
 
-    async def _error(self, failure: grpc.aio.AioRpcError | TimeoutError, timeout_s: float) -> CloudError:
+    async def _convert_error(self, failure: grpc.aio.AioRpcError | TimeoutError, timeout_s: float) -> CloudError:
         """Convert a failed request to a CloudError.
 
         A failure without a CloudGrpc error code didn't come from the node itself.
@@ -347,8 +347,8 @@ class RemoteStore:
             return self._unavailable(f"no response within {timeout_s:g} s")
         if _is_from_node(failure):
             return rpc.error_of(failure, self.name)
-        if why := await self._channel.why(failure):
-            return self._unavailable(str(why))
+        if reason := await self._channel.diagnose_failure(failure):
+            return self._unavailable(str(reason))
         return self._unavailable(f"{failure.code().name}: {failure.details() or 'no reason given'}")
 
     def _unavailable(self, reason: str) -> NodeUnavailable:
@@ -359,5 +359,5 @@ def _is_from_node(failure: grpc.aio.AioRpcError) -> bool:
     return any(key == rpc.ERROR_KEY for key, _ in failure.trailing_metadata() or ())
 
 
-def _outcome(outcome: pb.StoreOutcome) -> CloudError | None:
+def _error_from_outcome(outcome: pb.StoreOutcome) -> CloudError | None:
     return CATALOGUE.get(outcome.error_code, Internal).told(outcome.message) if outcome.error_code else None

@@ -6,7 +6,7 @@ import asyncio
 import collections
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id
+from cloudgrpc.chunks.base import ChunkData, check_chunk, check_id, check_page_token
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     Answer = TypeVar("Answer")
     Store = TypeVar("Store", bound=ChunkStore)
     # Called with the store name, the chunk ID and the error.
-    OnTrouble = Callable[[str, str, CloudError], None]
+    ErrorCallback = Callable[[str, str, CloudError], None]
 
 # Interval between checks for a lagging read.
-LOOK_S = 0.5
+LAG_CHECK_INTERVAL_S = 0.5
 
 
 class ReplicatedStore:
@@ -44,7 +44,7 @@ class ReplicatedStore:
         stores: Sequence[ChunkStore],
         wanted: int,
         quorum: int,
-        on_trouble: OnTrouble,
+        on_trouble: ErrorCallback,
     ) -> None:
         self._stores = stores
         self._wanted = wanted
@@ -55,20 +55,20 @@ class ReplicatedStore:
     def name(self) -> str:
         return "+".join(store.name for store in self._stores)
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         """Write the chunk to several stores and return their names.
 
         Raises: same as `ChunkStore.put`; QuorumMissed if too few stores accepted the chunk.
         """
         check_chunk(chunk)
         candidates = iter(self._stores)
-        receipts = await _gather(self._put_one_copy(chunk, candidates) for _ in range(self._wanted))
-        holders = tuple(name for names in receipts for name in names)
+        results = await _gather(self._put_one_copy(chunk, candidates) for _ in range(self._wanted))
+        holders = tuple(name for names in results for name in names)
         if len(holders) < self._quorum:
             raise QuorumMissed(stored=len(holders), quorum=self._quorum)
         return holders
 
-    async def _put_one_copy(self, chunk: Chunk, candidates: Iterator[ChunkStore]) -> tuple[str, ...]:
+    async def _put_one_copy(self, chunk: ChunkData, candidates: Iterator[ChunkStore]) -> tuple[str, ...]:
         """Write one copy to the next candidate that accepts it, or return () if none does.
 
         All copies share one iterator of candidates, so no two copies go to the same store.
@@ -83,13 +83,13 @@ class ReplicatedStore:
                 self._on_trouble(store.name, chunk.chunk_id, error)
         return ()
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         """Return the first intact copy.
 
         Raises: ChunkCorrupt or ChunkMissing if every store responded and none has an intact copy; otherwise
         NodeUnavailable.
         """
-        return await first_whole(self._stores, chunk_id, lambda store: store.get(chunk_id), self._on_trouble)
+        return await get_first_intact(self._stores, chunk_id, lambda store: store.get(chunk_id), self._on_trouble)
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         """Delete chunks from all stores and return the IDs of any that may remain.
@@ -116,16 +116,16 @@ class ReplicatedStore:
 
         Fails if any store fails, because chunks missing from the list would appear to be lost.
         """
-        check_after(after)
+        check_page_token(after)
         pages = await _gather(store.page(after, limit) for store in self._stores)
         return sorted({chunk_id for ids in pages for chunk_id in ids})[:limit]
 
 
-async def first_whole(
+async def get_first_intact(
     stores: Iterable[Store],
     chunk_id: str,
     get: Callable[[Store], Awaitable[Answer]],
-    on_trouble: OnTrouble,
+    on_trouble: ErrorCallback,
     lags: Callable[[Store, Store], bool] = lambda _asked, _next: False,
 ) -> Answer:
     """Return the first successful result of calling `get` on the stores.
@@ -137,22 +137,22 @@ async def first_whole(
     check_id(chunk_id)
     failures: list[CloudError] = []
     untried = collections.deque(stores)
-    asked: dict[asyncio.Future[Answer], Store] = {}
+    pending: dict[asyncio.Future[Answer], Store] = {}
     try:
-        while asked or untried:
-            if untried and (not asked or lags(next(reversed(asked.values())), untried[0])):
+        while pending or untried:
+            if untried and (not pending or lags(next(reversed(pending.values())), untried[0])):
                 store = untried.popleft()
-                asked[asyncio.ensure_future(get(store))] = store
-            done, _ = await asyncio.wait(asked, timeout=LOOK_S, return_when=asyncio.FIRST_COMPLETED)
-            for answer in done:
-                store = asked.pop(answer)
+                pending[asyncio.ensure_future(get(store))] = store
+            done, _ = await asyncio.wait(pending, timeout=LAG_CHECK_INTERVAL_S, return_when=asyncio.FIRST_COMPLETED)
+            for future in done:
+                store = pending.pop(future)
                 try:
-                    return answer.result()
+                    return future.result()
                 except CloudError as error:
                     on_trouble(store.name, chunk_id, error)
                     failures.append(_as_unavailable(store.name, error))
     finally:
-        await _cancel(asked)
+        await _cancel(pending)
     raise min(failures, key=_rank, default=ChunkMissing(chunk_id=chunk_id))
 
 
@@ -175,7 +175,7 @@ def _rank(error: CloudError) -> int:
 
 async def _gather(work: Iterable[Coroutine[Any, Any, Answer]]) -> list[Answer]:
     """Run coroutines concurrently. If one fails or the caller is cancelled, cancel and await the rest."""
-    tasks = [asyncio.create_task(one) for one in work]
+    tasks = [asyncio.create_task(coroutine) for coroutine in work]
     try:
         return await asyncio.gather(*tasks)
     finally:

@@ -9,16 +9,16 @@ import threading
 from collections import OrderedDict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.transfers.tickets import REQUEST_MS, TICKET_MS
+from cloudgrpc.core.transfers.tickets import REQUEST_TIMEOUT_MS, TICKET_LIFETIME_MS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-KEPT_S = (TICKET_MS + REQUEST_MS) / 1000
+RETENTION_S = (TICKET_LIFETIME_MS + REQUEST_TIMEOUT_MS) / 1000
 
 
 class Tombstones:
-    """A thread-safe set of chunk IDs that retains each ID for at least `KEPT_S`."""
+    """A thread-safe set of chunk IDs that retains each ID for at least `RETENTION_S`."""
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
@@ -27,10 +27,10 @@ class Tombstones:
 
     def add(self, chunk_id: str) -> None:
         with self._lock:
-            moment = self._clock()
-            while self._until and next(iter(self._until.values())) < moment:
+            now = self._clock()
+            while self._until and next(iter(self._until.values())) < now:
                 self._until.popitem(last=False)
-            self._until[chunk_id] = moment + KEPT_S
+            self._until[chunk_id] = now + RETENTION_S
             self._until.move_to_end(chunk_id)
 
     def __contains__(self, chunk_id: str) -> bool:

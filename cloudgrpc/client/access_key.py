@@ -13,7 +13,7 @@ KEY_VARIABLE = "CLOUDGRPC_KEY"
 FILE_VARIABLE = "CLOUDGRPC_KEY_FILE"
 
 
-def given_key(file: str | Path | None = None) -> str:
+def load_key(file: str | Path | None = None) -> str:
     """Return the key from `file`, CLOUDGRPC_KEY or CLOUDGRPC_KEY_FILE, in that order, or "" if none is set.
 
     An empty variable is an error: a script meant for one folder must not fall back to a session, whose root is the
@@ -22,14 +22,14 @@ def given_key(file: str | Path | None = None) -> str:
     Raises: LocalFile, InvalidField.
     """
     if file is None and KEY_VARIABLE in os.environ:
-        return _checked(os.environ[KEY_VARIABLE], KEY_VARIABLE)
+        return _validate_key(os.environ[KEY_VARIABLE], KEY_VARIABLE)
     file = os.environ.get(FILE_VARIABLE) if file is None else file
     if file is None:
         return ""
     if not file:
         raise InvalidField(field="key file", reason="the file name is empty")
     try:
-        return _checked(text_files.read(Path(file).expanduser()), str(file))
+        return _validate_key(text_files.read(Path(file).expanduser()), str(file))
     except OSError as error:
         raise LocalFile(path=file, reason=error.strerror or error) from error
     except (ValueError, RuntimeError) as error:
@@ -37,7 +37,7 @@ def given_key(file: str | Path | None = None) -> str:
         raise LocalFile(path=file, reason=error) from error
 
 
-def _checked(text: str, source: str) -> str:
+def _validate_key(text: str, source: str) -> str:
     key = text.strip()
     if not (is_access_key(key) and key.isascii() and key.removeprefix(PREFIX).isalnum()):
         raise InvalidField(field=source, reason=f"must contain only an access key, which starts with {PREFIX}")

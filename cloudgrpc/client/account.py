@@ -42,17 +42,17 @@ def sign_out(session: Session) -> None:
     session.call(session.gateway.auth.Logout, pb.LogoutRequest(session_token=session.token))
 
 
-def sessions(session: Session) -> Sequence[pb.SessionInfo]:
+def list_sessions(session: Session) -> Sequence[pb.SessionInfo]:
     return session.call(session.gateway.auth.ListSessions, pb.ListSessionsRequest(session_token=session.token)).sessions
 
 
-def end_sessions(session: Session, session_id: str | None) -> int:
+def sign_out_sessions(session: Session, session_id: str | None) -> int:
     """Sign out one session, or all other sessions if `session_id` is None. Return the number signed out."""
     request = pb.EndSessionRequest(session_token=session.token, session_id=session_id or "", others=session_id is None)
     return session.call(session.gateway.auth.EndSession, request).ended
 
 
-def keys(session: Session) -> pb.ListAccessKeysResponse:
+def list_keys(session: Session) -> pb.ListAccessKeysResponse:
     return session.call(session.gateway.auth.ListAccessKeys, pb.ListAccessKeysRequest(session_token=session.token))
 
 
@@ -61,6 +61,6 @@ def add_key(session: Session, options: pb.AccessKeyOptions) -> pb.AddAccessKeyRe
     return session.call(session.gateway.auth.AddAccessKey, request)
 
 
-def end_key(session: Session, name_or_id: str, *, with_links: bool = False) -> None:
+def revoke_key(session: Session, name_or_id: str, *, with_links: bool = False) -> None:
     request = pb.EndAccessKeyRequest(session_token=session.token, key_id=name_or_id, with_links=with_links)
     session.call(session.gateway.auth.EndAccessKey, request)

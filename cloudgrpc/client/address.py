@@ -87,11 +87,11 @@ def matcher(pattern: str) -> Callable[[str], bool]:
 
     Matching is case-sensitive, but ignores differences in Unicode normalisation, space characters and direction marks.
     """
-    fits = re.compile(fnmatch.translate(loose_key(pattern))).match
-    return lambda name: fits(loose_key(name)) is not None
+    match = re.compile(fnmatch.translate(loose_key(pattern))).match
+    return lambda name: match(loose_key(name)) is not None
 
 
 def literal_start(pattern: str) -> str:
     """Return the part of a pattern before its first wildcard. Every name that matches begins with it."""
-    found = WILD.search(pattern)
-    return pattern[: found.start()] if found else pattern
+    match = WILD.search(pattern)
+    return pattern[: match.start()] if match else pattern

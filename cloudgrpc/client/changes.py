@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Target:
+class MoveOrCopyTarget:
     """The destination folder and name for a move or copy."""
 
     folder: RemotePlace
@@ -26,42 +26,42 @@ class Target:
     name: str
 
     def path(self, source: RemotePlace) -> str:
-        return inside(self.folder, self.name or source.name)
+        return child_path(self.folder, self.name or source.name)
 
 
-def make_folder(places: Places, word: str) -> RemotePlace:
+def make_folder(places: Places, path: str) -> RemotePlace:
     """Create a folder. Raises: the errors of `Places.new`; NameTaken."""
     session = places.session
-    folder, name = places.new(word)
+    folder, name = places.new(path)
     request = pb.CreateFolderRequest(session_token=session.token, folder_name=name, parent_folder_id=folder.entry_id)
     try:
-        made = session.call(session.gateway.files.CreateFolder, request)
+        created = session.call(session.gateway.files.CreateFolder, request)
     except NameTaken as error:
-        raise NameTaken(name=inside(folder, name)) from error
-    return RemotePlace(made.folder_id, name, inside(folder, name), permission=folder.permission)
+        raise NameTaken(name=child_path(folder, name)) from error
+    return RemotePlace(created.folder_id, name, child_path(folder, name), permission=folder.permission)
 
 
-def make_folders(places: Places, word: str, on_made: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
+def make_folders(places: Places, path: str, on_made: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
     """Return a folder, creating it and any missing parents if necessary.
 
     Raises: the errors of `Places.new`; UsageWrong if a path component is a file.
     """
     try:
-        return places.folder(word)
+        return places.folder(path)
     except Missing:
-        holder = word.rstrip("/").rpartition("/")[0]
-    if holder:
-        make_folders(places, holder, on_made)
+        parent = path.rstrip("/").rpartition("/")[0]
+    if parent:
+        make_folders(places, parent, on_made)
     try:
-        made = make_folder(places, word)
+        created = make_folder(places, path)
     except NameTaken:
         # This succeeds if another client has just created the folder.
-        return places.folder(word)
-    on_made(made)
-    return made
+        return places.folder(path)
+    on_made(created)
+    return created
 
 
-def move(session: Session, source: RemotePlace, target: Target, if_version: int | None) -> None:
+def move(session: Session, source: RemotePlace, target: MoveOrCopyTarget, if_version: int | None) -> None:
     """Move or rename a file or folder.
 
     `if_version`: only move the file if this is its latest version.
@@ -70,7 +70,7 @@ def move(session: Session, source: RemotePlace, target: Target, if_version: int 
     """
     request = pb.MoveFileRequest(
         session_token=session.token,
-        file_id=changeable(source),
+        file_id=require_editable_id(source),
         target_folder_id=target.folder.entry_id,
         new_name=target.name,
         expected_version=if_version,
@@ -82,7 +82,7 @@ def move(session: Session, source: RemotePlace, target: Target, if_version: int 
 
 
 def copy(
-    session: Session, source: RemotePlace, target: Target, may_replace: bool, if_version: int | None = None
+    session: Session, source: RemotePlace, target: MoveOrCopyTarget, may_replace: bool, if_version: int | None = None
 ) -> pb.CopyFileResponse:
     """Copy a file or a whole folder on the server, without transferring any content.
 
@@ -93,7 +93,7 @@ def copy(
     """
     request = pb.CopyFileRequest(
         session_token=session.token,
-        file_id=changeable(source),
+        file_id=require_editable_id(source),
         target_folder_id=target.folder.entry_id,
         new_name=target.name or source.name,
         replace=may_replace,
@@ -122,7 +122,7 @@ def remove(
         return delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version, if_match=if_match)
     request = pb.DeleteFolderRequest(
         session_token=session.token,
-        folder_id=changeable(place),
+        folder_id=require_editable_id(place),
         permanent=is_permanent,
         recursive=is_recursive,
         if_match=if_match,
@@ -144,11 +144,11 @@ def delete(
     return session.call(session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S).permanent or is_permanent
 
 
-def inside(folder: RemotePlace, name: str) -> str:
+def child_path(folder: RemotePlace, name: str) -> str:
     return f"{folder.path.rstrip('/')}/{name}"
 
 
-def changeable(place: RemotePlace) -> str:
+def require_editable_id(place: RemotePlace) -> str:
     """Return the ID of a file or folder. Raises: UsageWrong if it cannot be moved, copied or deleted."""
     if not place.entry_id:
         raise UsageWrong(reason="the root folder can't be moved, copied or deleted")

@@ -15,11 +15,15 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-def favourites(session: Session) -> list[RemotePlace]:
+def list_favourites(session: Session) -> list[RemotePlace]:
     """Return the user's favourites sorted by path, including those in shared items."""
     request = pb.ListFavouritesRequest(session_token=session.token, page_size=PAGE)
-    found = (one for page in paging.pages(session, session.gateway.files.ListFavourites, request) for one in page.found)
-    return sorted((place_of(one, one.path, one.permission) for one in found), key=lambda place: path_key(place.path))
+    entries = (
+        entry for page in paging.pages(session, session.gateway.files.ListFavourites, request) for entry in page.found
+    )
+    return sorted(
+        (place_of(entry, entry.path, entry.permission) for entry in entries), key=lambda place: path_key(place.path)
+    )
 
 
 def set_favourite(session: Session, place: RemotePlace, *, is_favourite: bool) -> None:

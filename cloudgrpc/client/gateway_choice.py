@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import SessionStore
 
 
-def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
+def choose_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
     """Return the gateway to use when no flag or setting specifies one: normally the last one signed in to.
 
     A script that is signed in at the default gateway keeps using it. Signing in elsewhere must not redirect a nightly
@@ -28,11 +28,11 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
     return default
 
 
-def gateway_address(address: str, option: str = "--gateway") -> str:
+def validate_address(address: str, option: str = "--gateway") -> str:
     """Validate and return an address: HOST:PORT, or a comma-separated list of them. Raises: UsageWrong."""
-    listed = address.replace(", ", ",")
-    for one in listed.split(","):
-        host, _, port = one.rpartition(":")
-        if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in one):
-            raise UsageWrong(reason=f"{option} must be HOST:PORT, not {one or address!r}")
-    return listed
+    addresses = address.replace(", ", ",")
+    for entry in addresses.split(","):
+        host, _, port = entry.rpartition(":")
+        if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(char.isspace() for char in entry):
+            raise UsageWrong(reason=f"{option} must be HOST:PORT, not {entry or address!r}")
+    return addresses

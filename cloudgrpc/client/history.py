@@ -23,12 +23,12 @@ def event_pages(session: Session, wanted: int, folder_id: str = "") -> Iterator[
     request = pb.ListHistoryRequest(
         session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE), folder_id=folder_id
     )
-    return paging.limited(
+    return paging.limit_items(
         (page.entries for page in paging.pages(session, session.gateway.history.ListHistory, request)), wanted
     )
 
 
-def versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
+def list_versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
     """Yield the versions of a file, newest first."""
     request = pb.ListVersionsRequest(session_token=session.token, file_id=file.entry_id)
     for page in paging.pages(session, session.gateway.history.ListVersions, request):
@@ -50,7 +50,9 @@ def delete_version(session: Session, file: RemotePlace, number: int, if_match: s
     session.call(session.gateway.history.DeleteVersion, request)
 
 
-def delete_older_versions(session: Session, place: RemotePlace, if_match: str = "") -> pb.DeleteOlderVersionsResponse:
+def delete_previous_versions(
+    session: Session, place: RemotePlace, if_match: str = ""
+) -> pb.DeleteOlderVersionsResponse:
     """Permanently delete the previous versions of a file, or of all files under a folder."""
     entry_id = losses.versions_scope_id(place)
     request = pb.DeleteOlderVersionsRequest(session_token=session.token, file_id=entry_id, if_match=if_match)
@@ -124,10 +126,10 @@ def rewind(
         rewind_id=preview.rewind_id,
         if_match=if_match,
     )
-    while not (done := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
-        request.rewind_id = done.rewind_id
-        on_left(done.left)
-    return done.left
+    while not (response := session.call(session.gateway.history.Rewind, request, TREE_TIMEOUT_S)).is_finished:
+        request.rewind_id = response.rewind_id
+        on_left(response.left)
+    return response.left
 
 
 def empty_trash(session: Session, if_match: str = "") -> pb.EmptyTrashResponse:

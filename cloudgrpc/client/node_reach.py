@@ -19,26 +19,26 @@ if TYPE_CHECKING:
 
     from cloudgrpc.network.chunk_http import ChunkConnection
 
-VARIABLE = "CLOUDGRPC_DIRECT"
+DIRECT_VARIABLE = "CLOUDGRPC_DIRECT"
 CONNECT_S = 2.0
 
 # Maximum time a transfer waits for nodes that are behind a firewall.
-PROBE_S = 0.25
+PROBE_WAIT_S = 0.25
 
-REMEMBERED_S = 600.0
+PROBE_TTL_S = 600.0
 
 # How long a node is skipped after a failure.
-LEFT_OUT_S = 60.0
+SKIP_S = 60.0
 
 
-class NodeReach:
+class NodeConnectivity:
     """Tracks which nodes are reachable. Thread-safe. `list_nodes(token)` queries the gateway at `address`."""
 
     def __init__(self, address: str, list_nodes: Callable[[str], pb.ListDirectNodesResponse], *, is_tls: bool) -> None:
-        self._is_local = all(rpc.is_loopback(one.rpartition(":")[0]) for one in address.split(","))
+        self._is_local = all(rpc.is_loopback(entry.rpartition(":")[0]) for entry in address.split(","))
         # A connection to another machine is assumed to be slow until a download shows that it's fast.
         self.is_line_quick = self._is_local
-        self._is_enabled = os.environ.get(VARIABLE, "").lower() not in {"0", "false", "no", "off"}
+        self._is_enabled = os.environ.get(DIRECT_VARIABLE, "").lower() not in {"0", "false", "no", "off"}
         self._is_tls = is_tls
         self._list_nodes = list_nodes
         self._listed = pb.ListDirectNodesResponse()
@@ -60,11 +60,11 @@ class NodeReach:
         return sum(map(self.is_usable, self._listed.nodes)) / max(1, self._listed.online_nodes)
 
     @property
-    def avoided(self) -> list[str]:
+    def skipped_node_ids(self) -> list[str]:
         return [node.node_id for node in self._listed.nodes if not self.is_usable(node)]
 
-    def explore(self, token: str, *, wait: bool) -> None:
-        """Probe all nodes in a background thread, unless they were probed within the last `REMEMBERED_S`.
+    def probe_nodes(self, token: str, *, wait: bool) -> None:
+        """Probe all nodes in a background thread, unless they were probed within the last `PROBE_TTL_S`.
 
         Transfers use the result to decide whether to bypass the gateway. `token`: the session token used to request the
         node list. `wait`: block until the result is available.
@@ -73,16 +73,16 @@ class NodeReach:
             return
         with self._lock:
             if time.monotonic() >= self._known_until:
-                self._known_until = time.monotonic() + REMEMBERED_S
+                self._known_until = time.monotonic() + PROBE_TTL_S
                 self._explored.clear()
-                threading.Thread(target=self._explore, args=(token,), daemon=True).start()
+                threading.Thread(target=self._list_and_probe, args=(token,), daemon=True).start()
         if wait:
             self._explored.wait()
 
     def is_usable(self, node: pb.DirectNode) -> bool:
         return self._is_allowed(node) and self._left_out.get(_key(node), -math.inf) <= time.monotonic()
 
-    def leave_out(self, node: pb.DirectNode, seconds: float = LEFT_OUT_S) -> None:
+    def leave_out(self, node: pb.DirectNode, seconds: float = SKIP_S) -> None:
         self._left_out[_key(node)] = time.monotonic() + seconds
 
     def connect(self, node: pb.DirectNode) -> ChunkConnection:
@@ -99,12 +99,12 @@ class NodeReach:
         # Only send plaintext to another machine if the gateway connection already does.
         return self._context is not None or not (self._is_tls or self._is_local)
 
-    def _explore(self, token: str) -> None:
+    def _list_and_probe(self, token: str) -> None:
         try:
             self._probe_all(self._list_nodes(token))
         except (CloudError, OSError, ValueError):
             # Either the gateway is too old, or the transfer itself will report the error.
-            self._known_until = time.monotonic() + LEFT_OUT_S
+            self._known_until = time.monotonic() + SKIP_S
         finally:
             self._explored.set()
 
@@ -126,9 +126,9 @@ class NodeReach:
         probes = [threading.Thread(target=self._probe, args=(node,), daemon=True) for node in nodes]
         for probe in probes:
             probe.start()
-        began = time.monotonic()
+        started_at = time.monotonic()
         for node, probe in zip(nodes, probes, strict=True):
-            probe.join(began + (CONNECT_S if rpc.is_loopback(node.host) else PROBE_S) - time.monotonic())
+            probe.join(started_at + (CONNECT_S if rpc.is_loopback(node.host) else PROBE_WAIT_S) - time.monotonic())
 
     def _probe(self, node: pb.DirectNode) -> None:
         with suppress(OSError), closing(self.connect(node)):

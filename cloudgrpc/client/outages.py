@@ -13,13 +13,13 @@ from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, Invali
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-VARIABLE = "CLOUDGRPC_RETRY_S"
+RETRY_VARIABLE = "CLOUDGRPC_RETRY_S"
 DEFAULT_RETRY_S = 300.0
 PROBE_TIMEOUT_S = 5.0
 PROBE_PAUSE_S = 0.5
 
 
-class Probed(Protocol):
+class ProbeableGateway(Protocol):
     """The parts of `session.Gateway` that this module needs."""
 
     address: str
@@ -28,21 +28,21 @@ class Probed(Protocol):
     def is_serving(self, timeout_s: float) -> object: ...
 
 
-def chosen_retry_s(given: float | None = None) -> float | None:
+def resolve_retry_s(retry_s: float | None = None) -> float | None:
     """Return the retry time from the argument or the environment, or None if unset. Raises: InvalidField."""
-    text = os.environ.get(VARIABLE, "").strip()
-    if given is None and not text:
+    text = os.environ.get(RETRY_VARIABLE, "").strip()
+    if retry_s is None and not text:
         return None
     try:
-        seconds = float(text.replace(",", ".") if given is None else given)
+        seconds = float(text.replace(",", ".") if retry_s is None else retry_s)
     except ValueError:
         seconds = math.nan
     if not seconds >= 0:
-        raise InvalidField(field=VARIABLE if given is None else "retry_s", reason="must be 0 or more seconds")
+        raise InvalidField(field=RETRY_VARIABLE if retry_s is None else "retry_s", reason="must be 0 or more seconds")
     return seconds
 
 
-class Outages:
+class OutageWaiter:
     """Waits for a gateway to respond again. Thread-safe.
 
     `retry_s`: the maximum time to wait without progress. If None, `default_s` is used, and only if the gateway has
@@ -52,7 +52,7 @@ class Outages:
 
     def __init__(
         self,
-        gateway: Probed,
+        gateway: ProbeableGateway,
         retry_s: float | None,
         report: Callable[[str], object],
         default_s: float = DEFAULT_RETRY_S,
@@ -76,18 +76,18 @@ class Outages:
 
         Raises: GatewayUnreachable if the limit is reached.
         """
-        began_s = time.monotonic()
-        if self._is_answering():
+        started_s = time.monotonic()
+        if self._is_responding():
             return 0
-        while waited_s + time.monotonic() - began_s < self._retry_s and self.is_waiting:
-            self._note(is_away=True)
+        while waited_s + time.monotonic() - started_s < self._retry_s and self.is_waiting:
+            self._report_status(is_away=True)
             if stop.wait(PROBE_PAUSE_S):
                 self._is_reported = False
-            elif self._is_answering():
-                self._note(is_away=False)
+            elif self._is_responding():
+                self._report_status(is_away=False)
             else:
                 continue
-            return time.monotonic() - began_s
+            return time.monotonic() - started_s
         # Make `is_waiting` false until the gateway responds again, so other requests don't repeat the wait.
         self._answers = self._gateway.answers
         self._is_reported = False
@@ -104,12 +104,12 @@ class Outages:
             return 0
         if time.monotonic() >= self._overload_reported_until_s:
             self._overload_reported_until_s = time.monotonic() + DEFAULT_RETRY_S
-            self._report(f"{self._gateway.address} is overloaded. Retrying{self._limit}.")
+            self._report(f"{self._gateway.address} is overloaded. Retrying{self._limit_text}.")
         stop.wait(pause_s)
         return pause_s
 
     @property
-    def _limit(self) -> str:
+    def _limit_text(self) -> str:
         return "; press Ctrl-C to stop" if math.isinf(self._retry_s) else f" for up to {self._retry_s:g} s"
 
     @property
@@ -117,17 +117,17 @@ class Outages:
         """Whether a request would currently wait for an outage to end instead of failing."""
         return self._retry_s > 0 and self._gateway.answers > self._answers
 
-    def _is_answering(self) -> bool:
+    def _is_responding(self) -> bool:
         try:
             self._gateway.is_serving(PROBE_TIMEOUT_S)
         except CloudError as error:
             return not isinstance(error, GatewayUnreachable | CallTooSlow)
         return True
 
-    def _note(self, *, is_away: bool) -> None:
+    def _report_status(self, *, is_away: bool) -> None:
         with self._lock:
             if self._is_reported == is_away:
                 return
             self._is_reported = is_away
-            waiting = f"Can't connect to {self._gateway.address}. Retrying{self._limit}."
+            waiting = f"Can't connect to {self._gateway.address}. Retrying{self._limit_text}."
             self._report(waiting if is_away else "Connection restored.")

@@ -24,19 +24,19 @@ def pages(
     timeout_s: float = CALL_TIMEOUT_S,
 ) -> Iterator[Reply]:
     """Yield each response of an RPC that is paginated with `page_token` and `next_page_token`."""
-    asked: Any = request
+    paged_request: Any = request
     while True:
         page: Any = caller.call(method, request, timeout_s)
         yield page
         if not page.next_page_token:
             return
-        asked.page_token = page.next_page_token
+        paged_request.page_token = page.next_page_token
 
 
-def limited(lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
+def limit_items(lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
     """Yield the lists, truncated to `wanted` items in total. 0 means no limit."""
-    left = wanted or None
+    remaining = wanted or None
     for items in lists:
-        yield (page := list(islice(items, left)))
-        if (left := left and left - len(page)) == 0:
+        yield (page := list(islice(items, remaining)))
+        if (remaining := remaining and remaining - len(page)) == 0:
             return

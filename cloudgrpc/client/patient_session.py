@@ -10,15 +10,15 @@ from cloudgrpc.client.transfers.retries import STOP, Calls
 if TYPE_CHECKING:
     import grpc
 
-    from cloudgrpc.client.outages import Outages
+    from cloudgrpc.client.outages import OutageWaiter
     from cloudgrpc.client.session import Gateway
     from cloudgrpc.errors import CloudError
 
 
-class PatientSession(Session):
+class RetryingSession(Session):
     """A session that retries a request only when doing so can't apply a change twice."""
 
-    def __init__(self, gateway: Gateway, token: str, outages: Outages) -> None:
+    def __init__(self, gateway: Gateway, token: str, outages: OutageWaiter) -> None:
         super().__init__(gateway, token)
         self.outages = outages
 
@@ -39,12 +39,12 @@ class PatientSession(Session):
         return Calls(outages=self.outages, stop=STOP.get(None)).persistently(
             lambda: self.gateway.call(method, request, timeout_s),
             faults=(),
-            may_repeat=lambda error: is_repeatable or _had_no_effect(request, error),
+            may_repeat=lambda error: is_repeatable or _is_safe_to_retry(request, error),
         )
 
 
-def _had_no_effect(request: object, error: CloudError) -> bool:
+def _is_safe_to_retry(request: object, error: CloudError) -> bool:
     # Imported lazily because it's slow to import.
-    from cloudgrpc.network.failover_channel import may_repeat
+    from cloudgrpc.network.failover_channel import can_retry
 
-    return may_repeat(cast("grpc.Call", error.__cause__), request)
+    return can_retry(cast("grpc.Call", error.__cause__), request)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
 from cloudgrpc.client.session import CALL_TIMEOUT_S
-from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.errors import PaymentUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -18,16 +18,16 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, Session
 
 # Number of payment ID digits to display. Enough to tell payments apart.
-SHOWN_ID = 12
+SHORT_ID_DIGITS = 12
 
 # Minimum number of payment ID digits that a user must type.
 MIN_ID_DIGITS = 6
 
-WHOLE_ID = 32
+FULL_ID_DIGITS = 32
 PAGE = 200
 
 
-class Payments:
+class PaymentClient:
     def __init__(self, session: Session) -> None:
         self._session = session
         self._service = session.gateway.payments
@@ -37,37 +37,37 @@ class Payments:
         request = pb.GetPaymentHistoryRequest(
             session_token=self._session.token, limit=min(wanted or PAGE, PAGE), shows_currency=True
         )
-        return paging.limited(
+        return paging.limit_items(
             (page.payments for page in paging.pages(self._session, self._service.GetPaymentHistory, request)), wanted
         )
 
     def all(self) -> Iterator[pb.PaymentRecord]:
         return (payment for page in self.pages() for payment in page)
 
-    def id_of(self, beginning: str | None) -> str:
+    def resolve_id(self, id_prefix: str | None) -> str:
         """Expand a prefix to a full payment ID. For None, return the newest payment's ID.
 
         Raises: PaymentUnknown, UsageWrong.
         """
-        if beginning is None:
+        if id_prefix is None:
             newest = next(iter(next(self.pages(1))), None)
             if newest is None:
                 raise PaymentUnknown.told("You don't have any payments yet.")
             return newest.payment_id
         # Full IDs are validated by the gateway.
-        return beginning if len(beginning) >= WHOLE_ID else named(beginning, self.all()).payment_id
+        return id_prefix if len(id_prefix) >= FULL_ID_DIGITS else find_by_prefix(id_prefix, self.all()).payment_id
 
-    def under_way(self) -> list[pb.PaymentRecord]:
+    def list_pending(self) -> list[pb.PaymentRecord]:
         """Return the pending payments. Raises: PaymentUnknown if there are none."""
-        found = [payment for payment in self.all() if payment.status in OPEN]
-        if not found:
+        pending = [payment for payment in self.all() if payment.status in OPEN]
+        if not pending:
             raise PaymentUnknown.told("You don't have any pending payments.")
-        return found
+        return pending
 
     def newest_unused_gift(self) -> pb.PaymentRecord:
         """Return the newest paid gift that hasn't been redeemed. Raises: PaymentUnknown if there is none."""
         for payment in self.all():
-            if payment.is_gift and payment.status == State.COMPLETED and not payment.is_gift_used:
+            if payment.is_gift and payment.status == PaymentState.COMPLETED and not payment.is_gift_used:
                 return payment
         raise PaymentUnknown.told("You don't have any paid gifts waiting to be redeemed.")
 
@@ -120,7 +120,7 @@ def is_without_purchases(offer: pb.GetStorageTiersResponse) -> bool:
     return offer.has_no_shop and not any(source.payment_id for source in offer.sources)
 
 
-def order(
+def build_order(
     session: Session, tier: pb.StorageTier, provider: str, phone: str, quantity: int = 1, *, is_gift: bool = False
 ) -> pb.InitiatePaymentRequest:
     """Build an idempotent purchase request: resending it doesn't charge the customer again.
@@ -140,20 +140,20 @@ def order(
     )
 
 
-def named(beginning: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRecord:
-    """Return the only payment whose ID starts with `beginning`. Raises: PaymentUnknown, UsageWrong."""
-    start = beginning.strip().lower()
+def find_by_prefix(id_prefix: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRecord:
+    """Return the only payment whose ID starts with `id_prefix`. Raises: PaymentUnknown, UsageWrong."""
+    start = id_prefix.strip().lower()
     if len(start) < MIN_ID_DIGITS:
         raise UsageWrong(
-            reason=f"{beginning!r} is too short for a payment ID; enter at least {MIN_ID_DIGITS} characters"
+            reason=f"{id_prefix!r} is too short for a payment ID; enter at least {MIN_ID_DIGITS} characters"
         )
-    found = list(islice((each for each in payments if each.payment_id.startswith(start)), 2))
-    if not found:
+    matches = list(islice((payment for payment in payments if payment.payment_id.startswith(start)), 2))
+    if not matches:
         raise PaymentUnknown.told(f"Payment {start} wasn't found.")
-    if len(found) > 1:
+    if len(matches) > 1:
         raise UsageWrong(reason=f"more than one payment ID starts with {start}; enter more characters")
-    return found[0]
+    return matches[0]
 
 
 def short(payment: pb.PaymentRecord) -> str:
-    return payment.payment_id[:SHOWN_ID]
+    return payment.payment_id[:SHORT_ID_DIGITS]

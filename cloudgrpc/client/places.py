@@ -21,7 +21,7 @@ from cloudgrpc.client.address import (
     matcher,
 )
 from cloudgrpc.client.shared_with_me import Share, Shares, shared_with_me
-from cloudgrpc.core.files.paged_lists import Passes
+from cloudgrpc.core.files.paged_lists import ListingPassTracker
 from cloudgrpc.core.files.paths import check_name, loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, Overloaded, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -133,12 +133,12 @@ class Places:
 
         Raises: Missing, InvalidField; UsageWrong if it's a file or a list of shares.
         """
-        found = self.find(word)
-        if not found.is_folder:
-            raise UsageWrong(reason=f"{found.path} is a file, not a folder")
-        if found.is_shared_list:
-            raise UsageWrong(reason=f"{found.path} is a list of items shared with you; choose a folder inside it")
-        return found
+        place = self.find(word)
+        if not place.is_folder:
+            raise UsageWrong(reason=f"{place.path} is a file, not a folder")
+        if place.is_shared_list:
+            raise UsageWrong(reason=f"{place.path} is a list of items shared with you; choose a folder inside it")
+        return place
 
     def new(self, word: str) -> tuple[RemotePlace, str]:
         """Return the existing parent folder and the name for a new item at the path `word`.
@@ -162,8 +162,8 @@ class Places:
 
         Raises: Missing, including when a pattern matches nothing; InvalidField.
         """
-        found = {place.path: place for word in words for place in self._expand(word)}
-        return list(found.values())
+        by_path = {place.path: place for word in words for place in self._expand(word)}
+        return list(by_path.values())
 
     def expect_listing(self, *, with_trash: bool, with_checksums: bool, briefly: bool) -> None:
         """Save a round trip by having the next lookup also fetch the first page if it finds a folder.
@@ -183,7 +183,7 @@ class Places:
         Raises: Missing.
         """
         pages = self.pages(folder, prefix, size=page, with_checksums=not briefly, briefly=briefly)
-        return (place for each in pages for place in each)
+        return (place for batch in pages for place in batch)
 
     def pages(
         self,
@@ -208,7 +208,7 @@ class Places:
         Raises: Missing, FolderBusy.
         """
         if folder.is_shared_list:
-            yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
+            yield [place for place in self._shared_children(folder) if _has_prefix(place.name, prefix)]
             return
         request = _list_request(prefix, size, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
         request.session_token = self.session.token
@@ -216,14 +216,14 @@ class Places:
         request.with_stamp = with_stamps
         # A rename between two pages can move an entry to a page that has already been read. If the folder's rename
         # count changes, list it again and use `passes` to skip the entries already yielded.
-        passes = Passes(folder.path)
+        passes = ListingPassTracker(folder.path)
         while True:
             renames = []
             for page in self._replies(request, ahead=ahead):
                 renames.append(page.rename_count)
                 # Filter here too, because older gateways ignore the prefix and send all entries.
-                found = members_of(folder, page)
-                yield [place for place in found if _begins(place.name, prefix) and passes.is_new(place.entry_id)]
+                entries = members_of(folder, page)
+                yield [place for place in entries if _has_prefix(place.name, prefix) and passes.is_new(place.entry_id)]
             if passes.is_complete(renames[0], renames[-1]):
                 return
 
@@ -233,19 +233,19 @@ class Places:
         The first page isn't requested again if it came with the folder lookup (see `expect_listing`).
         """
         method = self.session.gateway.files.ListFiles
-        known = self._first_page
+        cached = self._first_page
         self._first_page = None
-        page = known[1] if known and known[0] == request else self.session.call(method, request)
+        page = cached[1] if cached and cached[0] == request else self.session.call(method, request)
         while True:
             request.page_token = page.next_page_token
-            following = self.session.gateway.begin(method, request) if ahead and page.next_page_token else None
+            prefetch = self.session.gateway.begin(method, request) if ahead and page.next_page_token else None
             yield page
             if not page.next_page_token:
                 return
             try:
-                page = following() if following else self.session.call(method, request)
+                page = prefetch() if prefetch else self.session.call(method, request)
             except Overloaded:
-                if not following:
+                if not prefetch:
                     raise
                 # Unlike the prefetch, this request waits until the gateway is ready.
                 page = self.session.call(method, request)
@@ -266,7 +266,7 @@ class Places:
             return self._shared_list(address)
         if not address.is_shared:
             return self._resolve(address, "", address.names)
-        share = self._share(address)
+        share = self._find_share(address)
         place = self._resolve(address, share.entry.file_id, address.names[2:])
         return place if address.names[2:] else replace(place, name=share.name)
 
@@ -274,21 +274,21 @@ class Places:
         """Return the item with its full details, since listings only include some. Raises: Missing."""
         if place.is_shared_list:
             return place
-        found = _place(self._resolved("", place.entry_id), place.path)
-        return replace(found, name=place.name) if place.path.startswith(SHARED) else found
+        detailed = _to_place(self._request_resolve("", place.entry_id), place.path)
+        return replace(detailed, name=place.name) if place.path.startswith(SHARED) else detailed
 
     def by_id(self, word: str) -> RemotePlace:
         """Look up a file or folder by ID, with its path as this user would type it. Raises: Missing."""
-        reply = self._resolved("", word.lower())
+        reply = self._request_resolve("", word.lower())
         if reply.permission == "own":
-            return _place(reply, reply.path)
+            return _to_place(reply, reply.path)
         # For a share, the gateway's path starts with the shared folder, which may have a different name in this user's
         # list.
         top, *below = address_of(reply.path).names
         shares = self._shared_by(reply.owner_email).values()
         name = next((share.name for share in shares if share.entry.share_token == reply.share_token), top)
         address = Address((reply.owner_email, name, *below), is_shared=True)
-        return replace(_place(reply, str(address)), name=address.name)
+        return replace(_to_place(reply, str(address)), name=address.name)
 
     def _require_folder(self, place: RemotePlace) -> RemotePlace:
         if not place.is_folder or place.is_shared_list:
@@ -297,14 +297,14 @@ class Places:
 
     def _resolve(self, address: Address, start_id: str, names: Sequence[str]) -> RemotePlace:
         try:
-            reply = self._resolved("/" + "/".join(names), start_id)
+            reply = self._request_resolve("/" + "/".join(names), start_id)
         except Missing as error:
             if not address.is_shared:
                 raise
             raise Missing(what=str(address)) from error
-        return _place(reply, str(_as_stored(address, reply.path, len(names))))
+        return _to_place(reply, str(_with_stored_spelling(address, reply.path, len(names))))
 
-    def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
+    def _request_resolve(self, path: str, start_id: str) -> pb.ResolvePathResponse:
         """Ask the gateway to resolve `path` relative to the entry `start_id` ("" for the root folder).
 
         With `loosely`, names also match if they differ only in space characters or direction marks. If `expect_listing`
@@ -335,21 +335,21 @@ class Places:
             return [self.at(address)]
         except (Missing, InvalidField):
             # Nothing has this literal name, or the pattern isn't a valid name.
-            found = self._matching(address, patterns[0])
-        if not found:
+            matches = self._find_matches(address, patterns[0])
+        if not matches:
             raise Missing.told(f"No files or folders match {word}.")
-        return found
+        return matches
 
-    def _matching(self, address: Address, first: int) -> list[RemotePlace]:
+    def _find_matches(self, address: Address, first: int) -> list[RemotePlace]:
         """Return the items matching an address. `first` is the index of the first possible pattern component."""
         names = list(address.names)
         try:
-            found = [self.at(Address(tuple(names[:first]), address.is_shared))]
+            matches = [self.at(Address(tuple(names[:first]), address.is_shared))]
         except Missing:
             return []
         for name in names[first:]:
-            found = [inner for place in found if place.is_folder for inner in self._match_in(place, name)]
-        return found
+            matches = [inner for place in matches if place.is_folder for inner in self._match_in(place, name)]
+        return matches
 
     def _match_in(self, folder: RemotePlace, name: str) -> list[RemotePlace]:
         """Return the item in a folder with exactly this name, or else the items matching it as a pattern."""
@@ -357,9 +357,9 @@ class Places:
             return [self.at(address_of(folder.path).child(name))]
         if not is_pattern(name):
             return []
-        fits = matcher(name)
-        found = (place for place in self.children(folder, sure_start(name)) if fits(place.name))
-        return sorted(found, key=natural_key)
+        is_match = matcher(name)
+        matches = (place for place in self.children(folder, sure_start(name)) if is_match(place.name))
+        return sorted(matches, key=natural_key)
 
     def _shared_list(self, address: Address) -> RemotePlace:
         """Look up `shared:` or `shared:OWNER`. Raises: Missing if the owner shares nothing with this user."""
@@ -370,13 +370,13 @@ class Places:
     def _shared_children(self, listing: RemotePlace) -> Iterator[RemotePlace]:
         address = address_of(listing.path)
         if address == SHARED_LIST:
-            for owner in sorted(self._shared(), key=sort_key):
+            for owner in sorted(self._load_shares(), key=sort_key):
                 yield self._shared_list(address.child(owner))
             return
         shares = self._shared_by(address.name).values()
         yield from sorted((_shared_place(address.child(share.name), share) for share in shares), key=natural_key)
 
-    def _share(self, address: Address) -> Share:
+    def _find_share(self, address: Address) -> Share:
         """Return the share that contains the address `shared:OWNER/NAME/...`.
 
         A name that differs only in space characters or direction marks is accepted if it matches exactly one share.
@@ -385,8 +385,8 @@ class Places:
         """
         owner, top, *_ = address.names
         shares = self._shared_by(owner)
-        alike = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
-        share = alike[0] if self.is_loose and len(alike) == 1 else shares.get(name_key(top))
+        similar = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
+        share = similar[0] if self.is_loose and len(similar) == 1 else shares.get(name_key(top))
         if share is None:
             raise Missing(what=str(address))
         return share
@@ -396,9 +396,9 @@ class Places:
 
         Pending shares are only fetched if necessary, because anyone can add to their number.
         """
-        return self._shared("accepted").get(owner.lower()) or self._shared("waiting").get(owner.lower(), {})
+        return self._load_shares("accepted").get(owner.lower()) or self._load_shares("waiting").get(owner.lower(), {})
 
-    def _shared(self, consent: str = "") -> Shares:
+    def _load_shares(self, consent: str = "") -> Shares:
         if consent not in self._shares:
             self._shares[consent] = shared_with_me(self.session, consent)
         return self._shares[consent]
@@ -410,7 +410,10 @@ def natural_key(place: RemotePlace) -> tuple[bool, str]:
 
 
 def members_of(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePlace]:
-    return [*(_inner_folder(folder, one) for one in page.folders), *(_inner_file(folder, one) for one in page.files)]
+    return [
+        *(_child_folder(folder, entry) for entry in page.folders),
+        *(_child_file(folder, entry) for entry in page.files),
+    ]
 
 
 def check_word(word: str) -> None:
@@ -456,7 +459,7 @@ def _list_request(
     )
 
 
-def _as_stored(address: Address, stored_path: str, count: int) -> Address:
+def _with_stored_spelling(address: Address, stored_path: str, count: int) -> Address:
     """Return the address, using the stored spelling for loose matches among its last `count` components."""
     names = list(address.names)
     for back, stored in enumerate(address_of(stored_path).names[::-1][:count], 1):
@@ -465,11 +468,11 @@ def _as_stored(address: Address, stored_path: str, count: int) -> Address:
     return Address(tuple(names), address.is_shared)
 
 
-def _begins(name: str, prefix: str) -> bool:
+def _has_prefix(name: str, prefix: str) -> bool:
     return not prefix or name_key(name).startswith(name_key(prefix))
 
 
-def _place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:
+def _to_place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:
     """Convert a lookup response to a `RemotePlace`. `path` is the path as this user would type it."""
     file = reply.file if reply.HasField("file") else None
     folder = None if file else reply.folder
@@ -484,12 +487,12 @@ def _place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:
     )
 
 
-def _inner_file(folder: RemotePlace, entry: pb.FileEntry) -> RemotePlace:
+def _child_file(folder: RemotePlace, entry: pb.FileEntry) -> RemotePlace:
     path = f"{folder.path.rstrip('/')}/{entry.filename}"
     return RemotePlace(entry.file_id, entry.filename, path, entry, permission=folder.permission)
 
 
-def _inner_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
+def _child_folder(folder: RemotePlace, entry: pb.FolderEntry) -> RemotePlace:
     path = f"{folder.path.rstrip('/')}/{entry.folder_name}"
     return RemotePlace(entry.folder_id, entry.folder_name, path, folder=entry, permission=folder.permission)
 

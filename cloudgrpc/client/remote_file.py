@@ -36,9 +36,9 @@ class RemoteFile(io.RawIOBase):
         """Open a version of a file (0 for the latest). Reads use that version even if the file is replaced."""
         self._transfers = transfers
         # Save a request by reusing the entry from the lookup, if it's the right version and includes the checksum.
-        known = place.file if place.file and place.file.checksum and not version else None
-        self._reader = transfers.reader(place.entry_id, known.version if known else version)
-        self._info = known or self._reader.info()
+        entry = place.file if place.file and place.file.checksum and not version else None
+        self._reader = transfers.reader(place.entry_id, entry.version if entry else version)
+        self._info = entry or self._reader.info()
         self.name = place.path
         self.size = self._info.file_size
         self._position = 0

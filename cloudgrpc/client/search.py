@@ -29,15 +29,15 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     request.folder_id = folder.entry_id
     request.page_size = PAGE
     for page in paging.pages(session, session.gateway.files.SearchFiles, request):
-        yield [place_of(found, path_from(folder.path, found.path), folder.permission) for found in page.found]
+        yield [place_of(entry, path_from(folder.path, entry.path), folder.permission) for entry in page.found]
 
 
 def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:
     if found.HasField("file"):
         file = found.file
         return RemotePlace(file.file_id, file.filename, path, file, permission=permission)
-    inner = found.folder
-    return RemotePlace(inner.folder_id, inner.folder_name, path, folder=inner, permission=permission)
+    folder = found.folder
+    return RemotePlace(folder.folder_id, folder.folder_name, path, folder=folder, permission=permission)
 
 
 def path_from(searched: str, reported_path: str) -> str:

@@ -19,7 +19,7 @@ import grpc
 import msgspec
 
 from cloudgrpc import __version__
-from cloudgrpc.client.node_reach import NodeReach
+from cloudgrpc.client.node_reach import NodeConnectivity
 from cloudgrpc.core.accounts.clients import shell_name
 from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
 from cloudgrpc.network import rpc
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from cloudgrpc.client.outages import Outages
+    from cloudgrpc.client.outages import OutageWaiter
     from cloudgrpc.errors import CloudError
     from cloudgrpc.network.failover_channel import FailoverChannel
 
@@ -108,7 +108,7 @@ class Gateway:
         self.put_chunks: grpc.StreamUnaryMultiCallable[bytes, pb.PutChunksResponse] = self._channel.stream_unary(
             "/cloudstorage.UploadService/PutChunks", response_deserializer=pb.PutChunksResponse.FromString
         )
-        self.node_reach = NodeReach(address, self._list_nodes, is_tls=tls is not None)
+        self.node_reach = NodeConnectivity(address, self._list_nodes, is_tls=tls is not None)
 
     @cached_property
     def auth(self) -> stubs.AuthServiceStub:
@@ -162,7 +162,7 @@ class Gateway:
             reply = method(request, timeout=timeout_s, metadata=self._introduction)
         except grpc.RpcError as failure:
             raise self.error_of(failure) from failure
-        self._note_answer()
+        self._record_response()
         return reply
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
@@ -223,18 +223,18 @@ class Gateway:
         """
         call = cast("grpc.Call", failure)
         if self._failover:
-            self._failover.note(call)
+            self._failover.record_failure(call)
         error = rpc.error_of(call, self.address)
         if isinstance(error, GatewayUnreachable):
             return self._diagnose(call.details() or "") or error
         if not isinstance(error, CallTooSlow):
-            self._note_answer()
+            self._record_response()
         return error
 
     def _list_nodes(self, token: str) -> pb.ListDirectNodesResponse:
         return self.call(self.direct.ListDirectNodes, pb.ListDirectNodesRequest(session_token=token))
 
-    def _note_answer(self) -> None:
+    def _record_response(self) -> None:
         """Count a response and call `on_met` after the first. With TLS, the gateway is authenticated by then."""
         self.answers += 1
         on_met = self._on_met
@@ -249,7 +249,7 @@ class Gateway:
         if not tls_diagnosis.is_diagnosable(details):
             return None
         host, _, port = (self._failover or self).address.rpartition(":")
-        return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out or tls_diagnosis.WAY_OUT)
+        return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out or tls_diagnosis.DEFAULT_ADVICE)
 
     def close(self) -> None:
         """Close the connection. Any requests in progress fail."""
@@ -269,17 +269,17 @@ def _open_channel(address: str, tls: rpc.Tls | None) -> grpc.Channel:
     return grpc.secure_channel(address, rpc.channel_credentials(tls), options=options)
 
 
-def _failover_channel(listed: str, tls: rpc.Tls | None) -> FailoverChannel:
+def _failover_channel(addresses: str, tls: rpc.Tls | None) -> FailoverChannel:
     from cloudgrpc.network.failover_channel import FailoverChannel
 
-    return FailoverChannel({address: _open_channel(address, tls) for address in rpc.addresses(listed)})
+    return FailoverChannel({address: _open_channel(address, tls) for address in rpc.addresses(addresses)})
 
 
 class Session:
     """A gateway connection and the signed-in user's session token."""
 
     # If None, transfers only wait about as long as it takes a gateway to restart.
-    outages: Outages | None = None
+    outages: OutageWaiter | None = None
 
     def __init__(self, gateway: Gateway, token: str) -> None:
         self.gateway = gateway
@@ -330,12 +330,12 @@ class SessionStore:
 
     def remember(self, address: str, sign_in: SignIn) -> None:
         """Save the sign-in for a gateway. Raises: LocalFile."""
-        with self._changing() as entries:
+        with self._edit_sign_ins() as entries:
             entries[_key(address)] = sign_in
 
     def forget(self, address: str) -> None:
         """Delete the saved sign-in for a gateway. The session stays valid on the server. Raises: LocalFile."""
-        with self._changing() as entries:
+        with self._edit_sign_ins() as entries:
             entries.pop(_key(address), None)
 
     def addresses(self) -> list[str]:
@@ -349,12 +349,12 @@ class SessionStore:
         except (FileNotFoundError, UnicodeDecodeError):
             return ""
         except OSError as error:
-            raise _local_file(error, self._last) from error
+            raise _local_file_error(error, self._last) from error
         return address if address.isprintable() and address.rpartition(":")[2].isdecimal() else ""
 
     def remember_last(self, address: str) -> None:
         """Save the address of the gateway last signed in to. Raises: LocalFile."""
-        with self._changing():
+        with self._edit_sign_ins():
             write_private(self._last, [f"{_key(address)}\n".encode()])
 
     def device_token(self, address: str) -> str:
@@ -363,7 +363,7 @@ class SessionStore:
 
     def remember_device(self, address: str, token: str) -> None:
         """Save the device token for a gateway, if possible. Signing in also works without it."""
-        with suppress(LocalFile), self._changing():
+        with suppress(LocalFile), self._edit_sign_ins():
             write_private(self._devices, [msgspec.json.encode(self._device_tokens() | {_key(address): token})])
 
     def _device_tokens(self) -> dict[str, str]:
@@ -374,7 +374,7 @@ class SessionStore:
 
     def forget_gateway(self, address: str) -> None:
         """Like `forget`, but also clear the last-used gateway if it's this one. Raises: LocalFile."""
-        with self._changing() as entries:
+        with self._edit_sign_ins() as entries:
             entries.pop(_key(address), None)
             if self.last_address() == _key(address):
                 self._last.unlink()
@@ -388,10 +388,10 @@ class SessionStore:
             # Sessions can't be recovered from a corrupt file. Treat it as signed out; the next sign-in replaces it.
             return {}
         except OSError as error:
-            raise _local_file(error, self._file) from error
+            raise _local_file_error(error, self._file) from error
 
     @contextmanager
-    def _changing(self) -> Iterator[dict[str, SignIn]]:
+    def _edit_sign_ins(self) -> Iterator[dict[str, SignIn]]:
         """Lock the folder's files, yield the sign-ins keyed by gateway, then save them. Raises: LocalFile."""
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -401,19 +401,19 @@ class SessionStore:
                 yield entries
                 write_private(self._file, [msgspec.json.format(msgspec.json.encode(entries))])
         except OSError as error:
-            raise _local_file(error, self.folder) from error
+            raise _local_file_error(error, self.folder) from error
 
 
 def client_words(host: str) -> str:
     """Return the client description for the gateway, limited to printable ASCII as gRPC metadata requires."""
     text = shell_name(__version__, host)
-    return "".join(letter for letter in text if " " <= letter <= "~").strip()
+    return "".join(char for char in text if " " <= char <= "~").strip()
 
 
 def _key(address: str) -> str:
     return address.strip().lower()
 
 
-def _local_file(error: OSError, path: Path) -> LocalFile:
+def _local_file_error(error: OSError, path: Path) -> LocalFile:
     """Convert an OSError to a LocalFile error."""
     return LocalFile(path=error.filename or path, reason=error.strerror or error)

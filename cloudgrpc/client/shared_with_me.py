@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
-from cloudgrpc.core.files.paths import free_name, name_key
+from cloudgrpc.core.files.paths import find_free_name, name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ Shares = dict[str, dict[str, Share]]
 
 def shared_with_me(session: Session, consent: str = "") -> Shares:
     """Return the items shared with the user. `consent`: "accepted", "waiting", or "" for both."""
-    return by_owner(_entries(session, consent))
+    return by_owner(_fetch_entries(session, consent))
 
 
 def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
@@ -41,19 +41,19 @@ def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
     Older gateways don't assign share names. In that case, two items with the same name become `a.jpg` and `a (2).jpg`,
     in the order they were shared.
     """
-    found: Shares = {}
+    grouped: Shares = {}
     for entry in sorted(entries, key=lambda entry: (entry.shared_at, entry.share_token)):
-        shares = found.setdefault(entry.shared_by_email, {})
-        name = entry.share_name or _free_name(entry.filename, shares)
+        shares = grouped.setdefault(entry.shared_by_email, {})
+        name = entry.share_name or _unique_name(entry.filename, shares)
         shares[name_key(name)] = Share(name, entry)
-    return found
+    return grouped
 
 
-def _free_name(name: str, taken: Container[str]) -> str:
-    return free_name(name, lambda candidate: name_key(candidate) in taken) if name_key(name) in taken else name
+def _unique_name(name: str, taken: Container[str]) -> str:
+    return find_free_name(name, lambda candidate: name_key(candidate) in taken) if name_key(name) in taken else name
 
 
-def _entries(session: Session, consent: str) -> Iterator[pb.SharedFileEntry]:
+def _fetch_entries(session: Session, consent: str) -> Iterator[pb.SharedFileEntry]:
     request = pb.GetSharedFilesRequest(session_token=session.token, page_size=PAGE, consent=consent)
     for page in paging.pages(session, session.gateway.files.GetSharedFiles, request):
         yield from page.shared_files

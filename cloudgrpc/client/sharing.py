@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-def sharable(place: RemotePlace) -> RemotePlace:
+def require_shareable(place: RemotePlace) -> RemotePlace:
     """Return `place` if it can be shared. Raises: UsageWrong if it can't."""
     if not place.entry_id or place.is_shared_list:
         raise UsageWrong(reason=f"{place.path} can't be shared; share the files and folders inside it instead")
@@ -30,7 +30,7 @@ def share(session: Session, place: RemotePlace, email: str, permission: str, unt
     """
     request = pb.ShareFileRequest(
         session_token=session.token,
-        file_id=sharable(place).entry_id,
+        file_id=require_shareable(place).entry_id,
         share_with_email=email,
         permission=permission,
         until=until,
@@ -45,7 +45,7 @@ def share_with_list(
     """Share with every email address in the given text and return the gateway's report."""
     request = pb.ShareWithListRequest(
         session_token=session.token,
-        file_id=sharable(place).entry_id,
+        file_id=require_shareable(place).entry_id,
         addresses=addresses,
         permission=permission,
         until=until,
@@ -63,7 +63,7 @@ def join(session: Session, link: str) -> str:
 def unshare(session: Session, place: RemotePlace, email: str) -> None:
     """Stop sharing a file or folder with one person. Raises: ShareUnknown."""
     request = pb.UnshareFileRequest(
-        session_token=session.token, file_id=sharable(place).entry_id, shared_with_email=email
+        session_token=session.token, file_id=require_shareable(place).entry_id, shared_with_email=email
     )
     try:
         session.call(session.gateway.sharing.UnshareFile, request)
@@ -71,28 +71,28 @@ def unshare(session: Session, place: RemotePlace, email: str) -> None:
         raise ShareUnknown.told(f"{place.path} isn't shared with {email}.") from error
 
 
-def end_share(session: Session, token: str) -> None:
+def unshare_by_token(session: Session, token: str) -> None:
     request = pb.UnshareFileRequest(session_token=session.token, share_token=token)
     session.call(session.gateway.sharing.UnshareFile, request)
 
 
-def answer(session: Session, owner_email: str, verb: str) -> None:
+def respond_to_shares(session: Session, owner_email: str, verb: str) -> None:
     """Accept, decline, block or unblock someone's shares. Raises: ShareUnknown if none are pending."""
     request = pb.AnswerSharesRequest(session_token=session.token, owner_email=owner_email, answer=verb)
     session.call(session.gateway.sharing.AnswerShares, request)
 
 
-def blocked(session: Session) -> list[str]:
+def list_blocked(session: Session) -> list[str]:
     request = pb.ListBlockedRequest(session_token=session.token)
     return list(session.call(session.gateway.sharing.ListBlocked, request).emails)
 
 
-def ended(session: Session) -> list[pb.EndedShare]:
+def list_ended_shares(session: Session) -> list[pb.EndedShare]:
     request = pb.ListEndedSharesRequest(session_token=session.token)
     return list(session.call(session.gateway.sharing.ListEndedShares, request).shares)
 
 
-def remove_ended(session: Session, share: pb.EndedShare) -> None:
+def remove_ended_share(session: Session, share: pb.EndedShare) -> None:
     request = pb.RemoveEndedShareRequest(
         session_token=session.token, owner_email=share.owner_email, share_name=share.share_name
     )
@@ -116,11 +116,11 @@ def change_link(session: Session, link_id: str, options: pb.LinkOptions) -> pb.L
     return session.call(session.gateway.sharing.ChangeLink, request).link
 
 
-def end_link(session: Session, link_id: str) -> None:
+def disable_link(session: Session, link_id: str) -> None:
     session.call(session.gateway.sharing.EndLink, pb.EndLinkRequest(session_token=session.token, link_id=link_id))
 
 
-def links(session: Session) -> Iterator[pb.LinkInfo]:
+def list_links(session: Session) -> Iterator[pb.LinkInfo]:
     request = pb.ListLinksRequest(session_token=session.token)
     for page in paging.pages(session, session.gateway.sharing.ListLinks, request):
         yield from page.links

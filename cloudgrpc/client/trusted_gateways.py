@@ -100,52 +100,55 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     Raises: SettingsWrong, LocalFile; PlaintextCall if a plaintext connection to another machine isn't allowed.
     """
     known = KnownGateways(config_folder())
-    roots = _chosen_authorities(config, wants_system=wants_system)
+    roots = _ca_from_flags(config, wants_system=wants_system)
     if roots is None and address == config.gateway_address:
         # Prefer the local CAs to the saved ones, which may be out of date.
-        roots = _local_authorities(config, address)
+        roots = _read_local_ca(config, address)
     is_remembered = roots is None
     entry = known.entry_for(address) if is_remembered else address
     if roots is None:
         roots = known.roots(entry)
     if roots is None:
-        own = _local_authorities(config, address)
-        if own is None:
+        local_roots = _read_local_ca(config, address)
+        if local_roots is None:
             rpc.check_call(address, config.cluster.allow_plaintext)
-        return Gateway(address) if own is None else Gateway(address, Tls(b"", b"", own.encode()))
-    used = roots
-    way_out = f"run: cloudgrpc gateways forget {entry}" if is_remembered else "omit --tls and --ca."
+        return Gateway(address) if local_roots is None else Gateway(address, Tls(b"", b"", local_roots.encode()))
+    trusted_roots = roots
+    hint = f"run: cloudgrpc gateways forget {entry}" if is_remembered else "omit --tls and --ca."
 
     def remember_gateway() -> None:
         try:
-            known.remember(address, used)
+            known.remember(address, trusted_roots)
         except LocalFile as error:
             # Only warn, because the request itself succeeded.
             print(f"Couldn't record that {address} uses TLS: {error}", file=sys.stderr)  # noqa: T201
 
     return Gateway(
-        address, Tls(b"", b"", used.encode()), on_met=remember_gateway if remembers else lambda: None, way_out=way_out
+        address,
+        Tls(b"", b"", trusted_roots.encode()),
+        on_met=remember_gateway if remembers else lambda: None,
+        way_out=hint,
     )
 
 
-def _chosen_authorities(config: Config, *, wants_system: bool) -> str | None:
+def _ca_from_flags(config: Config, *, wants_system: bool) -> str | None:
     """Return the CA certificates selected by --ca or --tls, or None if neither flag was given."""
     if wants_system:
         return ""
-    return _authorities(Path(config.tls.ca_file).expanduser()) if config.tls.ca_file else None
+    return _read_ca_file(Path(config.tls.ca_file).expanduser()) if config.tls.ca_file else None
 
 
-def _local_authorities(config: Config, address: str) -> str | None:
+def _read_local_ca(config: Config, address: str) -> str | None:
     """Return the CA certificates in the local data folder, if they apply to this gateway.
 
     Return None if the gateway is on another machine or has no certificates in this folder.
     """
-    is_here = address == config.gateway_address or rpc.are_loopback(address)
+    is_local = address == config.gateway_address or rpc.are_loopback(address)
     path = config.data_folder / OWN_CA
-    return _authorities(path) if is_here and not config.tls.certificate_file and path.is_file() else None
+    return _read_ca_file(path) if is_local and not config.tls.certificate_file and path.is_file() else None
 
 
-def _authorities(path: Path) -> str:
+def _read_ca_file(path: Path) -> str:
     try:
         # Comments in the file may contain non-ASCII characters.
         pem = text_files.read(path).encode("ascii", "ignore").decode()

@@ -27,23 +27,25 @@ def unfinished_uploads(session: Session, *, whole_drive: bool = False) -> Iterat
         yield from page.uploads
 
 
-def with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:
+def list_with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:
     """Return the unfinished uploads, each with its folder's path.
 
     The path is None if the folder has been deleted or is no longer shared.
     """
     uploads = list(unfinished_uploads(session, whole_drive=True))
-    paths = {folder_id: _path_of(session, folder_id) for folder_id in {one.parent_folder_id for one in uploads}}
+    paths = {
+        folder_id: _get_folder_path(session, folder_id) for folder_id in {upload.parent_folder_id for upload in uploads}
+    }
     return [(upload, paths[upload.parent_folder_id]) for upload in uploads]
 
 
-def drop(session: Session, upload_id: str) -> None:
+def discard(session: Session, upload_id: str) -> None:
     """Discard an unfinished upload, which frees its quota."""
     request = pb.CancelUploadRequest(session_token=session.token, upload_id=upload_id)
     session.call(session.gateway.uploads.CancelUpload, request)
 
 
-def _path_of(session: Session, folder_id: str) -> str | None:
+def _get_folder_path(session: Session, folder_id: str) -> str | None:
     request = pb.ResolvePathRequest(session_token=session.token, folder_id=folder_id)
     with suppress(Missing):
         return session.call(session.gateway.files.ResolvePath, request).path or "/"

@@ -1,7 +1,7 @@
 """Settings: definitions, validation rules and loading."""
 
-from cloudgrpc.config.loading import FAMILIAR, PREFIX, SECRET_KEYS, Key, Raw, load, sections
-from cloudgrpc.config.rules import SITE_RULES, site_faults, tier_faults
+from cloudgrpc.config.loading import PREFIX, SECRET_KEYS, VARIABLE_ALIASES, Key, Raw, load, sections
+from cloudgrpc.config.rules import SITE_RULES, validate_site, validate_tiers
 from cloudgrpc.config.settings import (
     DEFAULT_COUNTRY,
     DEFAULT_CURRENCY,
@@ -43,12 +43,12 @@ from cloudgrpc.config.settings import (
 __all__ = [
     "DEFAULT_COUNTRY",
     "DEFAULT_CURRENCY",
-    "FAMILIAR",
     "GIB",
     "MIB",
     "PREFIX",
     "SECRET_KEYS",
     "SITE_RULES",
+    "VARIABLE_ALIASES",
     "Admin",
     "Alerts",
     "Campay",
@@ -84,6 +84,6 @@ __all__ = [
     "Web",
     "load",
     "sections",
-    "site_faults",
-    "tier_faults",
+    "validate_site",
+    "validate_tiers",
 ]

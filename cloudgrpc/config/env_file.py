@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from dotenv.parser import Binding
 
 _VARIABLE = re.compile(r"\$\{(?P<name>[^}:]*)(?::-(?P<default>[^}]*))?\}")
-_USUAL_NAME = re.compile(r"[A-Z][A-Z0-9_]*")
+_CONVENTIONAL_NAME = re.compile(r"[A-Z][A-Z0-9_]*")
 _QUOTES = ("'", '"')
 
 # People comment out lines using the syntax of other formats. This works because the parser skips those lines.
@@ -29,7 +29,7 @@ _COMMENT = re.compile(r"\s*(;|//|(?i:rem)\s)")
 
 
 @dataclass(frozen=True)
-class Names:
+class SettingNames:
     """The variable names that belong to CloudGrpc's settings."""
 
     # Matches any setting name within a line.
@@ -39,29 +39,31 @@ class Names:
     texts: Container[str]
 
 
-def parse(text: str, environment: Mapping[str, str], names: Names) -> tuple[dict[str, str], list[str]]:
+def parse(text: str, environment: Mapping[str, str], names: SettingNames) -> tuple[dict[str, str], list[str]]:
     """Return the variables defined in `text` and a list of errors, each prefixed with its line number.
 
     `environment` provides the values for `${NAME}`.
     """
     values: dict[str, str] = {}
-    faults = []
+    errors = []
     for binding in parse_stream(io.StringIO(text)):
         known = {**environment, **values}
         # In Docker env files, a name without a value passes that variable through from the environment.
         if binding.key and binding.value is None and binding.key in environment:
             continue
-        fault = _skipped(binding, names.pattern)
-        if not fault and binding.key and names.pattern.fullmatch(binding.key):
-            fault = _cut(binding, names) or _unset(binding, known, is_secret=binding.key in names.secrets)
-        if fault:
-            faults.append(f"line {_line_number(binding)}: {fault}")
+        error = _skipped_setting_error(binding, names.pattern)
+        if not error and binding.key and names.pattern.fullmatch(binding.key):
+            error = _truncated_value_error(binding, names) or _undefined_variable_error(
+                binding, known, is_secret=binding.key in names.secrets
+            )
+        if error:
+            errors.append(f"line {_line_number(binding)}: {error}")
         elif binding.key and binding.value is not None:
-            values[binding.key] = _expanded(binding.value, known)
-    return values, faults
+            values[binding.key] = _expand_variables(binding.value, known)
+    return values, errors
 
 
-def line(name: str, value: str) -> str:
+def format_assignment(name: str, value: str) -> str:
     """Format an assignment so that both systemd and python-dotenv read back exactly `value`."""
     if value == value.strip() and not re.search(r"""[#'"\\\n]""", value):
         return f"{name}={value}"
@@ -71,24 +73,24 @@ def line(name: str, value: str) -> str:
 
 def _line_number(binding: Binding) -> int:
     """Return the binding's first line number, skipping the leading blank lines the parser includes in it."""
-    typed = binding.original.string
-    return binding.original.line + typed.removesuffix(typed.lstrip()).count("\n")
+    raw_text = binding.original.string
+    return binding.original.line + raw_text.removesuffix(raw_text.lstrip()).count("\n")
 
 
-def _typed_value(binding: Binding) -> str:
+def _raw_value(binding: Binding) -> str:
     return binding.original.string.partition("=")[2].rstrip()
 
 
-def _skipped(binding: Binding, setting_name: re.Pattern[str]) -> str:
+def _skipped_setting_error(binding: Binding, setting_name: re.Pattern[str]) -> str:
     """Return an error message if a setting in the binding's lines would be ignored, otherwise ""."""
-    visible = "".join(letter for letter in binding.original.string if unicodedata.category(letter) != "Cf")
-    lines = ["" if _COMMENT.match(typed) else typed for typed in visible.strip().split("\n")]
-    first, *swallowed = (setting_name.search(re.split("[=#]", typed)[0]) for typed in lines)
+    visible = "".join(char for char in binding.original.string if unicodedata.category(char) != "Cf")
+    lines = ["" if _COMMENT.match(raw_line) else raw_line for raw_line in visible.strip().split("\n")]
+    first, *swallowed = (setting_name.search(re.split("[=#]", raw_line)[0]) for raw_line in lines)
     if any(swallowed):
         return "an unclosed quote on this line hides the settings below it"
     if not first:
         return ""
-    if binding.error and _typed_value(binding).lstrip().startswith(_QUOTES):
+    if binding.error and _raw_value(binding).lstrip().startswith(_QUOTES):
         return (
             f'{first[0]}: unclosed quote, or text after the closing quote; to include a quote in a value, use \\" or '
             "\\'"
@@ -98,24 +100,24 @@ def _skipped(binding: Binding, setting_name: re.Pattern[str]) -> str:
     return ""
 
 
-def _cut(binding: Binding, names: Names) -> str:
+def _truncated_value_error(binding: Binding, names: SettingNames) -> str:
     """Return an error message if a comment or escape sequence would swallow part of the value, or ""."""
-    typed = _typed_value(binding)
+    raw_value = _raw_value(binding)
     is_secret = binding.key in names.secrets
-    if typed.lstrip().startswith('"'):
+    if raw_value.lstrip().startswith('"'):
         is_one_line = is_secret or str(binding.key).endswith(("_FILE", "_FOLDER", "_CA"))
-        escaped = "\a\b\f\r\t\v\n" if is_one_line else "\a\b\f\r\t\v"
-        if "\\" in typed and any(letter in escaped for letter in binding.value or ""):
+        control_chars = "\a\b\f\r\t\v\n" if is_one_line else "\a\b\f\r\t\v"
+        if "\\" in raw_value and any(char in control_chars for char in binding.value or ""):
             return (
                 f"{binding.key}: a backslash inside double quotes creates a control character; use single quotes "
                 "instead"
             )
-    elif not typed.lstrip().startswith("'"):
-        comment = re.search(r"\s#(.?)", typed)
-        first_letter = comment[1].strip() if comment else ""
+    elif not raw_value.lstrip().startswith("'"):
+        comment = re.search(r"\s#(.?)", raw_value)
+        first_char = comment[1].strip() if comment else ""
         # If the comment swallows the whole value, the value may have been a hex colour.
-        is_number = first_letter.isdigit() and (binding.key in names.texts or not binding.value)
-        if is_number or (is_secret and first_letter):
+        is_number = first_char.isdigit() and (binding.key in names.texts or not binding.value)
+        if is_number or (is_secret and first_char):
             return (
                 f"{binding.key}: the value is cut off at #; put the value in quotes, or add a space after # if it "
                 "starts a comment"
@@ -123,13 +125,13 @@ def _cut(binding: Binding, names: Names) -> str:
     return ""
 
 
-def _unset(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
+def _undefined_variable_error(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
     """Return an error message if an undefined `${...}` would be dropped, unless it looks optional."""
-    for found in _VARIABLE.finditer(binding.value or ""):
-        if found["name"] in known or found["default"] is not None:
+    for match in _VARIABLE.finditer(binding.value or ""):
+        if match["name"] in known or match["default"] is not None:
             continue
-        is_part_of_secret = is_secret and found[0] != binding.value
-        if is_part_of_secret or not _USUAL_NAME.fullmatch(found["name"]):
+        is_part_of_secret = is_secret and match[0] != binding.value
+        if is_part_of_secret or not _CONVENTIONAL_NAME.fullmatch(match["name"]):
             return (
                 f"{binding.key}: ${{…}} refers to an undefined variable and would be dropped; remove that part if the "
                 "value has worked so far, or move the setting to config.toml, where it's used exactly as typed"
@@ -137,5 +139,5 @@ def _unset(binding: Binding, known: Container[str], *, is_secret: bool) -> str:
     return ""
 
 
-def _expanded(value: str, known: Mapping[str, str]) -> str:
+def _expand_variables(value: str, known: Mapping[str, str]) -> str:
     return _VARIABLE.sub(lambda found: known.get(found["name"], found["default"] or ""), value)

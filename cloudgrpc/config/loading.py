@@ -15,18 +15,18 @@ from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc.config.rules import broken_rules
+from cloudgrpc.config.rules import validate_config
 from cloudgrpc.config.settings import Config, Prefixes, Texts, Tier
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.text import letters, numbers, text_files
-from cloudgrpc.text.reasons import as_lines, setting_fault
+from cloudgrpc.text import invisible_characters, numbers, text_files
+from cloudgrpc.text.reasons import format_setting_error, join_reasons
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 # Secrets that can be rotated without a restart. The secret's file is reloaded when it changes, and may list several
 # accepted secrets, one per line.
-ROTATED = frozenset({("cluster", "secret"), ("encryption", "master_key")})
+ROTATABLE_SECRETS = frozenset({("cluster", "secret"), ("encryption", "master_key")})
 
 # Secrets that can also be read from a file. To give the path, add "_file" to the setting's name.
 SECRET_KEYS = frozenset(
@@ -50,7 +50,7 @@ SECRET_KEYS = frozenset(
 )
 
 # Environment variables with established names, mapped to their settings.
-FAMILIAR = {
+VARIABLE_ALIASES = {
     "DB_HOST": ("database", "host"),
     "DB_PORT": ("database", "port"),
     "DB_NAME": ("database", "name"),
@@ -70,7 +70,7 @@ FAMILIAR = {
 PREFIX = "CLOUDGRPC_"
 
 # Variables that use the settings prefix but aren't settings. Read by cli.py.
-OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})
+NON_SETTING_VARIABLES = frozenset({"CLOUDGRPC_CONFIG"})
 
 # Read by client/access_key.py.
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})
@@ -110,18 +110,18 @@ def load(
     """
     folder = folder or Path.cwd()
     variables = os.environ if environment is None else environment
-    faults: list[str] = [] if tolerated is None else tolerated
+    errors: list[str] = [] if tolerated is None else tolerated
     raw: Raw = {}
-    raw |= _from_file(path or folder / "config.toml", path is not None, faults)
-    raw |= _from_dotenv(folder / ".env", variables, faults)
-    raw |= _from_environment(variables, "environment", faults)
+    raw |= _from_file(path or folder / "config.toml", path is not None, errors)
+    raw |= _from_dotenv(folder / ".env", variables, errors)
+    raw |= _from_environment(variables, "environment", errors)
     raw |= {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in (flags or {}).items()}
     if given is not None:
         given.update(raw)
-    config = _build(_resolve_files(raw, faults), faults)
-    faults += broken_rules(config)
-    if faults and tolerated is None:
-        raise SettingsWrong(faults=as_lines(faults))
+    config = _build_config(_resolve_files(raw, errors), errors)
+    errors += validate_config(config)
+    if errors and tolerated is None:
+        raise SettingsWrong(faults=join_reasons(errors))
     return config
 
 
@@ -131,41 +131,44 @@ def sections() -> dict[str, type[Struct]]:
 
 
 @functools.cache
-def _keys(section: str) -> dict[str, Any]:
+def _section_fields(section: str) -> dict[str, Any]:
     return get_type_hints(sections()[section], include_extras=True)
 
 
 def _is_known(section: str, key: str) -> bool:
     return section in sections() and (
-        key in _keys(section) or (key.endswith("_file") and (section, key.removesuffix("_file")) in SECRET_KEYS)
+        key in _section_fields(section)
+        or (key.endswith("_file") and (section, key.removesuffix("_file")) in SECRET_KEYS)
     )
 
 
-def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
+def _from_file(path: Path, required: bool, errors: list[str]) -> Raw:
     """Return the TOML file's values by section and key, each with its source for error messages.
 
-    Errors are appended to `faults` instead of being raised, so they can all be reported together. A missing file is
+    Errors are appended to `errors` instead of being raised, so they can all be reported together. A missing file is
     only an error if it's `required`.
     """
     try:
         tables = _parse_toml(text_files.read(path))
     except FileNotFoundError:
         if required:
-            faults.append(f"{path}: file not found")
+            errors.append(f"{path}: file not found")
         return {}
     except (OSError, ValueError) as error:
-        faults.append(f"{path}: {error}")
+        errors.append(f"{path}: {error}")
         return {}
     raw: Raw = {}
     for section, table in tables.items():
         if not isinstance(table, dict) or section not in sections():
-            faults.append(f"{path}: [{section}]: unknown section; choose from {', '.join(sections())}")
+            errors.append(f"{path}: [{section}]: unknown section; choose from {', '.join(sections())}")
             continue
         for key, value in table.items():
             if _is_known(section, key):
                 raw[section, key] = (f"{path}: [{section}] {key}", value)
             else:
-                faults.append(f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_keys(section))}")
+                errors.append(
+                    f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_section_fields(section))}"
+                )
     return raw
 
 
@@ -180,120 +183,120 @@ def _parse_toml(text: str) -> dict[str, Any]:
     try:
         return tomllib.loads(text, parse_float=numbers.float_or_text)
     except tomllib.TOMLDecodeError as error:
-        place = re.search(r"line (\d+), column (\d+)", str(error))
-        line = text.split("\n")[int(place[1]) - 1] if place else ""
-        if numbers.doubt(line.partition("=")[2].partition("#")[0]):
+        position = re.search(r"line (\d+), column (\d+)", str(error))
+        line = text.split("\n")[int(position[1]) - 1] if position else ""
+        if numbers.ambiguity_reason(line.partition("=")[2].partition("#")[0]):
             raise ValueError(
                 f"{error}: use a format like 2000 or 1.5 for numbers, and put any other text in quotes"
             ) from error
-        letter = line[int(place[2]) - 1 :][:1] if place else ""
-        if letter.isascii() or letter.isalnum():
+        char = line[int(position[2]) - 1 :][:1] if position else ""
+        if char.isascii() or char.isalnum():
             raise
-        name = unicodedata.name(letter, "special character").lower()
+        name = unicodedata.name(char, "special character").lower()
         raise ValueError(f"{error}: unexpected {name}; use plain spaces and straight quotes") from error
 
 
-def _from_dotenv(path: Path, environment: Mapping[str, str], faults: list[str]) -> Raw:
+def _from_dotenv(path: Path, environment: Mapping[str, str], errors: list[str]) -> Raw:
     try:
         text = text_files.read(path)
     except (FileNotFoundError, IsADirectoryError):
         # The path may be a folder, because some people name their virtual environment .env.
         return {}
     except (OSError, ValueError) as error:
-        faults.append(f"{path}: {error}")
+        errors.append(f"{path}: {error}")
         return {}
     from cloudgrpc.config import env_file
 
     # A lowercase name only counts as a mistyped setting if a section name follows the prefix. Other names are free for
     # use in `${...}`.
     section_names = "|".join(sections())
-    pattern = re.compile(rf"\b(?:{PREFIX}\w+|(?i:{PREFIX}(?:{section_names})_)\w+|{'|'.join(FAMILIAR)})\b")
+    pattern = re.compile(rf"\b(?:{PREFIX}\w+|(?i:{PREFIX}(?:{section_names})_)\w+|{'|'.join(VARIABLE_ALIASES)})\b")
     secrets = {f"{PREFIX}{section}_{key}".upper() for section, key in SECRET_KEYS}
-    secrets |= {name for name, key in FAMILIAR.items() if key in SECRET_KEYS}
-    texts = {f"{PREFIX}site_{key}".upper() for key in _keys("site") if key != "join"}
-    variables, wrong_lines = env_file.parse(text, environment, env_file.Names(pattern, secrets, texts))
-    faults += [f".env: {fault}" for fault in wrong_lines]
-    for name in (variables.keys() & OUTSIDE_SECTIONS) - environment.keys():
-        faults.append(f".env: {name}: can only be set as an environment variable; export it instead")
-    return _from_environment(variables, ".env", faults)
+    secrets |= {name for name, key in VARIABLE_ALIASES.items() if key in SECRET_KEYS}
+    texts = {f"{PREFIX}site_{key}".upper() for key in _section_fields("site") if key != "join"}
+    variables, line_errors = env_file.parse(text, environment, env_file.SettingNames(pattern, secrets, texts))
+    errors += [f".env: {fault}" for fault in line_errors]
+    for name in (variables.keys() & NON_SETTING_VARIABLES) - environment.keys():
+        errors.append(f".env: {name}: can only be set as an environment variable; export it instead")
+    return _from_environment(variables, ".env", errors)
 
 
-def _from_environment(variables: Mapping[str, str], source: str, faults: list[str]) -> Raw:
+def _from_environment(variables: Mapping[str, str], source: str, errors: list[str]) -> Raw:
     raw: Raw = {}
     for name, value in variables.items():
-        if name in FAMILIAR:
-            raw[FAMILIAR[name]] = (f"{source}: {name}", value)
+        if name in VARIABLE_ALIASES:
+            raw[VARIABLE_ALIASES[name]] = (f"{source}: {name}", value)
         elif name in KEY_VARIABLES:
             # Silently ignoring the key would run the command with a session's broader permissions.
             if source == ".env":
-                faults.append(
+                errors.append(
                     f"{source}: {name}: can only be set as an environment variable; export it instead, or use "
                     "--key-file"
                 )
         elif name in CLIENT_VARIABLES:
             if source == ".env":
-                faults.append(f"{source}: {name}: can only be set as an environment variable; export it instead")
-        elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:
+                errors.append(f"{source}: {name}: can only be set as an environment variable; export it instead")
+        elif name.startswith(PREFIX) and name not in NON_SETTING_VARIABLES:
             section, _, key = name.removeprefix(PREFIX).lower().partition("_")
             if _is_known(section, key):
                 raw[section, key] = (f"{source}: {name}", value)
             else:
-                faults.append(f"{source}: {name}: unknown setting")
+                errors.append(f"{source}: {name}: unknown setting")
     return raw
 
 
-def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
+def _resolve_files(raw: Raw, errors: list[str]) -> Raw:
     """Replace each secret's `_file` setting with the plain setting, using the file's contents as its value."""
     resolved: Raw = {}
     for (section, key), (source, value) in raw.items():
         plain = key.removesuffix("_file")
         if plain == key or (section, plain) not in SECRET_KEYS:
             resolved[section, key] = (source, value)
-        elif (section, plain) in ROTATED and value == "":
+        elif (section, plain) in ROTATABLE_SECRETS and value == "":
             continue
         elif (section, plain) in raw:
-            faults.append(f"{source}: {plain} is also set; use one or the other")
+            errors.append(f"{source}: {plain} is also set; use one or the other")
         else:
             decode = text_files.decode_digest_key if plain == "digest_key" else text_files.decode
             try:
                 content = decode(Path(str(value)).expanduser().read_bytes()).strip()
             except (OSError, ValueError) as error:
-                faults.append(f"{source}: {error}")
+                errors.append(f"{source}: {error}")
                 continue
             if content:
                 resolved[section, plain] = (source, content)
-                if (section, plain) in ROTATED:
+                if (section, plain) in ROTATABLE_SECRETS:
                     resolved[section, key] = (source, value)
             else:
-                faults.append(f"{source}: {value} is empty")
+                errors.append(f"{source}: {value} is empty")
     return resolved
 
 
-def _build(raw: Raw, faults: list[str]) -> Config:
+def _build_config(raw: Raw, errors: list[str]) -> Config:
     """Build the config one setting at a time, since converting a whole section reports only its first error."""
     built: dict[str, Any] = {}
-    given = {section for section, _ in raw}
-    for section, kind in sections().items():
+    used_sections = {section for section, _ in raw}
+    for section, section_type in sections().items():
         # Evaluating the type hints of every section would add 10 ms to startup.
-        if section not in given:
+        if section not in used_sections:
             continue
         values = {}
-        for key, hint in _keys(section).items():
+        for key, hint in _section_fields(section).items():
             if (section, key) in raw:
                 source, value = raw[section, key]
                 # Site text is often pasted from a word processor.
                 if section == "site" and isinstance(value, str):
-                    value = letters.plain_text(value)
+                    value = invisible_characters.clean_text(value)
                 try:
                     values[key] = _convert(value, hint)
                 except msgspec.DecodeError as error:
                     # Wrong type, invalid value, or a list that isn't valid JSON.
-                    from cloudgrpc.config import refusals
+                    from cloudgrpc.config import validation_messages
 
-                    faults.append(setting_fault(source, refusals.explain(error, hint)))
+                    errors.append(format_setting_error(source, validation_messages.explain(error, hint)))
                 except ValueError as error:
-                    faults.append(f"{source}: {error}")
-        built[section] = kind(**values)
+                    errors.append(f"{source}: {error}")
+        built[section] = section_type(**values)
     return Config(**built)
 
 
@@ -306,18 +309,18 @@ def _convert(value: object, hint: Any) -> Any:
     """
     if hint == tuple[Tier, ...]:
         tiers = msgspec.json.decode(value) if isinstance(value, str) else value
-        return msgspec.convert([*map(_with_released_price, tiers)] if isinstance(tiers, list) else tiers, hint)
+        return msgspec.convert([*map(_rename_price_key, tiers)] if isinstance(tiers, list) else tiers, hint)
     if not isinstance(value, str):
         return msgspec.convert(value, hint)
     if hint in (Prefixes, Texts):
         return msgspec.json.decode(value, type=hint)
-    doubt = numbers.doubt(value)
-    if doubt and (get_args(hint) or (hint,))[0] in (int, float):
-        raise ValueError(doubt)
+    ambiguity = numbers.ambiguity_reason(value)
+    if ambiguity and (get_args(hint) or (hint,))[0] in (int, float):
+        raise ValueError(ambiguity)
     return msgspec.convert(value, hint, strict=False)
 
 
-def _with_released_price(tier: object) -> object:
+def _rename_price_key(tier: object) -> object:
     """Rename a tier's `price` key to `price_xaf`. A tier with both is left unchanged, and rejected later."""
     if not isinstance(tier, dict) or "price_xaf" in tier:
         return tier

@@ -6,16 +6,16 @@ import re
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config.settings import is_home_url, is_this_machine
-from cloudgrpc.languages import Message
-from cloudgrpc.text.letters import is_one_line
-from cloudgrpc.text.reasons import setting_fault
+from cloudgrpc.languages import TranslatableText
+from cloudgrpc.text.invisible_characters import is_one_line
+from cloudgrpc.text.reasons import format_setting_error
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Config, Site, Tier
 
 
-EMAIL = r"[\w.+'-]+@[\w-]+(\.[\w-]+)+"
-SIGN_IN_TEXT_LETTERS = 1000
+EMAIL_PATTERN = r"[\w.+'-]+@[\w-]+(\.[\w-]+)+"
+MAX_SIGN_IN_TEXT_LENGTH = 1000
 
 SITE_RULES = {
     "country": "must be a country code, such as KE",
@@ -24,10 +24,10 @@ SITE_RULES = {
 }
 
 
-def broken_rules(config: Config) -> list[str]:
+def validate_config(config: Config) -> list[str]:
     """Return all validation errors in the settings, each formatted as "[section] key: reason"."""
     cluster = config.cluster
-    upkeep = config.upkeep
+    maintenance = config.upkeep
     drive = config.drive
     mail = config.mail
     campay = config.campay
@@ -42,32 +42,34 @@ def broken_rules(config: Config) -> list[str]:
             drive.shared_space or drive.new_account_mb > 0,
             "[drive] new_account_mb: can only be 0 when shared_space is enabled",
         ),
-        (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be greater than [drive] upload_lease_s"),
+        (maintenance.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be greater than [drive] upload_lease_s"),
         (
             "@" in (mail.sender or mail.user or "@"),
-            setting_fault("[mail] sender", Message("is required when [mail] user isn't an email address")),
+            format_setting_error(
+                "[mail] sender", TranslatableText("is required when [mail] user isn't an email address")
+            ),
         ),
         (
             mail.security != "none" or is_this_machine(mail.host),
             '[mail] security: "none" is only allowed for a mail server on this machine',
         ),
         (
-            all(re.fullmatch(EMAIL, email) for email in config.alerts.emails),
-            setting_fault("[alerts] emails", Message("must be valid email addresses")),
+            all(re.fullmatch(EMAIL_PATTERN, email) for email in config.alerts.emails),
+            format_setting_error("[alerts] emails", TranslatableText("must be valid email addresses")),
         ),
         (
             is_one_line(mail.sender_name),
-            setting_fault("[mail] sender_name", Message("must contain only printable characters")),
+            format_setting_error("[mail] sender_name", TranslatableText("must contain only printable characters")),
         ),
         (
             bool(mail.password) or not mail.user,
-            setting_fault("[mail] password", Message("is required when [mail] user is set")),
+            format_setting_error("[mail] password", TranslatableText("is required when [mail] user is set")),
         ),
         (
             bool(campay.password) or not campay.username,
-            setting_fault("[campay] password", Message("is required when [campay] username is set")),
+            format_setting_error("[campay] password", TranslatableText("is required when [campay] username is set")),
         ),
-        (campay.is_here or not campay.base_url.startswith("http://"), "[campay] base_url: must start with https://"),
+        (campay.is_local or not campay.base_url.startswith("http://"), "[campay] base_url: must start with https://"),
         (bool(campay.host), "[campay] base_url: must be a URL"),
         (
             not config.database.host or all(_is_server(*server) for server in config.database.servers),
@@ -75,7 +77,7 @@ def broken_rules(config: Config) -> list[str]:
         ),
         (
             not config.node.gateways
-            or all(one.strip() and _is_address(one.strip()) for one in config.node.gateways.split(",")),
+            or all(address.strip() and _is_address(address.strip()) for address in config.node.gateways.split(",")),
             "[node] gateways, --gateway: must be HOST:PORT, or a comma-separated list of these",
         ),
         (
@@ -86,7 +88,7 @@ def broken_rules(config: Config) -> list[str]:
         (_is_address(cluster.listen) and is_one_line(cluster.listen), "[cluster] listen: must be HOST:PORT"),
         (
             is_one_line(config.gateway.host),
-            setting_fault("[gateway] host", Message("must contain only printable characters")),
+            format_setting_error("[gateway] host", TranslatableText("must contain only printable characters")),
         ),
         (
             config.gateway.processes == 1 or not cluster.gateway_host,
@@ -106,7 +108,7 @@ def broken_rules(config: Config) -> list[str]:
             "[tls] certificate_file, key_file: must be set together",
         ),
         (
-            all(map(_is_other_url, config.web.other_urls)),
+            all(map(_is_valid_other_url, config.web.other_urls)),
             (
                 "[web] other_urls: each entry must be a URL such as https://drive.example.org, or http://192.168.1.20 "
                 "on a home network"
@@ -120,31 +122,34 @@ def broken_rules(config: Config) -> list[str]:
             _is_contact(config.web.security_contact),
             "[web] security_contact: must be an email address or a URL starting with https://",
         ),
-        *((False, f"[payments] {key}: {reason}") for key, reason in tier_faults(config.payments.tiers)),
-        *((False, setting_fault(f"[site] {key}", reason)) for key, reason in site_faults(config.site)),
-        (_strong(config.admin.key), "[admin] key: must be at least 16 characters"),
-        (_strong(config.cluster.secret), "[cluster] secret: must be at least 16 characters"),
-        (all(map(_strong, cluster.old_secrets)), "[cluster] old_secrets: each secret must be at least 16 characters"),
-        (_strong(config.gateway.digest_key), "[gateway] digest_key: must be at least 16 characters"),
+        *((False, f"[payments] {key}: {reason}") for key, reason in validate_tiers(config.payments.tiers)),
+        *((False, format_setting_error(f"[site] {key}", reason)) for key, reason in validate_site(config.site)),
+        (_is_strong(config.admin.key), "[admin] key: must be at least 16 characters"),
+        (_is_strong(config.cluster.secret), "[cluster] secret: must be at least 16 characters"),
+        (
+            all(map(_is_strong, cluster.old_secrets)),
+            "[cluster] old_secrets: each secret must be at least 16 characters",
+        ),
+        (_is_strong(config.gateway.digest_key), "[gateway] digest_key: must be at least 16 characters"),
     ]
-    return [fault for holds, fault in rules if not holds]
+    return [error for is_valid, error in rules if not is_valid]
 
 
-def tier_faults(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
+def validate_tiers(tiers: tuple[Tier, ...]) -> list[tuple[str, str]]:
     """Return the tiers' validation errors as (key, reason) pairs."""
-    words = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
+    texts = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
     rules = [
         (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers", "must each have a unique tier_id"),
-        (all(map(is_one_line, words)), "tiers", "name and description must contain only printable characters"),
+        (all(map(is_one_line, texts)), "tiers", "name and description must contain only printable characters"),
     ]
-    return [(key, reason) for holds, key, reason in rules if not holds]
+    return [(key, reason) for is_valid, key, reason in rules if not is_valid]
 
 
-def site_faults(site: Site) -> list[tuple[str, str]]:
+def validate_site(site: Site) -> list[tuple[str, str]]:
     """Return the site settings' validation errors as (key, reason) pairs."""
     are_domains = all(
-        re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one)
-        for one in (*site.domains, *site.blocked_domains)
+        re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", domain)
+        for domain in (*site.domains, *site.blocked_domains)
     )
     is_url = not site.terms_url or re.fullmatch(r"https?://[^\s/?#]\S{0,2000}", site.terms_url)
     rules = [
@@ -161,9 +166,13 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
             SITE_RULES["time_zone"],
         ),
         (site.join != "domain" or site.domains, "domains", "can't be empty when sign-up is restricted by domain"),
-        (len(site.name) <= 40 and is_one_line(site.name), "name", Message("must be at most 40 printable characters")),
         (
-            len(site.text) <= SIGN_IN_TEXT_LETTERS and is_one_line(site.text.replace("\n", "")),
+            len(site.name) <= 40 and is_one_line(site.name),
+            "name",
+            TranslatableText("must be at most 40 printable characters"),
+        ),
+        (
+            len(site.text) <= MAX_SIGN_IN_TEXT_LENGTH and is_one_line(site.text.replace("\n", "")),
             "text",
             "must be at most 1,000 printable characters",
         ),
@@ -171,7 +180,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
             (
                 len(getattr(site, key)) <= 200 and is_one_line(getattr(site, key)),
                 key,
-                Message("must be a single line of up to 200 characters"),
+                TranslatableText("must be a single line of up to 200 characters"),
             )
             for key in ("seller_name", "seller_address", "seller_tax_id", "server_countries")
         ),
@@ -179,7 +188,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
         (
             re.fullmatch(r"(?a)([\w.+'-]{1,64}@[\w-]{1,63}(\.[\w-]{1,63}){1,5})?", site.contact_email),
             "contact_email",
-            Message("must be an email address, such as help@example.org"),
+            TranslatableText("must be an email address, such as help@example.org"),
         ),
         (
             re.fullmatch(r"(\+?[0-9]([ .-]?[0-9]){2,14})?", site.contact_phone),
@@ -192,7 +201,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
             "must be a phone number starting with + and the country code",
         ),
     ]
-    return [(key, reason) for holds, key, reason in rules if not holds]
+    return [(key, reason) for is_valid, key, reason in rules if not is_valid]
 
 
 def _is_address(text: str) -> bool:
@@ -201,7 +210,7 @@ def _is_address(text: str) -> bool:
     return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
 
 
-def _is_other_url(url: str) -> bool:
+def _is_valid_other_url(url: str) -> bool:
     has_only_host = re.fullmatch(r"(?a)https?://([\w.-]+|\[[0-9a-fA-F:]+\])(:[0-9]{1,5})?/?", url)
     return bool(has_only_host) and (url.startswith("https:") or is_home_url(url))
 
@@ -214,13 +223,13 @@ def _are_hosts_distinct(*urls: str) -> bool:
 
 def _is_contact(text: str) -> bool:
     """Return whether `text` is empty, an email address, or an HTTPS URL in printable ASCII."""
-    return bool(re.fullmatch(rf"(?a)(https://\w[!-~]*|{EMAIL})?", text))
+    return bool(re.fullmatch(rf"(?a)(https://\w[!-~]*|{EMAIL_PATTERN})?", text))
 
 
 def _is_server(host: str, port: int) -> bool:
     return bool(host) and (host.count(":") != 1 or host.startswith("/")) and 1 <= port <= 65535
 
 
-def _strong(secret: str) -> bool:
+def _is_strong(secret: str) -> bool:
     """Return whether the secret is long enough, or empty (in which case one is generated)."""
     return not secret or len(secret) >= 16

@@ -53,10 +53,10 @@ DEFAULT_CURRENCY = "XAF"
 
 def is_home_url(url: str) -> bool:
     """Return whether `url` is plain HTTP to another machine, at an address or name the internet can't reach."""
-    found = re.fullmatch(r"http://\[?([^/\[\]]+?)\]?(:[0-9]+)?/?", url.lower())
-    if found is None or is_this_machine(found[1]):
+    match = re.fullmatch(r"http://\[?([^/\[\]]+?)\]?(:[0-9]+)?/?", url.lower())
+    if match is None or is_this_machine(match[1]):
         return False
-    host = found[1]
+    host = match[1]
     try:
         return not ipaddress.ip_address(host).is_global
     except ValueError:
@@ -237,7 +237,7 @@ class Mail(Struct, frozen=True, forbid_unknown_fields=True):
     print_codes: bool = True
 
     @property
-    def is_on(self) -> bool:
+    def is_enabled(self) -> bool:
         """Whether email is configured, either with a username or through a relay that doesn't need one."""
         return bool(self.user or (self.sender and self.host != Mail().host))
 
@@ -252,12 +252,12 @@ class Mail(Struct, frozen=True, forbid_unknown_fields=True):
         return "".join(groups) if is_pasted_app_password else self.password
 
     @property
-    def gives_codes(self) -> bool:
+    def can_send_codes(self) -> bool:
         """Whether users can get sign-in codes, either by email or from the gateway's output.
 
         If not, an admin has to give them sign-in links.
         """
-        return self.is_on or self.print_codes
+        return self.is_enabled or self.print_codes
 
 
 class Sms(Struct, frozen=True, forbid_unknown_fields=True):
@@ -336,12 +336,12 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
         """The mode implied by the URL: "sandbox" (local), "demo" or "production"; "" if Campay isn't set up."""
         if not self.username:
             return ""
-        if self.is_here:
+        if self.is_local:
             return "sandbox"
         return "demo" if self.host.startswith("demo.") else "production"
 
     @property
-    def is_here(self) -> bool:
+    def is_local(self) -> bool:
         """Whether the URL points to this machine."""
         return is_this_machine(self.host)
 
@@ -380,7 +380,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     utc_offset_h: Annotated[float, Meta(ge=-12, le=14)] = 1
 
     @property
-    def is_plain_at_home(self) -> bool:
+    def has_home_http_url(self) -> bool:
         """Whether any of the server's URLs uses plain HTTP on a home network."""
         return any(map(is_home_url, (self.public_url, *self.other_urls)))
 
@@ -557,7 +557,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
         return self.web.host or self.gateway.host
 
     @property
-    def cluster_place(self) -> tuple[str, int]:
+    def cluster_endpoint(self) -> tuple[str, int]:
         """The host and port the gateway listens on for nodes.
 
         Only used if the cluster has certificates.
@@ -568,7 +568,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
         return host, int(port)
 
     @property
-    def own_cluster_place(self) -> tuple[str, int]:
-        """Like `cluster_place`, but for this particular gateway process."""
-        host, port = self.cluster_place
+    def own_cluster_endpoint(self) -> tuple[str, int]:
+        """Like `cluster_endpoint`, but for this particular gateway process."""
+        host, port = self.cluster_endpoint
         return host, port + self.gateway.number - 1

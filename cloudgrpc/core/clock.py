@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import minute
+from cloudgrpc.core.units import format_minute
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -22,9 +22,9 @@ DAY_US = 1440 * MINUTE_US
 TOLERANCE_US = MINUTE_US
 
 # How long a cluster can be switched off (overnight, for example) before its time needs to be confirmed.
-PAUSE_US = DAY_US
+MAX_PAUSE_US = DAY_US
 
-CONFIRM = "cloudgrpc admin clock --confirm"
+CONFIRM_COMMAND = "cloudgrpc admin clock --confirm"
 
 
 @dataclass(frozen=True)
@@ -43,7 +43,7 @@ class ClockState:
     # A description of the last jump, or "" if there has never been one.
     finding: str = ""
 
-    def checked(self, now: int) -> int:
+    def trusted_time(self, now: int) -> int:
         """Return `now`, or the time of the last check if the clock may have jumped since."""
         return now if now <= self.seen_at + TOLERANCE_US else self.seen_at
 
@@ -52,7 +52,7 @@ class ClockState:
 
 
 @dataclass(frozen=True)
-class Reading:
+class ClockReading:
     """One gateway's reading of all available clocks."""
 
     # The database's time.
@@ -68,7 +68,7 @@ class Reading:
 
 
 @dataclass(frozen=True)
-class Verdict:
+class ClockVerdict:
     state: ClockState
     jump_us: int
     # A description of the problem found by this check, or "".
@@ -77,7 +77,7 @@ class Verdict:
     confirmed_by: str
 
 
-def judge(before: ClockState, reading: Reading) -> Verdict:
+def evaluate_reading(before: ClockState, reading: ClockReading) -> ClockVerdict:
     """Compare a gateway's clock reading with the stored state and return the new state.
 
     The time becomes unconfirmed if the database clock jumps or the gateway's clock starts to disagree with it, although
@@ -87,7 +87,7 @@ def judge(before: ClockState, reading: Reading) -> Verdict:
     now = reading.now
     jump_us, finding = find_jump(before.seen_at, now, reading.elapsed_us)
     if not finding and reading.gateway_off_us and not reading.was_gateway_off:
-        finding = f"a gateway's clock was {offset_words(reading.gateway_off_us)} the database's"
+        finding = f"a gateway's clock was {format_offset(reading.gateway_off_us)} the database's"
     lowest_at = min(now, before.lowest_at + max(0, jump_us)) if before.ahead_us < 0 else now
     state = ClockState(
         seen_at=now,
@@ -97,8 +97,8 @@ def judge(before: ClockState, reading: Reading) -> Verdict:
         is_confirmed=before.is_confirmed and not finding,
         finding=finding or before.finding,
     )
-    by = "" if state.is_confirmed else _confirmation(state.ahead_us, jump_us, reading)
-    return Verdict(state.confirmed() if by else state, jump_us, finding, by)
+    confirmed_by = "" if state.is_confirmed else _find_confirmation(state.ahead_us, jump_us, reading)
+    return ClockVerdict(state.confirmed() if confirmed_by else state, jump_us, finding, confirmed_by)
 
 
 def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[int, str]:
@@ -110,32 +110,35 @@ def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[in
     """
     passed_us = now - seen_at
     if passed_us < -TOLERANCE_US:
-        return passed_us, f"the clock jumped back {span_words(passed_us)} to {minute(now)}"
+        return passed_us, f"the clock jumped back {format_duration(passed_us)} to {format_minute(now)}"
     if elapsed_us is not None and passed_us > elapsed_us + TOLERANCE_US:
-        return passed_us - elapsed_us, f"the clock jumped forward {span_words(passed_us - elapsed_us)} to {minute(now)}"
-    if passed_us > PAUSE_US:
+        return (
+            passed_us - elapsed_us,
+            f"the clock jumped forward {format_duration(passed_us - elapsed_us)} to {format_minute(now)}",
+        )
+    if passed_us > MAX_PAUSE_US:
         return (
             passed_us,
             (
-                f"there was a gap of {span_words(passed_us)} ending at {minute(now)} (either the clock jumped forward "
-                "or no gateway was running)"
+                f"there was a gap of {format_duration(passed_us)} ending at {format_minute(now)} (either the clock "
+                "jumped forward or no gateway was running)"
             ),
         )
     return 0, ""
 
 
-def offset_words(off_us: int) -> str:
-    return f"{span_words(off_us)} {'ahead of' if off_us > 0 else 'behind'}"
+def format_offset(off_us: int) -> str:
+    return f"{format_duration(off_us)} {'ahead of' if off_us > 0 else 'behind'}"
 
 
-def span_words(span_us: int) -> str:
+def format_duration(span_us: int) -> str:
     for unit_us, name in ((DAY_US, "days"), (60 * MINUTE_US, "hours"), (MINUTE_US, "minutes")):
         if abs(span_us) >= 2 * unit_us:
             return f"{round(abs(span_us) / unit_us):,} {name}"
     return f"{abs(span_us) // 1_000_000} seconds"
 
 
-def _confirmation(ahead_us: int, jump_us: int, reading: Reading) -> str:
+def _find_confirmation(ahead_us: int, jump_us: int, reading: ClockReading) -> str:
     """Describe what confirms the database's time, or return "" if nothing does.
 
     It's enough for a majority of the witnesses (independent clocks) to agree. Without a majority, the gateway's clock
@@ -151,5 +154,5 @@ def _confirmation(ahead_us: int, jump_us: int, reading: Reading) -> str:
     if not ahead_us and not jump_us:
         return "a gateway's clock"
     # A jump and its correction cancel out, except for any time when no gateway was running.
-    has_returned = abs(ahead_us) <= max(TOLERANCE_US, min(PAUSE_US, abs(jump_us) // 10))
+    has_returned = abs(ahead_us) <= max(TOLERANCE_US, min(MAX_PAUSE_US, abs(jump_us) // 10))
     return "its return to the expected time" if has_returned else ""

@@ -29,7 +29,7 @@ MIN_POSTPONEMENT_US = MINUTE_US
 MAX_POSTPONEMENT_US = 30 * MINUTE_US
 
 # How long a job can't be queued again after being given up. The admin sees a warning for the same period.
-GIVEN_UP_US = DAY_US
+GIVEN_UP_RETENTION_US = DAY_US
 
 # The number of failed attempts after which the admin is warned about a job that's still being retried. Jobs that
 # download a file take more than a day to reach it. The `job_failing` index uses the same number.
@@ -72,10 +72,10 @@ VIDEO_COPY = JobKind("video_copy", first_delay_us=5 * MINUTE_US, growth=8, max_f
 # Verifies a digest claimed by a client. It's never given up, because a false claim must not be left in place.
 DIGEST = JobKind("digest", first_delay_us=5 * MINUTE_US, growth=8)
 
-SIDE_FILE = JobKind("side_file", first_delay_us=5 * MINUTE_US, max_faults=3)
+SIDECAR = JobKind("side_file", first_delay_us=5 * MINUTE_US, max_faults=3)
 
 # Emails and SMS messages are given up based on their age instead, because they're useless if they arrive late.
-MAIL = JobKind("mail", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
+EMAIL = JobKind("mail", first_delay_us=MINUTE_US, lease_us=MINUTE_US)
 # An attempt may cost money even if it gets no response.
 SMS = JobKind("sms", first_delay_us=2 * HOUR_US, lease_us=MINUTE_US)
 
@@ -95,7 +95,7 @@ DOWNLOADING_KINDS = (PREVIEW, VIDEO_COPY, DIGEST)
 
 KINDS = {
     kind.name: kind
-    for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDE_FILE, MAIL, SMS, REWIND, MASS_CHANGE, CONTINUATION, COPY, DELETION)
+    for kind in (PREVIEW, VIDEO_COPY, DIGEST, SIDECAR, EMAIL, SMS, REWIND, MASS_CHANGE, CONTINUATION, COPY, DELETION)
 }
 
 

@@ -41,7 +41,7 @@ def format_size(size: int) -> str:
     return f"{size} B" if unit == "B" else f"{number} {unit}"
 
 
-def percent(part: float, whole: float) -> str:
+def format_percent(part: float, whole: float) -> str:
     """Format a fraction as a percentage, without ever rounding a partial amount to 0% or 100%."""
     if whole <= 0 or part <= 0:
         return "0%"
@@ -72,7 +72,7 @@ def unix_ms(text: str) -> int:
     return round(datetime.fromisoformat(text).timestamp() * 1000)
 
 
-def micros_of(text: str, field: str) -> int:
+def parse_timestamp_us(text: str, field: str) -> int:
     """Parse a protocol timestamp in any time zone as microseconds since 1970. Raises: InvalidField."""
     try:
         if not RFC3339.fullmatch(text):
@@ -89,21 +89,21 @@ def to_protocol_precision(micros: int) -> int:
     return micros // 1000 * 1000
 
 
-def minute(micros: int) -> str:
+def format_minute(micros: int) -> str:
     """Format a timestamp for display, to the minute, in UTC."""
     return f"{datetime.fromtimestamp(micros / 1_000_000, UTC):%Y-%m-%d %H:%M} UTC"
 
 
-def day(micros: int) -> str:
+def format_day(micros: int) -> str:
     """Format a timestamp as a UTC date for display."""
     return datetime.fromtimestamp(micros / 1_000_000, UTC).date().isoformat()
 
 
 # The formats available to catalogue templates.
-FORMATS = {"size": format_size, "day": day, "minute": minute}
+FORMATS = {"size": format_size, "day": format_day, "minute": format_minute}
 
 
-class Size(Entry):
+class SizeFact(Entry):
     """A size used as an error parameter, so that the web app can format it in the user's language."""
 
     code = "size"
@@ -113,7 +113,7 @@ class Size(Entry):
     size_bytes: int
 
 
-class Count(Entry):
+class CountFact(Entry):
     """A number used as a `Phrase` parameter, so that each language can apply its own digit grouping."""
 
     words = "{value:number}"

@@ -26,7 +26,7 @@ MIN_MEMORY_MIB = 320
 MAX_MEMORY_MIB = 768
 NICENESS = 10
 LOWEST_NICENESS = 19
-READABLE = [
+READABLE_PATHS = [
     *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share/fonts")),
     *("/etc/ld.so.cache", "/etc/fonts", "/nix/store", "/dev/urandom", "/sys/devices/system/cpu"),
 ]
@@ -46,7 +46,7 @@ _SECCOMP = 22
 _FILTER = 2
 # The numbers of the blocked system calls on x86-64 and ARM64. Landlock doesn't cover calls that change a file's mode.
 _MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
-_REFUSED = {
+_BLOCKED_SYSCALLS = {
     "socket": (41, 198),
     "socketpair": (53, 199),
     "io_uring_setup": (425, 425),
@@ -72,12 +72,12 @@ _REFUSED = {
 }
 
 
-def hides_files() -> bool:
+def can_hide_files() -> bool:
     """Return whether this system can hide files from a process."""
     return _landlock_version() > 0
 
 
-def memory_bytes() -> int:
+def memory_limit_bytes() -> int:
     """Return the memory limit for one decoder, based on a third of the machine's or container's memory."""
     return min(max(usable_bytes() // 3 >> 20, MIN_MEMORY_MIB), MAX_MEMORY_MIB) << 20
 
@@ -89,32 +89,32 @@ def confine(readable: Iterable[str], writable: str) -> None:
     write inside the `writable` folder. Protections this system doesn't support are skipped. Raises: OSError.
     """
     os.nice(NICENESS)
-    _limit(resource.RLIMIT_DATA, memory_bytes())
-    _limit(resource.RLIMIT_CORE, 0)
+    _set_rlimit(resource.RLIMIT_DATA, memory_limit_bytes())
+    _set_rlimit(resource.RLIMIT_CORE, 0)
     if sys.platform != "linux":
         return
     with contextlib.suppress(OSError):
         # Make this process the OOM killer's first choice.
         Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")
-    _call("prctl", _NO_NEW_PRIVILEGES, 1, 0, 0, 0)
-    if hides_files():
-        _hide_files([*READABLE, *readable], writable)
+    _call_libc("prctl", _NO_NEW_PRIVILEGES, 1, 0, 0, 0)
+    if can_hide_files():
+        _hide_files([*READABLE_PATHS, *readable], writable)
     if platform.machine() in _MACHINES and sys.maxsize > 1 << 32:
-        _refuse_calls(*_MACHINES[platform.machine()])
+        _block_syscalls(*_MACHINES[platform.machine()])
 
 
-def limit_time(cpu_s: int, *, is_urgent: bool) -> None:
+def limit_cpu_time(cpu_s: int, *, is_urgent: bool) -> None:
     """Limit the CPU time of this process and of each process it starts."""
-    _limit(resource.RLIMIT_CPU, cpu_s)
+    _set_rlimit(resource.RLIMIT_CPU, cpu_s)
     if not is_urgent:
         os.nice(LOWEST_NICENESS)
 
 
-def limit_files(size_bytes: int) -> None:
-    _limit(resource.RLIMIT_FSIZE, size_bytes)
+def limit_file_size(size_bytes: int) -> None:
+    _set_rlimit(resource.RLIMIT_FSIZE, size_bytes)
 
 
-def _limit(which: int, limit: int) -> None:
+def _set_rlimit(which: int, limit: int) -> None:
     # The limit may already be lower, and macOS doesn't accept every limit.
     with contextlib.suppress(ValueError):
         resource.setrlimit(which, (limit, limit))
@@ -122,7 +122,7 @@ def _limit(which: int, limit: int) -> None:
 
 def _landlock_version() -> int:
     try:
-        return _call("syscall", _CREATE_RULESET, 0, 0, 1) if sys.platform == "linux" else 0
+        return _call_libc("syscall", _CREATE_RULESET, 0, 0, 1) if sys.platform == "linux" else 0
     except OSError:
         return 0
 
@@ -134,23 +134,23 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
     granted on folders.
     """
     # A bitmask of all the access rights this Landlock version can restrict.
-    known = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1
-    ruleset = _call("syscall", _CREATE_RULESET, struct.pack("=Q", known), 8, 0)
+    handled = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1
+    ruleset = _call_libc("syscall", _CREATE_RULESET, struct.pack("=Q", handled), 8, 0)
     rules = dict.fromkeys(readable, _EXECUTE | _READ_FILE | _READ_DIR)
     rules[os.devnull] = _READ_FILE | _WRITE_FILE
     rules[writable] = _READ_FILE | _READ_DIR | _WRITE_FILE | _MAKE_FILE | _TRUNCATE
     for path, rights in rules.items():
         with contextlib.suppress(FileNotFoundError, PermissionError, NotADirectoryError):
-            place = os.open(path, os.O_PATH)
-            allowed = rights & known & (known if Path(path).is_dir() else ~_READ_DIR)
-            _call("syscall", _ADD_RULE, ruleset, 1, struct.pack("=Qi", allowed, place), 0)
-            os.close(place)
-    _call("syscall", _RESTRICT_SELF, ruleset, 0)
+            path_fd = os.open(path, os.O_PATH)
+            allowed = rights & handled & (handled if Path(path).is_dir() else ~_READ_DIR)
+            _call_libc("syscall", _ADD_RULE, ruleset, 1, struct.pack("=Qi", allowed, path_fd), 0)
+            os.close(path_fd)
+    _call_libc("syscall", _RESTRICT_SELF, ruleset, 0)
     os.close(ruleset)
 
 
-def _refuse_calls(column: int, architecture: int) -> None:
-    """Install a seccomp filter that blocks the system calls in `_REFUSED` and allows all others.
+def _block_syscalls(column: int, architecture: int) -> None:
+    """Install a seccomp filter that blocks the system calls in `_BLOCKED_SYSCALLS` and allows all others.
 
     `column` selects this CPU's call numbers from that table, and `architecture` is its AUDIT_ARCH value. Calls made
     under any other architecture are all blocked, because the same numbers would mean different calls. In the filter's
@@ -160,23 +160,23 @@ def _refuse_calls(column: int, architecture: int) -> None:
     load = 0x20
     if_equal = 0x15
     if_not_below = 0x35
-    answer = 0x06
+    ret = 0x06
     # Blocked calls fail with EPERM.
-    refuse = (answer, 0, 0, 0x50001)
-    allow = (answer, 0, 0, 0x7FFF0000)
-    program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
+    deny = (ret, 0, 0, 0x50001)
+    allow = (ret, 0, 0, 0x7FFF0000)
+    program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), deny, (load, 0, 0, 0)]
     # The x32 ABI exposes the same calls under higher numbers, so block that whole range.
-    program += [(if_not_below, 0, 1, 1 << 30), refuse]
-    for numbers in _REFUSED.values():
+    program += [(if_not_below, 0, 1, 1 << 30), deny]
+    for numbers in _BLOCKED_SYSCALLS.values():
         if (number := numbers[column]) is not None:
-            program += [(if_equal, 0, 1, number), refuse]
+            program += [(if_equal, 0, 1, number), deny]
     code = ctypes.create_string_buffer(b"".join(struct.pack("=HBBI", *line) for line in [*program, allow]))
-    _call("prctl", _SECCOMP, _FILTER, struct.pack("HP", len(program) + 1, ctypes.addressof(code)), 0, 0)
+    _call_libc("prctl", _SECCOMP, _FILTER, struct.pack("HP", len(program) + 1, ctypes.addressof(code)), 0, 0)
 
 
-def _call(function: str, *arguments: int | bytes) -> int:
-    passed = (ctypes.c_long(one) if isinstance(one, int) else one for one in arguments)
-    result = int(getattr(ctypes.CDLL(None, use_errno=True), function)(*passed))
+def _call_libc(function: str, *arguments: int | bytes) -> int:
+    c_args = (ctypes.c_long(arg) if isinstance(arg, int) else arg for arg in arguments)
+    result = int(getattr(ctypes.CDLL(None, use_errno=True), function)(*c_args))
     if result < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     return result

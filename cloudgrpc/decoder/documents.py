@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, BinaryIO
 import pypdfium2  # type: ignore[import-untyped]
 import python_calamine
 
-from cloudgrpc.decoder.messages import PDF_SIGNATURE, Document
+from cloudgrpc.decoder.messages import PDF_SIGNATURE, ExtractedText
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -17,24 +17,24 @@ if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import Extraction
 
 
-def extract(file: BinaryIO, request: Extraction) -> Document:
+def extract(file: BinaryIO, request: Extraction) -> ExtractedText:
     """Return a file's text, or the reason it couldn't be extracted. Workbook cells are separated by tabs."""
     is_pdf = file.read(len(PDF_SIGNATURE)) == PDF_SIGNATURE
     file.seek(0)
     text = io.StringIO()
     try:
-        for piece in _pages(file, request.password) if is_pdf else _rows(file):
+        for piece in _read_pdf_pages(file, request.password) if is_pdf else _read_workbook_rows(file):
             text.write(piece)
             if text.tell() > request.max_letters:
-                return Document(problem="too_long")
+                return ExtractedText(problem="too_long")
     except pypdfium2.PdfiumError as error:
-        return Document(problem="locked" if error.err_code == pypdfium2.raw.FPDF_ERR_PASSWORD else "unreadable")
+        return ExtractedText(problem="locked" if error.err_code == pypdfium2.raw.FPDF_ERR_PASSWORD else "unreadable")
     except python_calamine.CalamineError:
-        return Document(problem="unreadable")
-    return Document(text.getvalue())
+        return ExtractedText(problem="unreadable")
+    return ExtractedText(text.getvalue())
 
 
-def _pages(file: BinaryIO, password: str) -> Iterator[str]:
+def _read_pdf_pages(file: BinaryIO, password: str) -> Iterator[str]:
     try:
         document = pypdfium2.PdfDocument(file)
     except pypdfium2.PdfiumError:
@@ -46,7 +46,7 @@ def _pages(file: BinaryIO, password: str) -> Iterator[str]:
         yield "\n".join(lines) + "\n\n"
 
 
-def _rows(file: BinaryIO) -> Iterator[str]:
+def _read_workbook_rows(file: BinaryIO) -> Iterator[str]:
     """Yield one line per row, and a form feed after each sheet since the next sheet has different columns."""
     workbook = python_calamine.CalamineWorkbook.from_filelike(file)
     for name in workbook.sheet_names:

@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING, BinaryIO
 
 import msgspec
 
-from cloudgrpc.decoder import confinement, converting, documents, programs, rendering, sources, tags
+from cloudgrpc.decoder import confinement, documents, programs, rendering, sources, tags, transcoding
 from cloudgrpc.decoder.messages import (
-    CPU_S,
-    DISK,
+    CPU_LIMIT_S,
+    DISK_VARIABLE,
     LENGTH_BYTES,
     STARTED,
     AnyRequest,
     Conversion,
+    DecodeResult,
     Extraction,
     Request,
-    Result,
 )
 
 if TYPE_CHECKING:
@@ -32,33 +32,35 @@ def serve(connection: socket.socket, scratch: str) -> None:
     """Sandbox this child, then read one request from the gateway's socket and respond to it.
 
     `scratch` is the only folder the child can write to. The file that receives the content is opened before sandboxing:
-    in memory, or in the folder named by `DISK` for large video originals. `STARTED` tells the gateway it's now safe to
-    send untrusted data. Jobs that are allowed more time than an image run at the lowest priority.
+    in memory, or in the folder named by `DISK_VARIABLE` for large video originals. `STARTED` tells the gateway it's now
+    safe to send untrusted data. Jobs that are allowed more time than an image run at the lowest priority.
     """
     os.chdir(scratch)
-    installed = {kind: programs.find(kind) for kind in programs.NEEDED}
+    installed = {kind: programs.find(kind) for kind in programs.REQUIRED_BY_FORMAT}
     readable = _code_folders([path for paths in installed.values() for path in paths])
-    disk = os.environ.get(DISK)
-    file = tempfile.TemporaryFile(dir=disk) if disk else _empty_file(scratch)  # noqa: SIM115 - closed below
-    confinement.confine([*readable, *([sources.path_of(file)] if disk else [])], scratch)
+    disk = os.environ.get(DISK_VARIABLE)
+    file = tempfile.TemporaryFile(dir=disk) if disk else _create_temp_file(scratch)  # noqa: SIM115 - closed below
+    confinement.confine([*readable, *([sources.fd_path(file)] if disk else [])], scratch)
     # Redirect stderr so that text from the file can't end up in the gateway's log.
     os.dup2(1, 2)
     connection.sendall(STARTED)
     with connection.makefile("rb") as stream, file:
         request: AnyRequest = msgspec.json.decode(stream.readline(), type=AnyRequest)
-        cpu_s = request.cpu_s if isinstance(request, Conversion) else CPU_S
-        confinement.limit_time(cpu_s, is_urgent=cpu_s <= CPU_S)
+        cpu_s = request.cpu_s if isinstance(request, Conversion) else CPU_LIMIT_S
+        confinement.limit_cpu_time(cpu_s, is_urgent=cpu_s <= CPU_LIMIT_S)
         if isinstance(request, Conversion) and request.to == "video":
-            confinement.limit_files(request.size_bytes + 2 * request.max_bytes)
-            _send(connection, converting.video(stream, file, request, *installed["video"]))
+            confinement.limit_file_size(request.size_bytes + 2 * request.max_bytes)
+            _send_file(connection, transcoding.transcode_video(stream, file, request, *installed["video"]))
             return
-        _receive(stream, request, file)
+        _receive_parts(stream, request, file)
         if isinstance(request, Conversion):
-            _send(connection, converting.jpeg(sources.read(file, installed)))
+            _send_file(connection, transcoding.to_jpeg(sources.read(file, installed)))
         elif isinstance(request, Extraction):
             connection.sendall(msgspec.json.encode(documents.extract(file, request)))
         else:
-            connection.sendall(msgspec.json.encode(_with_tags(file, request, _result(file, request, installed))))
+            connection.sendall(
+                msgspec.json.encode(_add_metadata(file, request, _render_previews(file, request, installed)))
+            )
 
 
 def _code_folders(paths: list[str]) -> list[str]:
@@ -67,19 +69,19 @@ def _code_folders(paths: list[str]) -> list[str]:
     A whole prefix such as /opt is too broad, because it may also contain keys.
     """
     bundle = getattr(sys, "_MEIPASS", "")
-    own = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
+    python_paths = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
     folders = {Path(path).resolve().parent for path in paths}
-    return [*own, *paths, *(str(folder.with_name("lib")) for folder in folders if folder.name == "bin")]
+    return [*python_paths, *paths, *(str(folder.with_name("lib")) for folder in folders if folder.name == "bin")]
 
 
-def _empty_file(scratch: str) -> BinaryIO:
+def _create_temp_file(scratch: str) -> BinaryIO:
     # Use an in-memory file so that the plaintext of encrypted content never reaches a disk.
     if hasattr(os, "memfd_create"):
         return os.fdopen(os.memfd_create("content"), "w+b")
     return tempfile.TemporaryFile(dir=scratch)
 
 
-def _receive(stream: BinaryIO, request: AnyRequest, file: BinaryIO) -> None:
+def _receive_parts(stream: BinaryIO, request: AnyRequest, file: BinaryIO) -> None:
     """Copy the request's parts from the stream into `file`, each at its offset. Raises: EOFError.
 
     The gateway may send only the start and end of a large file. The gaps read as zeros.
@@ -87,21 +89,21 @@ def _receive(stream: BinaryIO, request: AnyRequest, file: BinaryIO) -> None:
     file.truncate(request.size_bytes)
     for offset, length in request.parts:
         file.seek(offset)
-        while (left := offset + length - file.tell()) > 0:
-            if not file.write(stream.read(min(left, 1 << 20))):
+        while (remaining := offset + length - file.tell()) > 0:
+            if not file.write(stream.read(min(remaining, 1 << 20))):
                 raise EOFError
     file.flush()
     file.seek(0)
 
 
-def _send(connection: socket.socket, file: BinaryIO) -> None:
+def _send_file(connection: socket.socket, file: BinaryIO) -> None:
     connection.sendall(file.seek(0, os.SEEK_END).to_bytes(LENGTH_BYTES))
     file.seek(0)
     while piece := file.read(1 << 20):
         connection.sendall(piece)
 
 
-def _result(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -> Result:
+def _render_previews(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -> DecodeResult:
     """Decode the file and return its thumbnail, preview and metadata, or the reason decoding failed.
 
     `installed` maps each format to the paths of its external programs. If `is_wary` is set, earlier attempts crashed,
@@ -113,15 +115,17 @@ def _result(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -
             source.image.thumbnail((request.longest_side, request.longest_side))
         thumbnail, preview = rendering.render(source, request.thumbnail_bytes, request.preview_bytes)
     except sources.ProgramMissing as missing:
-        return Result(needs=str(missing))
+        return DecodeResult(needs=str(missing))
     except Exception as error:  # noqa: BLE001 - broken files raise errors of every kind
-        return Result(problem=type(error).__name__)
-    return Result(thumbnail, preview, *source.size, source.duration_ms, source.taken, source.orientation in {5, 7})
+        return DecodeResult(problem=type(error).__name__)
+    return DecodeResult(
+        thumbnail, preview, *source.size, source.duration_ms, source.taken, source.orientation in {5, 7}
+    )
 
 
-def _with_tags(file: BinaryIO, request: Request, result: Result) -> Result:
-    moov = tags.index(file)
-    result.taken = tuple(tags.dates(file, request.parts, list(result.taken)))
-    result.duration_ms = result.duration_ms or tags.length_ms(moov)
-    result.is_motion = tags.is_motion(moov)
+def _add_metadata(file: BinaryIO, request: Request, result: DecodeResult) -> DecodeResult:
+    moov = tags.read_moov(file)
+    result.taken = tuple(tags.read_dates(file, request.parts, list(result.taken)))
+    result.duration_ms = result.duration_ms or tags.duration_ms(moov)
+    result.is_motion = tags.is_live_photo_video(moov)
     return result

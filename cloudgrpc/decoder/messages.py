@@ -2,10 +2,10 @@
 
     child     STARTED, once it is sandboxed
     gateway   a `Request` as a line of JSON, then the bytes of its parts
-    child     a `Result` as JSON, then closes the socket
+    child     a `DecodeResult` as JSON, then closes the socket
 
 If the gateway sends a `Conversion` instead, the child responds with the new file's length (`LENGTH_BYTES` bytes)
-followed by the file. For an `Extraction`, it responds with a `Document` as JSON.
+followed by the file. For an `Extraction`, it responds with a `ExtractedText` as JSON.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from msgspec import Meta, Struct
 COMMAND = "decode-previews"
 
 # The environment variable that tells a video conversion worker which folder to store originals in.
-DISK = "DECODER_DISK"
+DISK_VARIABLE = "DECODER_DISK"
 
 STARTED = b"+"
 MAX_RESULT_BYTES = 512 << 10
@@ -27,13 +27,13 @@ LENGTH_BYTES = 8
 PDF_SIGNATURE = b"%PDF"
 
 # The CPU time limit for an image.
-CPU_S = 20
+CPU_LIMIT_S = 20
 
 # The wall-clock limit for a conversion. It's long because conversions only get otherwise idle CPU time.
-LONGEST_S = 7200.0
+MAX_CONVERSION_S = 7200.0
 
 Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
-Words = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
+ShortText = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
 
 
 class Request(Struct, tag=True):
@@ -58,7 +58,7 @@ class Conversion(Struct, tag=True):
     size_bytes: int
     to: Literal["jpeg", "video"]
     max_bytes: int
-    cpu_s: int = CPU_S
+    cpu_s: int = CPU_LIMIT_S
 
     @property
     def parts(self) -> list[tuple[int, int]]:
@@ -80,14 +80,14 @@ class Extraction(Struct, tag=True):
 AnyRequest = Request | Conversion | Extraction
 
 
-class Document(Struct):
+class ExtractedText(Struct):
     """A file's text, or the reason it couldn't be extracted."""
 
     text: str = ""
     problem: Literal["", "locked", "too_long", "unreadable"] = ""
 
 
-class Result(Struct):
+class DecodeResult(Struct):
     """A child's response. A malicious file may have compromised the child, so the gateway enforces these types."""
 
     thumbnail: bytes = b""
@@ -95,12 +95,12 @@ class Result(Struct):
     width: Pixels = 0
     height: Pixels = 0
     duration_ms: Annotated[int, Meta(ge=0, le=1 << 40)] = 0
-    # The dates from `tags.dates`, reported even if no previews could be made.
-    taken: Annotated[tuple[Words, ...], Meta(max_length=16)] = ()
+    # The dates from `tags.read_dates`, reported even if no previews could be made.
+    taken: Annotated[tuple[ShortText, ...], Meta(max_length=16)] = ()
     is_transposed: bool = False
     # Whether the file is the video part of a Live Photo.
     is_motion: bool = False
     # The reason no previews could be made.
-    problem: Words = ""
+    problem: ShortText = ""
     # The format whose external program is missing.
-    needs: Words = ""
+    needs: ShortText = ""

@@ -16,13 +16,13 @@ from cloudgrpc.core.photos.media import SIGNATURE
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.decoder.messages import (
     COMMAND,
-    DISK,
+    DISK_VARIABLE,
     LENGTH_BYTES,
-    LONGEST_S,
+    MAX_CONVERSION_S,
     MAX_RESULT_BYTES,
     STARTED,
-    Document,
-    Result,
+    DecodeResult,
+    ExtractedText,
 )
 from cloudgrpc.errors import DecoderUnavailable
 from cloudgrpc.system import executable
@@ -34,29 +34,31 @@ if TYPE_CHECKING:
     from cloudgrpc.decoder.messages import AnyRequest, Conversion, Extraction, Request
 
     Content = AsyncIterable[bytes | memoryview]
-    Take = Callable[[bytes], Awaitable[None]]
+    ChunkWriter = Callable[[bytes], Awaitable[None]]
 
 T = TypeVar("T")
 
 # The timeout for starting the worker and fetching the content from the nodes.
-SEND_S = 100.0
+SEND_TIMEOUT_S = 100.0
 
 # The slowest acceptable transfer rate for a conversion's content.
-SLOWEST_BYTES_S = 200_000
+MIN_SEND_BYTES_S = 200_000
 
-DECODE_S = 60.0
+DECODE_TIMEOUT_S = 60.0
 
 # The maximum number of bytes JSON needs for one character.
-JSON_LETTER_BYTES = 6
+MAX_JSON_CHAR_BYTES = 6
 
 # The allowed ratio of a conversion's wall-clock time to its CPU time, for busy machines.
-SLOWDOWN = 10
+MAX_SLOWDOWN = 10
 
 # The idle time after which the worker is stopped to free its memory.
-IDLE_S = 60.0
+IDLE_TIMEOUT_S = 60.0
 
 # Makes the child reuse memory and allocate huge pages. Page faults used to take a quarter of a photo's CPU time.
-ALLOCATION = f"glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold={32 << 20}:glibc.malloc.trim_threshold={64 << 20}"
+MALLOC_TUNABLES = (
+    f"glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold={32 << 20}:glibc.malloc.trim_threshold={64 << 20}"
+)
 
 
 class Decoder:
@@ -72,24 +74,24 @@ class Decoder:
         self._workers: list[subprocess.Popen[bytes]] = []
         self._idle: asyncio.TimerHandle | None = None
 
-    async def decode(self, request: Request, content: Content) -> Result | None:
+    async def decode(self, request: Request, content: Content) -> DecodeResult | None:
         """Return the result for a file, or None if the child crashed, timed out or sent an invalid response.
 
         Raises: DecoderUnavailable if the failure wasn't caused by the file, and anything `content` raises.
         """
-        return await self._run(request, content, SEND_S, partial(_receive, request))
+        return await self._run(request, content, SEND_TIMEOUT_S, partial(_receive_result, request))
 
-    async def convert(self, request: Conversion, content: Content, take: Take) -> bool:
+    async def convert(self, request: Conversion, content: Content, take: ChunkWriter) -> bool:
         """Convert a file and pass the output to `take` in chunks. Return False where `decode` would return None.
 
         Raises: the same errors as `decode`, and anything `take` raises.
         """
-        send_s = SEND_S + request.size_bytes / SLOWEST_BYTES_S
+        send_s = SEND_TIMEOUT_S + request.size_bytes / MIN_SEND_BYTES_S
         return bool(await self._run(request, content, send_s, partial(_receive_file, request, take)))
 
-    async def extract(self, request: Extraction, content: Content) -> Document | None:
+    async def extract(self, request: Extraction, content: Content) -> ExtractedText | None:
         """Return the text of a PDF or workbook. Return None or raise in the same cases as `decode`."""
-        return await self._run(request, content, SEND_S, partial(_receive_document, request))
+        return await self._run(request, content, SEND_TIMEOUT_S, partial(_receive_document, request))
 
     async def _run(
         self,
@@ -101,8 +103,8 @@ class Decoder:
         """Send one file to a new child within `send_s`, and return the response read by `receive`.
 
         If `receive` returns None, the file is at fault. A failure while sending isn't the file's fault, and raises
-        DecoderUnavailable. In both cases the worker is stopped. After a success it's kept for `IDLE_S` so the next file
-        starts quickly.
+        DecoderUnavailable. In both cases the worker is stopped. After a success it's kept for `IDLE_TIMEOUT_S` so the
+        next file starts quickly.
         """
         if self._idle:
             self._idle.cancel()
@@ -113,20 +115,20 @@ class Decoder:
                     async with asyncio.timeout(send_s):
                         reader, writer = await asyncio.open_unix_connection(sock=self._connect())
                         stack.callback(writer.transport.abort)
-                        await _send(reader, writer, request, content)
+                        await _send_request(reader, writer, request, content)
                 except (OSError, EOFError) as error:
                     raise DecoderUnavailable(reason=str(error) or "the file took too long to arrive") from error
                 result = await receive(reader)
         finally:
             if result is None:
                 # Stopping the worker also kills any child that's still running.
-                self._stop()
+                self._stop_worker()
             else:
-                self._idle = asyncio.get_running_loop().call_later(IDLE_S, self._stop)
+                self._idle = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_S, self._stop_worker)
         return result
 
     async def close(self) -> None:
-        self._stop()
+        self._stop_worker()
         for worker in self._workers:
             await asyncio.to_thread(worker.wait)
 
@@ -137,8 +139,8 @@ class Decoder:
         """
         self._workers = [worker for worker in self._workers if worker.poll() is None]
         if not self._workers:
-            self._stop()
-        self._control = self._control or self._start()
+            self._stop_worker()
+        self._control = self._control or self._start_worker()
         ours, theirs = socket.socketpair()
         with theirs, contextlib.ExitStack() as on_error:
             on_error.enter_context(ours)
@@ -146,16 +148,20 @@ class Decoder:
             on_error.pop_all()
         return ours
 
-    def _start(self) -> socket.socket:
+    def _start_worker(self) -> socket.socket:
         """Start a worker and return the control socket attached to its stdin. Closing the socket stops the worker.
 
         The worker inherits almost none of the gateway's environment, which may contain secrets.
         """
         ours, theirs = socket.socketpair()
         with theirs:
-            worker = executable.start_own(
+            worker = executable.spawn_self(
                 [COMMAND],
-                {"PATH": os.environ.get("PATH", os.defpath), "GLIBC_TUNABLES": ALLOCATION, DISK: self._disk},
+                {
+                    "PATH": os.environ.get("PATH", os.defpath),
+                    "GLIBC_TUNABLES": MALLOC_TUNABLES,
+                    DISK_VARIABLE: self._disk,
+                },
                 stdin=theirs.fileno(),
                 stdout=subprocess.DEVNULL,
                 cwd="/",
@@ -165,13 +171,13 @@ class Decoder:
         self._workers.append(worker)
         return ours
 
-    def _stop(self) -> None:
+    def _stop_worker(self) -> None:
         if self._control:
             self._control.close()
         self._control = None
 
 
-async def _send(
+async def _send_request(
     reader: asyncio.StreamReader, writer: asyncio.StreamWriter, request: AnyRequest, content: Content
 ) -> None:
     """Wait for the child to confirm it's sandboxed, then send the request and content. Raises: EOFError."""
@@ -185,54 +191,54 @@ async def _send(
         await writer.drain()
 
 
-async def _receive(request: Request, reader: asyncio.StreamReader) -> Result | None:
+async def _receive_result(request: Request, reader: asyncio.StreamReader) -> DecodeResult | None:
     """Read the child's result. Return None if it times out, is malformed or contains invalid images.
 
     A crafted file may have compromised the child, so both images must start with the JPEG signature and fit the
     requested sizes. The exception is a result that explains why it has no images (`problem`) or reports a missing
     program (`needs`).
     """
-    result = await _receive_json(reader, Result, MAX_RESULT_BYTES)
+    result = await _receive_json(reader, DecodeResult, MAX_RESULT_BYTES)
     if result is None:
         return None
-    pictures = (result.thumbnail, request.thumbnail_bytes), (result.preview, request.preview_bytes)
-    are_valid = all(picture.startswith(SIGNATURE) and len(picture) <= limit for picture, limit in pictures)
+    images = (result.thumbnail, request.thumbnail_bytes), (result.preview, request.preview_bytes)
+    are_valid = all(image.startswith(SIGNATURE) and len(image) <= limit for image, limit in images)
     return result if are_valid or result.problem or result.needs else None
 
 
-async def _receive_document(request: Extraction, reader: asyncio.StreamReader) -> Document | None:
-    document = await _receive_json(reader, Document, request.max_letters * JSON_LETTER_BYTES)
+async def _receive_document(request: Extraction, reader: asyncio.StreamReader) -> ExtractedText | None:
+    document = await _receive_json(reader, ExtractedText, request.max_letters * MAX_JSON_CHAR_BYTES)
     return document if document and len(document.text) <= request.max_letters else None
 
 
-async def _receive_json(reader: asyncio.StreamReader, answer_type: type[T], max_bytes: int) -> T | None:
+async def _receive_json(reader: asyncio.StreamReader, response_type: type[T], max_bytes: int) -> T | None:
     """Read the child's JSON response, stopping after `max_bytes`. Return None on a timeout or malformed data."""
-    answer = bytearray()
+    response = bytearray()
     try:
-        async with asyncio.timeout(DECODE_S):
-            while len(answer) <= max_bytes:
-                more = await reader.read(max_bytes)
-                if not more:
+        async with asyncio.timeout(DECODE_TIMEOUT_S):
+            while len(response) <= max_bytes:
+                data = await reader.read(max_bytes)
+                if not data:
                     break
-                answer += more
-        return msgspec.json.decode(answer, type=answer_type)
+                response += data
+        return msgspec.json.decode(response, type=response_type)
     except (OSError, ValueError, RecursionError, msgspec.MsgspecError):
         return None
 
 
-async def _receive_file(request: Conversion, take: Take, reader: asyncio.StreamReader) -> int | None:
+async def _receive_file(request: Conversion, take: ChunkWriter, reader: asyncio.StreamReader) -> int | None:
     """Pass the converted file to `take` in chunks and return its length, or None if the child failed.
 
-    On a busy machine, the child may take up to `SLOWDOWN` times its CPU time. A file that reaches `max_bytes` was
+    On a busy machine, the child may take up to `MAX_SLOWDOWN` times its CPU time. A file that reaches `max_bytes` was
     truncated at that limit, so it counts as a failure.
     """
     try:
-        async with asyncio.timeout(min(request.cpu_s * SLOWDOWN, LONGEST_S)):
+        async with asyncio.timeout(min(request.cpu_s * MAX_SLOWDOWN, MAX_CONVERSION_S)):
             length = int.from_bytes(await reader.readexactly(LENGTH_BYTES))
         if length >= request.max_bytes:
             return None
         for offset in range(0, length, CHUNK_BYTES):
-            await take(await asyncio.wait_for(reader.readexactly(min(CHUNK_BYTES, length - offset)), DECODE_S))
+            await take(await asyncio.wait_for(reader.readexactly(min(CHUNK_BYTES, length - offset)), DECODE_TIMEOUT_S))
     except (OSError, EOFError):
         return None
     return length

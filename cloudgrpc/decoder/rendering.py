@@ -14,13 +14,13 @@ THUMBNAIL_SIDE = 256
 # Large enough for a portrait photo to fill a phone's width, and for panoramas and screenshots to stay legible.
 PREVIEW_PIXELS = 1440 * 1080
 
-LONGEST_SIDE = 4096
+MAX_PREVIEW_SIDE = 4096
 # JPEG quality -> a slight underestimate of its typical file size relative to the first quality. Below these qualities,
 # reducing the resolution looks better.
 QUALITIES = {72: 1.0, 58: 0.7, 45: 0.55, 32: 0.4}
 
 # Keyed by the value of the EXIF Orientation tag.
-TURNS = {
+ORIENTATION_TRANSFORMS = {
     2: Image.Transpose.FLIP_LEFT_RIGHT,
     3: Image.Transpose.ROTATE_180,
     4: Image.Transpose.FLIP_TOP_BOTTOM,
@@ -32,7 +32,7 @@ TURNS = {
 
 
 @dataclass(frozen=True)
-class Source:
+class DecodedPicture:
     # May be smaller than the original, and hasn't been rotated upright yet.
     image: Image.Image
     # The original's display size.
@@ -43,30 +43,34 @@ class Source:
     is_page: bool = False
 
 
-def fitted(size: tuple[int, int]) -> tuple[int, int]:
+def preview_size(size: tuple[int, int]) -> tuple[int, int]:
     """Return the preview size for an image of the given size."""
-    return _scaled(size, min(1, math.sqrt(PREVIEW_PIXELS / math.prod(size)), LONGEST_SIDE / max(size)))
+    return _scale_size(size, min(1, math.sqrt(PREVIEW_PIXELS / math.prod(size)), MAX_PREVIEW_SIDE / max(size)))
 
 
-def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[bytes, bytes]:
+def render(source: DecodedPicture, thumbnail_bytes: int, preview_bytes: int) -> tuple[bytes, bytes]:
     """Return an image's square thumbnail and its preview, as JPEGs within the given byte limits.
 
     The image is scaled down to the preview size first, which makes colour conversion and rotation cheaper.
     """
-    whole = _smooth(source.image).resize(fitted(source.image.size), Image.Resampling.HAMMING, reducing_gap=2)
-    whole = _in_srgb(whole, source.image.info.get("icc_profile"))
-    if source.orientation in TURNS:
-        whole = whole.transpose(TURNS[source.orientation])
-    side = min(whole.size)
+    preview = _to_scalable_mode(source.image).resize(
+        preview_size(source.image.size), Image.Resampling.HAMMING, reducing_gap=2
+    )
+    preview = _to_srgb(preview, source.image.info.get("icc_profile"))
+    if source.orientation in ORIENTATION_TRANSFORMS:
+        preview = preview.transpose(ORIENTATION_TRANSFORMS[source.orientation])
+    side = min(preview.size)
     # Crop the thumbnail from the centre of an image, or from the top of a document page.
-    left = (whole.width - side) // 2
-    top = 0 if source.is_page else (whole.height - side) // 2
+    left = (preview.width - side) // 2
+    top = 0 if source.is_page else (preview.height - side) // 2
     size = min(THUMBNAIL_SIDE, side)
-    square = whole.resize((size, size), Image.Resampling.BICUBIC, (left, top, left + side, top + side), reducing_gap=2)
-    return _jpeg(square, thumbnail_bytes), _jpeg(whole, preview_bytes)
+    square = preview.resize(
+        (size, size), Image.Resampling.BICUBIC, (left, top, left + side, top + side), reducing_gap=2
+    )
+    return _encode_jpeg(square, thumbnail_bytes), _encode_jpeg(preview, preview_bytes)
 
 
-def _smooth(image: Image.Image) -> Image.Image:
+def _to_scalable_mode(image: Image.Image) -> Image.Image:
     """Return the image in a mode that supports scaling with a resampling filter."""
     # These modes are 16-bit greyscale, which `convert` would clip instead of scaling.
     if image.mode.startswith("I"):
@@ -76,7 +80,7 @@ def _smooth(image: Image.Image) -> Image.Image:
     return image if image.mode in {"RGB", "L", "CMYK"} else image.convert("RGB")
 
 
-def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
+def _to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
     """Convert an image to RGB in the sRGB colour space, with transparent areas on a white background.
 
     `profile` is the image's ICC profile. Previews don't embed a profile, so other colour spaces must be converted. A
@@ -92,7 +96,7 @@ def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
     return image if image.mode == "RGB" else image.convert("RGB")
 
 
-def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
+def _encode_jpeg(image: Image.Image, max_bytes: int) -> bytes:
     """Encode an image as JPEG at the best quality that fits in `max_bytes`, shrinking the image if none fits.
 
     `QUALITIES` gives each quality's expected size relative to the first. A quality is skipped if the previous attempt
@@ -103,18 +107,18 @@ def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
         image.info = {}
         # The estimated file size at the highest quality.
         best_bytes = 0.0
-        for quality, share in QUALITIES.items():
-            if best_bytes * share <= max_bytes:
+        for quality, size_ratio in QUALITIES.items():
+            if best_bytes * size_ratio <= max_bytes:
                 file = io.BytesIO()
                 image.save(file, "JPEG", quality=quality, optimize=True)
                 if file.tell() <= max_bytes:
                     return file.getvalue()
-                best_bytes = file.tell() / share
+                best_bytes = file.tell() / size_ratio
         if image.size == (1, 1):
             raise OverflowError
         factor = min(0.8, math.sqrt(max_bytes / (best_bytes * min(QUALITIES.values()))))
-        image = image.resize(_scaled(image.size, factor), Image.Resampling.BICUBIC)
+        image = image.resize(_scale_size(image.size, factor), Image.Resampling.BICUBIC)
 
 
-def _scaled(size: tuple[int, int], factor: float) -> tuple[int, int]:
+def _scale_size(size: tuple[int, int], factor: float) -> tuple[int, int]:
     return max(1, int(size[0] * factor + 0.01)), max(1, int(size[1] * factor + 0.01))

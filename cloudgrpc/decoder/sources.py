@@ -18,7 +18,7 @@ import pypdfium2  # type: ignore[import-untyped]
 from PIL import ExifTags, Image, ImageFile
 
 from cloudgrpc.decoder import tags
-from cloudgrpc.decoder.rendering import PREVIEW_PIXELS, Source, fitted
+from cloudgrpc.decoder.rendering import PREVIEW_PIXELS, DecodedPicture, preview_size
 
 # EPS is excluded because Pillow would run Ghostscript to read it.
 FORMATS = ("JPEG", "PNG", "WEBP", "GIF", "AVIF", "BMP", "TIFF")
@@ -31,7 +31,7 @@ MAX_JPEG_PIXELS = 256_000_000
 
 # The fraction a preview's sides may shrink to so that a JPEG can be decoded at the next smaller scale (1/2, 1/4 or
 # 1/8). With this value, a 12-megapixel photo is decoded at 1000 by 750 pixels, at half the cost.
-MIN_SIDE_SHARE = 0.69
+MIN_SIDE_RATIO = 0.69
 
 # We force a specific demuxer, because others such as hls and concat open files and URLs named in their input.
 CONTAINERS = {
@@ -57,10 +57,10 @@ COLOUR_TAGS = {
 BT709 = 1
 
 # How far into a raw photo to search for embedded JPEGs.
-CARRIED_BYTES = 64 << 20
+EMBEDDED_SEARCH_BYTES = 64 << 20
 
 # The timestamp of a video's preview frame. The very first frame is often black.
-FRAME_S = 1.0
+PREVIEW_FRAME_S = 1.0
 
 
 Image.init()
@@ -109,7 +109,7 @@ class Video:
         return list(itertools.product(inputs, filters))
 
 
-def read(file: BinaryIO, installed: dict[str, list[str]]) -> Source:
+def read(file: BinaryIO, installed: dict[str, list[str]]) -> DecodedPicture:
     """Decode a file as a single image: a photo, the first page of a PDF, or a video frame.
 
     `installed` maps each format to the paths of its external programs. If Pillow can't decode the file, it's searched
@@ -125,24 +125,24 @@ def read(file: BinaryIO, installed: dict[str, list[str]]) -> Source:
     head = file.read(512)
     file.seek(0)
     if b"%PDF-" in head[:64]:
-        return _first_page(file)
+        return _render_first_page(file)
     # AVIF files, and Canon's raw format ("crx").
     if re.match(rb"....ftyp(avi[fs]|m[is]f1.{0,48}avif|crx )", head, re.DOTALL):
-        return _picture_or_carried(file)
+        return _read_image_or_embedded(file)
     if re.match(rb"....ftyp(he[iv].|m[is]f1)", head, re.DOTALL):
         return heic(file)
-    if _container(head):
-        return _video(file, head, *programs("video"))
-    return _picture_or_carried(file)
+    if _detect_container(head):
+        return _read_video_frame(file, head, *programs("video"))
+    return _read_image_or_embedded(file)
 
 
-def _picture_or_carried(file: BinaryIO) -> Source:
+def _read_image_or_embedded(file: BinaryIO) -> DecodedPicture:
     with contextlib.suppress(Exception):
-        return _picture(file)
-    return _carried(file)
+        return _read_image(file)
+    return _read_embedded_jpeg(file)
 
 
-def _carried(file: BinaryIO) -> Source:
+def _read_embedded_jpeg(file: BinaryIO) -> DecodedPicture:
     """Decode the largest JPEG embedded in a file that can't be decoded directly, such as a raw photo.
 
     The outer file's EXIF orientation takes precedence over the JPEG's. The result's size is (0, 0) because the
@@ -150,23 +150,23 @@ def _carried(file: BinaryIO) -> Source:
     can be decoded.
     """
     file.seek(0)
-    data = file.read(CARRIED_BYTES)
-    found = []
+    data = file.read(EMBEDDED_SEARCH_BYTES)
+    candidates = []
     orientation = 0
-    for at in filter(None, tags.places(data, b"\xff\xd8\xff")):
+    for offset in filter(None, tags.places(data, b"\xff\xd8\xff")):
         with contextlib.suppress(Exception):
-            found.append((math.prod(Image.open(io.BytesIO(data[at:]), formats=["JPEG"]).size), at))
+            candidates.append((math.prod(Image.open(io.BytesIO(data[offset:]), formats=["JPEG"]).size), offset))
     with contextlib.suppress(Exception):
         (exif := Image.Exif()).load(data[data.find(b"Exif\0\0", 0, 64) + 6 :] if data[0] == 0xFF else data)
         orientation = range(9).index(exif[ExifTags.Base.Orientation])
-    for _, at in sorted(found, reverse=True):
+    for _, offset in sorted(candidates, reverse=True):
         with contextlib.suppress(Exception):
-            source = _picture(io.BytesIO(data[at:]))
-            return Source(source.image, (0, 0), orientation=orientation or source.orientation)
+            source = _read_image(io.BytesIO(data[offset:]))
+            return DecodedPicture(source.image, (0, 0), orientation=orientation or source.orientation)
     raise EOFError
 
 
-def _picture(file: BinaryIO) -> Source:
+def _read_image(file: BinaryIO) -> DecodedPicture:
     """Decode an image with Pillow, and return it with the original's upright size, dates and orientation.
 
     `draft` decodes a JPEG at a fraction of its size, which is faster and may bring it under `MAX_PIXELS`. EXIF
@@ -176,33 +176,33 @@ def _picture(file: BinaryIO) -> Source:
     # A TIFF with SubIFDs is a raw photo, and Pillow would only see its thumbnail.
     if image.format == "TIFF" and ExifTags.Base.SubIFDs in image.getexif():
         with contextlib.suppress(EOFError):
-            return _carried(file)
+            return _read_embedded_jpeg(file)
     (width, height) = image.size
-    wanted = fitted(image.size)
-    image.draft(None, (math.ceil(wanted[0] * MIN_SIDE_SHARE), math.ceil(wanted[1] * MIN_SIDE_SHARE)))
+    target = preview_size(image.size)
+    image.draft(None, (math.ceil(target[0] * MIN_SIDE_RATIO), math.ceil(target[1] * MIN_SIDE_RATIO)))
     if image.width * image.height > MAX_PIXELS:
         raise Image.DecompressionBombError
     image.load()
     # Pillow has already rotated TIFFs upright.
     if image.format == "TIFF":
         width, height = image.size
-    orientation, taken = _exif(image)
-    return Source(image, (height, width) if orientation >= 5 else (width, height), taken, orientation)
+    orientation, taken = _read_exif(image)
+    return DecodedPicture(image, (height, width) if orientation >= 5 else (width, height), taken, orientation)
 
 
-def _exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
+def _read_exif(image: Image.Image) -> tuple[int, tuple[str, ...]]:
     """Return the EXIF orientation and dates. Corrupt tags are ignored so that the image is still usable."""
     orientation = 1
     taken: tuple[str, ...] = ()
     with contextlib.suppress(Exception):
         exif = image.getexif()
-        if (found := exif.get(ExifTags.Base.Orientation, 1)) in range(1, 9):
-            orientation = int(found)
-        taken = tags.of_exif(exif)
+        if (value := exif.get(ExifTags.Base.Orientation, 1)) in range(1, 9):
+            orientation = int(value)
+        taken = tags.read_exif_dates(exif)
     return orientation, taken
 
 
-def heic(file: BinaryIO, *, is_wary: bool = False) -> Source:
+def heic(file: BinaryIO, *, is_wary: bool = False) -> DecodedPicture:
     """Decode a HEIC photo, falling back to an embedded thumbnail. libheif rotates both upright.
 
     If `is_wary` is set, decoding this file has crashed before, so only the thumbnails are tried. The result always
@@ -210,22 +210,22 @@ def heic(file: BinaryIO, *, is_wary: bool = False) -> Source:
     """
     heif = pillow_heif.open_heif(file)
     photo: Any = heif[heif.primary_index]
-    carried = map(photo.get_thumbnail, range(len(photo.info["thumbnails"])))
-    for one in itertools.chain([] if is_wary else [photo], carried):
+    thumbnails = map(photo.get_thumbnail, range(len(photo.info["thumbnails"])))
+    for candidate in itertools.chain([] if is_wary else [photo], thumbnails):
         with contextlib.suppress(Exception):
-            if math.prod(one.size) <= MAX_PIXELS:
-                image = one.to_pillow()
+            if math.prod(candidate.size) <= MAX_PIXELS:
+                image = candidate.to_pillow()
                 image.info = photo.info
-                return Source(image, photo.size)
+                return DecodedPicture(image, photo.size)
     raise EOFError
 
 
-def _first_page(file: BinaryIO) -> Source:
+def _render_first_page(file: BinaryIO) -> DecodedPicture:
     page = pypdfium2.PdfDocument(file)[0]
     width, height = page.get_size()
     scale = min(math.sqrt(PREVIEW_PIXELS / (width * height)), 4096 / max(width, height))
     image = page.render(scale=scale).to_pil()
-    return Source(image, image.size, is_page=True)
+    return DecodedPicture(image, image.size, is_page=True)
 
 
 def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
@@ -235,26 +235,28 @@ def probe(file: BinaryIO, ffprobe: str, head: bytes, key: str = "") -> Video:
     if `file` is encrypted. The protocol whitelist stops a crafted video from opening URLs. Raises: any error if the
     file isn't a video.
     """
-    way = f"crypto,file -key {key} -iv {bytes(16).hex()} -i crypto:" if key else "file -i "
-    options = f"-v quiet -f {_container(head)} -threads 1 -max_pixels {MAX_PIXELS}".split()
-    options += f"-protocol_whitelist {way}{path_of(file)}".split()
-    found = json.loads(_run(file, ffprobe, *options, "-show_streams", "-show_format", "-of", "json"))
-    streams = found["streams"]
+    protocol_args = f"crypto,file -key {key} -iv {bytes(16).hex()} -i crypto:" if key else "file -i "
+    options = f"-v quiet -f {_detect_container(head)} -threads 1 -max_pixels {MAX_PIXELS}".split()
+    options += f"-protocol_whitelist {protocol_args}{fd_path(file)}".split()
+    info = json.loads(_run_program(file, ffprobe, *options, "-show_streams", "-show_format", "-of", "json"))
+    streams = info["streams"]
     # The stream that ffmpeg calls V:0, which excludes cover art.
-    picture = next(
-        one for one in streams if one.get("codec_type") == "video" and not one["disposition"]["attached_pic"]
+    video_stream = next(
+        stream
+        for stream in streams
+        if stream.get("codec_type") == "video" and not stream["disposition"]["attached_pic"]
     )
     return Video(
         options=options,
-        seconds=float(found["format"].get("duration", 0)),
-        size=_shown_size(picture),
-        is_hdr=picture.get("color_transfer") in HDR_TRANSFERS,
-        colour_repair=_colour_repair(picture),
-        sound_track=_first_decodable_sound(streams),
+        seconds=float(info["format"].get("duration", 0)),
+        size=_display_size(video_stream),
+        is_hdr=video_stream.get("color_transfer") in HDR_TRANSFERS,
+        colour_repair=_colour_repair_filter(video_stream),
+        sound_track=_find_audio_track(streams),
     )
 
 
-def _colour_repair(stream: dict[str, Any]) -> str:
+def _colour_repair_filter(stream: dict[str, Any]) -> str:
     """Return a bitstream filter that changes reserved H.264 or HEVC colour tags to BT.709, or "" if not needed.
 
     A video filter such as `setparams` would be too late, because ffmpeg checks the tags before running video filters.
@@ -266,53 +268,55 @@ def _colour_repair(stream: dict[str, Any]) -> str:
     return f"{codec}_metadata={':'.join(corrections)}"
 
 
-def _first_decodable_sound(streams: list[dict[str, Any]]) -> int | None:
+def _find_audio_track(streams: list[dict[str, Any]]) -> int | None:
     """Return the index, among the audio tracks, of the first one that ffmpeg can decode.
 
     Newer iPhones may put spatial audio (APAC) before the usual AAC track, and ffmpeg has no decoder for APAC.
     """
-    sounds = [stream for stream in streams if stream.get("codec_type") == "audio"]
+    tracks = [stream for stream in streams if stream.get("codec_type") == "audio"]
     # The sample format comes from the decoder, so ffprobe omits it if there's no decoder.
-    return next((position for position, sound in enumerate(sounds) if "sample_fmt" in sound), None)
+    return next((position for position, track in enumerate(tracks) if "sample_fmt" in track), None)
 
 
-def _container(head: bytes) -> str:
+def _detect_container(head: bytes) -> str:
     return next((name for name, pattern in CONTAINERS.items() if re.match(pattern, head, re.DOTALL)), "")
 
 
-def _video(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> Source:
+def _read_video_frame(file: BinaryIO, head: bytes, ffprobe: str, ffmpeg: str) -> DecodedPicture:
     """Return one frame of a video at preview size. Raises: EOFError if ffmpeg doesn't produce a frame.
 
-    The frame is taken at `FRAME_S` because the first frame is often black, falling back to the start. For HDR, both are
-    retried without tone mapping, which not every ffmpeg build supports.
+    The frame is taken at `PREVIEW_FRAME_S` because the first frame is often black, falling back to the start. For HDR,
+    both are retried without tone mapping, which not every ffmpeg build supports.
     """
     video = probe(file, ffprobe, head)
     seconds = video.seconds
     size = video.size
-    attempts = video.attempts(fitted(video.size))
-    for (options, filters), start_s in itertools.product(attempts, (min(FRAME_S, seconds / 2), 0)):
+    attempts = video.attempts(preview_size(video.size))
+    for (options, filters), start_s in itertools.product(attempts, (min(PREVIEW_FRAME_S, seconds / 2), 0)):
         output = f"-map 0:V:0 -frames:v 1 -filter_threads 1 -vf {filters} -threads 1 -pix_fmt rgb24 -c:v ppm"
         with contextlib.suppress(subprocess.CalledProcessError):
             # Use the keyframe before that timestamp, so no other frames need decoding.
             seek = ["-noaccurate_seek", "-ss", f"{start_s:.3f}"] if start_s else []
-            if frame := _run(file, ffmpeg, *seek, *options, *output.split(), "-f", "image2pipe", "-"):
-                return Source(Image.open(io.BytesIO(frame), formats=["PPM"]), size, duration_ms=round(seconds * 1000))
+            if frame := _run_program(file, ffmpeg, *seek, *options, *output.split(), "-f", "image2pipe", "-"):
+                return DecodedPicture(
+                    Image.open(io.BytesIO(frame), formats=["PPM"]), size, duration_ms=round(seconds * 1000)
+                )
     raise EOFError
 
 
-def _shown_size(stream: dict[str, Any]) -> tuple[int, int]:
-    across, _, down = stream.get("sample_aspect_ratio", "1:1").partition(":")
-    width = round(stream["width"] * ((int(across) or 1) / (int(down) or 1)))
+def _display_size(stream: dict[str, Any]) -> tuple[int, int]:
+    numerator, _, denominator = stream.get("sample_aspect_ratio", "1:1").partition(":")
+    width = round(stream["width"] * ((int(numerator) or 1) / (int(denominator) or 1)))
     height = stream["height"]
-    is_turned = any(round(data.get("rotation", 0)) % 180 == 90 for data in stream.get("side_data_list", []))
-    return (height, width) if is_turned else (width, height)
+    is_rotated = any(round(data.get("rotation", 0)) % 180 == 90 for data in stream.get("side_data_list", []))
+    return (height, width) if is_rotated else (width, height)
 
 
-def path_of(file: BinaryIO) -> str:
+def fd_path(file: BinaryIO) -> str:
     return f"/dev/fd/{file.fileno()}"
 
 
-def _run(file: BinaryIO, *words: str) -> bytes:
+def _run_program(file: BinaryIO, *words: str) -> bytes:
     # On macOS, the subprocess shares its file offset with this process.
     file.seek(0)
     return subprocess.check_output(words, pass_fds=[file.fileno()])  # noqa: S603 - no word comes from the file

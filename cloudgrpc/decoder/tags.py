@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 HEAD_BYTES = 1 << 20
 
 # Limits on the work done for a corrupt or malicious file.
-MAX_INDEX_BYTES = 16 << 20
+MAX_MOOV_BYTES = 16 << 20
 MAX_BOXES = 1000
-MAX_PLACES = 20
+MAX_MATCHES = 20
 MAX_DATES = 8
-MAX_LENGTH_MS = 1 << 40
+MAX_DURATION_MS = 1 << 40
 
 # A Live Photo's video lasts about 3 s. Anything longer than this limit is treated as a standalone video.
-MOTION_MS = 6000
+MAX_LIVE_PHOTO_MS = 6000
 
 # Matches a date in EXIF ("2024:05:31 14:00:00") or ISO 8601 format, with an optional time and time zone.
 _DATE = r"[12]\d{3}[-:]\d\d[-:]\d\d[-+:. TZ0-9]{0,30}"
@@ -58,16 +58,16 @@ class _MovieHeader(NamedTuple):
     length: int = 0
 
 
-def dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> list[str]:
+def read_dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> list[str]:
     """Return a file's dates as written in its metadata, most reliable first. UTC dates end in "Z".
 
     `parts` lists the (offset, length) ranges to search. `decoded` lists the dates found by a decoder, which can also
     read compressed tags.
     """
     # Any reader may fail on a corrupt tag. That mustn't discard the dates already found.
-    found: list[str] = []
+    candidates: list[str] = []
     with contextlib.suppress(Exception):
-        found.extend(_dates_in_index(index(file)))
+        candidates.extend(_dates_in_moov(read_moov(file)))
 
     for offset, length in parts:
         data = _read_part(file, offset, length)
@@ -75,12 +75,12 @@ def dates(file: BinaryIO, parts: list[tuple[int, int]], decoded: list[str]) -> l
         if b"%PDF-" in data[:64]:
             return []
         with contextlib.suppress(Exception):
-            found.extend(_dates_in_picture(data))
+            candidates.extend(_dates_in_image(data))
         if offset == 0:
             with contextlib.suppress(Exception):
-                found.extend(_dates_in_video_header(data))
+                candidates.extend(_dates_in_video_header(data))
 
-    matches = [re.match(_DATE, text, re.ASCII) for text in (*found, *decoded)]
+    matches = [re.match(_DATE, text, re.ASCII) for text in (*candidates, *decoded)]
     distinct = dict.fromkeys(match[0] for match in matches if match)
     return list(distinct)[:MAX_DATES]
 
@@ -94,7 +94,7 @@ def _read_part(file: BinaryIO, offset: int, length: int) -> bytes:
     return head + file.read(length - len(head))
 
 
-def index(file: BinaryIO) -> bytes:
+def read_moov(file: BinaryIO) -> bytes:
     """Return the `moov` box (the index) of an MP4 or QuickTime file, or b"" if there isn't one.
 
     These files are a sequence of boxes, each starting with its length and type. A length of 1 means the real length
@@ -107,36 +107,36 @@ def index(file: BinaryIO) -> bytes:
             length, kind, long_length = struct.unpack(">I4sQ", file.read(16))
             if kind == b"moov":
                 file.seek(offset)
-                return file.read(min(length, MAX_INDEX_BYTES) if length > 1 else MAX_INDEX_BYTES)
+                return file.read(min(length, MAX_MOOV_BYTES) if length > 1 else MAX_MOOV_BYTES)
             offset += long_length if length == 1 else length
     return b""
 
 
-def length_ms(moov: bytes) -> int:
+def duration_ms(moov: bytes) -> int:
     """Return the video's duration from its `moov` box, or 0 if the box doesn't specify one."""
-    header = _movie_header(moov)
+    header = _parse_movie_header(moov)
     if not header.ticks_per_second:
         return 0
-    return min(header.length * 1000 // header.ticks_per_second, MAX_LENGTH_MS)
+    return min(header.length * 1000 // header.ticks_per_second, MAX_DURATION_MS)
 
 
-def is_motion(moov: bytes) -> bool:
+def is_live_photo_video(moov: bytes) -> bool:
     """Return whether this `moov` box belongs to the video part of an iPhone Live Photo."""
-    return b"com.apple.quicktime.content.identifier" in moov and length_ms(moov) <= MOTION_MS
+    return b"com.apple.quicktime.content.identifier" in moov and duration_ms(moov) <= MAX_LIVE_PHOTO_MS
 
 
-def places(data: bytes, mark: bytes) -> Iterator[int]:
-    """Yield up to `MAX_PLACES` offsets at which `mark` occurs in `data`."""
+def places(data: bytes, signature: bytes) -> Iterator[int]:
+    """Yield up to `MAX_MATCHES` offsets at which `signature` occurs in `data`."""
     start = 0
-    for _ in range(MAX_PLACES):
-        offset = data.find(mark, start)
+    for _ in range(MAX_MATCHES):
+        offset = data.find(signature, start)
         if offset < 0:
             return
         yield offset
         start = offset + 1
 
 
-def of_exif(exif: Image.Exif) -> ExifDates:
+def read_exif_dates(exif: Image.Exif) -> ExifDates:
     tags = {**exif, **exif.get_ifd(ExifTags.IFD.Exif)}
 
     def text_of(tag: int) -> str:
@@ -161,7 +161,7 @@ def _gps_time(exif: Image.Exif) -> str:
     return ""
 
 
-def _dates_in_picture(data: bytes) -> list[str]:
+def _dates_in_image(data: bytes) -> list[str]:
     """Return the dates in EXIF, XMP and IPTC metadata, with capture dates first."""
     exifs = _carve_exif(data)
     xmp = _carve_xmp(data)
@@ -180,7 +180,7 @@ def _dates_in_picture(data: bytes) -> list[str]:
 
 def _carve_exif(data: bytes) -> list[ExifDates]:
     offsets = sorted(offset for signature in _TIFF_STARTS for offset in places(data, signature))
-    found = []
+    exif_dates = []
     for offset in offsets:
         # A match at offset 0 means the file itself is a TIFF, like most raw photos, so its tags can be anywhere in it.
         tiff = data if offset == 0 else data[offset : offset + HEAD_BYTES]
@@ -188,8 +188,8 @@ def _carve_exif(data: bytes) -> list[ExifDates]:
         with contextlib.suppress(Exception):
             exif = Image.Exif()
             exif.load(tiff)
-            found.append(of_exif(exif))
-    return found
+            exif_dates.append(read_exif_dates(exif))
+    return exif_dates
 
 
 def _carve_xmp(data: bytes) -> str:
@@ -203,8 +203,8 @@ def _carve_xmp(data: bytes) -> str:
 
 def _date_in_xmp(xmp: str, name_pattern: str) -> list[str]:
     """Return a list with the property's first date, if any. XMP properties can be attributes or elements."""
-    found = re.search(rf"""{name_pattern}(?:\s*=\s*["']|>)\s*({_DATE})""", xmp)
-    return [found[1]] if found else []
+    match = re.search(rf"""{name_pattern}(?:\s*=\s*["']|>)\s*({_DATE})""", xmp)
+    return [match[1]] if match else []
 
 
 def _date_in_iptc(head: bytes) -> list[str]:
@@ -219,15 +219,15 @@ def _date_in_iptc(head: bytes) -> list[str]:
     return [text.decode()]
 
 
-def _dates_in_index(moov: bytes) -> Iterator[str]:
+def _dates_in_moov(moov: bytes) -> Iterator[str]:
     """Yield the dates that phones write as text (local time), then the movie header's date (UTC)."""
     for text in re.findall(rb"(?:data\0\0\0\x01|\xa9day)....(\d{4}-\d\d-\d\dT[-+:.Z0-9]{8,20})", moov, re.DOTALL):
         yield text.decode()
-    if created_s := _movie_header(moov).created_s:
-        yield _utc_text(since_year=1904, seconds=created_s)
+    if created_s := _parse_movie_header(moov).created_s:
+        yield _format_utc(since_year=1904, seconds=created_s)
 
 
-def _movie_header(moov: bytes) -> _MovieHeader:
+def _parse_movie_header(moov: bytes) -> _MovieHeader:
     """Parse the movie header in a `moov` box. If it's missing or corrupt, all its values are 0."""
     try:
         start = moov.index(b"mvhd") + 4
@@ -247,7 +247,7 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
         date_utc = re.search(rb"\x44\x61\x88(.{8})", head[:8192], re.DOTALL)
         if date_utc:
             if nanoseconds := int.from_bytes(date_utc[1], signed=True):
-                yield _utc_text(since_year=2001, seconds=nanoseconds // 10**9)
+                yield _format_utc(since_year=2001, seconds=nanoseconds // 10**9)
             return
 
     if head[8:12] == b"AVI ":
@@ -256,7 +256,8 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
         if idit:
             text = idit[1].decode().strip()
             yield text
-            # This raises ValueError for the EXIF format. `dates` ignores the error and keeps the text yielded above.
+            # This raises ValueError for the EXIF format. `read_dates` ignores the error and keeps the text yielded
+            # above.
             yield datetime.strptime(text, "%a %b %d %H:%M:%S %Y").isoformat()  # noqa: DTZ007 - the camera's clock
             return
 
@@ -269,6 +270,6 @@ def _dates_in_video_header(data: bytes) -> Iterator[str]:
         yield f"{year}-{month}-{day}T{hour}:{minute}:{second}"
 
 
-def _utc_text(since_year: int, seconds: int) -> str:
-    moment = datetime(since_year, 1, 1, tzinfo=UTC) + timedelta(seconds=seconds)
-    return moment.strftime("%Y-%m-%dT%H:%M:%SZ")
+def _format_utc(since_year: int, seconds: int) -> str:
+    timestamp = datetime(since_year, 1, 1, tzinfo=UTC) + timedelta(seconds=seconds)
+    return timestamp.strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -15,16 +15,16 @@ import traceback
 from pathlib import Path
 
 from cloudgrpc.decoder import job
-from cloudgrpc.decoder.messages import LONGEST_S
+from cloudgrpc.decoder.messages import MAX_CONVERSION_S
 
-IN_MEMORY = Path("/dev/shm")  # noqa: S108 - only the parent of a private folder
+SHM_FOLDER = Path("/dev/shm")  # noqa: S108 - only the parent of a private folder
 
 
 def run() -> int:
     """Serve requests until the gateway closes stdin or exits."""
     control = socket.socket(fileno=0)
     while sockets := socket.recv_fds(control, 1, 1)[1]:
-        parent = IN_MEMORY if os.access(IN_MEMORY, os.W_OK) else None
+        parent = SHM_FOLDER if os.access(SHM_FOLDER, os.W_OK) else None
         with tempfile.TemporaryDirectory(prefix="cloudgrpc-preview-", dir=parent) as scratch:
             _supervise(control, sockets[0], scratch)
     return 0
@@ -37,25 +37,25 @@ def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
     becomes readable when the gateway sends the next file or closes that socket. The child's whole process group is then
     killed, so no ffmpeg process is left running.
     """
-    ended, alive = os.pipe()
+    exit_read_fd, exit_write_fd = os.pipe()
     child = os.fork()
     if not child:
-        _be_child(connection, scratch)
+        _run_child(connection, scratch)
     # The child makes the same call, and may get there first.
     with contextlib.suppress(OSError):
         os.setpgid(child, child)
     os.close(connection)
-    os.close(alive)
+    os.close(exit_write_fd)
     # The timeout ensures the child is killed even if the gateway hangs.
-    select.select([ended, control.fileno()], [], [], 2 * LONGEST_S)
+    select.select([exit_read_fd, control.fileno()], [], [], 2 * MAX_CONVERSION_S)
     # macOS raises PermissionError if every process in the group has already exited.
     with contextlib.suppress(ProcessLookupError, PermissionError):
         os.killpg(child, signal.SIGKILL)
     os.waitpid(child, 0)
-    os.close(ended)
+    os.close(exit_read_fd)
 
 
-def _be_child(connection: int, scratch: str) -> None:
+def _run_child(connection: int, scratch: str) -> None:
     """Serve one file in the forked child, then exit. Never returns.
 
     The child leads its own process group, so the worker can kill it along with any programs it starts.

@@ -1,6 +1,6 @@
 """Check whether the system libraries bundled in the executable, such as OpenSSL and SQLite, are outdated.
 
-System updates don't affect the bundled copies; only a new build does. `RECORD` is written by
+System updates don't affect the bundled copies; only a new build does. `MANIFEST_PATH` is written by
 scripts/system_libraries.py.
 """
 
@@ -19,16 +19,16 @@ from cloudgrpc.terminal.language import tr
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.doctor.findings import Finding
+    from cloudgrpc.doctor.findings import DoctorFinding
 
 # This file only exists in a built executable.
-RECORD = Path(__file__).with_name("system-libraries.json")
+MANIFEST_PATH = Path(__file__).with_name("system-libraries.json")
 
 # Debian patches at least one of these libraries several times a year.
 MAX_AGE_S = 365 * 86400
 
 
-class Library(msgspec.Struct, frozen=True):
+class BundledLibrary(msgspec.Struct, frozen=True):
     """A system library file as it was at build time. A packaged file's date is its package's release date."""
 
     path: str
@@ -36,10 +36,10 @@ class Library(msgspec.Struct, frozen=True):
     modified_s: int
 
 
-def judge_build(record: Path = RECORD) -> Iterator[Finding]:
+def check_build(record: Path = MANIFEST_PATH) -> Iterator[DoctorFinding]:
     if not record.exists():
         return
-    libraries = msgspec.json.decode(record.read_bytes(), type=list[Library])
+    libraries = msgspec.json.decode(record.read_bytes(), type=list[BundledLibrary])
     names = ", ".join(Path(library.path).name for library in libraries if _has_update(library))
     newest_s = max((library.modified_s for library in libraries), default=0)
     advice = tr(
@@ -47,16 +47,16 @@ def judge_build(record: Path = RECORD) -> Iterator[Finding]:
         "scripts/run.py upgrade"
     )
     if names:
-        words = tr("outdated: the system has newer versions of {names}", names=names)
-        yield note("build", words, advice)
+        message = tr("outdated: the system has newer versions of {names}", names=names)
+        yield note("build", message, advice)
     elif libraries and time.time() - newest_s > MAX_AGE_S:
-        words = tr("outdated: the bundled libraries are over a year old")
-        yield note("build", words, advice)
+        message = tr("outdated: the bundled libraries are over a year old")
+        yield note("build", message, advice)
     else:
         yield ok("build", tr("no newer libraries found on this system"))
 
 
-def _has_update(library: Library) -> bool:
+def _has_update(library: BundledLibrary) -> bool:
     path = Path(library.path)
     try:
         is_newer = int(path.stat().st_mtime) > library.modified_s

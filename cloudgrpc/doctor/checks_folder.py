@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config import MIB
-from cloudgrpc.doctor.findings import CheckStatus, Finding, note, ok, wrong
-from cloudgrpc.servers.node import own_disk
+from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, note, ok, wrong
+from cloudgrpc.servers.node import mount_check
 from cloudgrpc.system.flushing import flush
 from cloudgrpc.terminal.language import size_words, tr, trn
 from cloudgrpc.text.reasons import system_reason
@@ -26,24 +26,24 @@ if TYPE_CHECKING:
 
 FOLDER = "data folder"
 DISK = "disk"
-IN_MEMORY = {"tmpfs", "ramfs"}
-ACROSS_A_NETWORK = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "afs", "fuse.s3fs", "fuse.rclone"}
+MEMORY_FILE_SYSTEMS = {"tmpfs", "ramfs"}
+NETWORK_FILE_SYSTEMS = {"nfs", "nfs4", "cifs", "smb3", "smbfs", "9p", "fuse.sshfs", "afs", "fuse.s3fs", "fuse.rclone"}
 SLOW_FLUSH_S = 0.5
-FILE_SKEW_S = 5.0
-BLOCK = 4096
+MAX_FILE_SKEW_S = 5.0
+BLOCK_BYTES = 4096
 
 # The free inode count below which we warn. Each chunk (up to 4 MiB) is a file, so it needs an inode.
-FEW_NAMES = 10_000
+MIN_FREE_INODES = 10_000
 
 
-def look(config: Config) -> Iterator[Finding]:
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
     """Check the data folder, its disk, and each node folder inside it.
 
     A node records which disk it uses, and waits until that disk is mounted. If the data folder doesn't exist yet, its
     nearest existing ancestor is checked instead.
     """
     folder = config.data_folder
-    for mount_point, record in own_disk.unmounted(folder).items():
+    for mount_point, record in mount_check.find_unmounted(folder).items():
         advice = tr(
             "Mount the disk or a replacement at that location. To discard the node's copies instead, delete {path}",
             path=record,
@@ -54,9 +54,9 @@ def look(config: Config) -> Iterator[Finding]:
             advice,
         )
     if not folder.exists():
-        above = next(parent for parent in folder.parents if parent.exists())
-        yield _not_there(folder, above)
-        yield from _disk(above, config)
+        ancestor = next(parent for parent in folder.parents if parent.exists())
+        yield _check_missing_folder(folder, ancestor)
+        yield from _check_disk(ancestor, config)
         return
     if not folder.is_dir():
         yield wrong(
@@ -65,20 +65,20 @@ def look(config: Config) -> Iterator[Finding]:
             tr("Choose another folder with --data-dir DIR or [data] folder."),
         )
         return
-    yield from _access(folder)
-    yield from _disk(folder, config)
+    yield from _check_access(folder)
+    yield from _check_disk(folder, config)
     for node in sorted(folder.glob("node_storage_*")):
-        yield from _node(node)
+        yield from _check_node_folder(node)
 
 
-def _not_there(folder: Path, above: Path) -> Finding:
-    if not os.access(above, os.W_OK | os.X_OK):
+def _check_missing_folder(folder: Path, ancestor: Path) -> DoctorFinding:
+    if not os.access(ancestor, os.W_OK | os.X_OK):
         return wrong(
             FOLDER,
             tr(
                 "can't create {folder}: no write permission for {parent_folder}",
                 folder=folder,
-                parent_folder=above,
+                parent_folder=ancestor,
             ),
             tr("Choose another folder with --data-dir DIR."),
         )
@@ -87,18 +87,18 @@ def _not_there(folder: Path, above: Path) -> Finding:
     )
 
 
-def _access(folder: Path) -> Iterator[Finding]:
+def _check_access(folder: Path) -> Iterator[DoctorFinding]:
     """Check the data folder's owner, that other users can't access it, and that it's writable."""
-    facts = folder.stat()
-    if facts.st_uid != os.geteuid():
-        words = tr(
+    info = folder.stat()
+    if info.st_uid != os.geteuid():
+        message = tr(
             "{folder} is owned by another user (uid {owner_id}), but doctor is running as uid {user_id}",
             folder=folder,
-            owner_id=facts.st_uid,
+            owner_id=info.st_uid,
             user_id=os.geteuid(),
         )
-        yield note(FOLDER, words, tr("Run doctor as the same user as the gateway or node."))
-    if stat.S_IMODE(facts.st_mode) & 0o077:
+        yield note(FOLDER, message, tr("Run doctor as the same user as the gateway or node."))
+    if stat.S_IMODE(info.st_mode) & 0o077:
         yield note(
             FOLDER,
             tr("{folder} is accessible to other users on this machine", folder=folder),
@@ -107,18 +107,18 @@ def _access(folder: Path) -> Iterator[Finding]:
     yield _check_write(folder)
 
 
-def _check_write(folder: Path) -> Finding:
+def _check_write(folder: Path) -> DoctorFinding:
     """Write and flush a test file, and report errors, clock skew or a slow flush.
 
     The file has no directory entry, and disappears when it's closed.
     """
     try:
         with tempfile.TemporaryFile(dir=folder) as file:
-            file.write(b"\0" * BLOCK)
-            began = time.monotonic()
+            file.write(b"\0" * BLOCK_BYTES)
+            started_at = time.monotonic()
             file.flush()
             flush(file.fileno())
-            took_s = time.monotonic() - began
+            elapsed_s = time.monotonic() - started_at
             file_time = os.fstat(file.fileno()).st_mtime
     except OSError as error:
         return wrong(
@@ -127,18 +127,21 @@ def _check_write(folder: Path) -> Finding:
             _write_advice(error),
         )
     ahead_s = file_time - time.time()
-    if abs(ahead_s) > FILE_SKEW_S:
-        words = tr(
+    if abs(ahead_s) > MAX_FILE_SKEW_S:
+        message = tr(
             "file timestamps in {folder} differ from this machine's clock by {seconds} s",
             folder=folder,
             seconds=f"{ahead_s:+.0f}",
         )
-        return note(FOLDER, words, tr("The folder is on another machine. Synchronise the clocks on both machines."))
-    if took_s > SLOW_FLUSH_S:
+        return note(FOLDER, message, tr("The folder is on another machine. Synchronise the clocks on both machines."))
+    if elapsed_s > SLOW_FLUSH_S:
         return note(
             FOLDER,
             tr(
-                "flushing {size} bytes to {folder} took {seconds} s", folder=folder, seconds=f"{took_s:.1f}", size=BLOCK
+                "flushing {size} bytes to {folder} took {seconds} s",
+                folder=folder,
+                seconds=f"{elapsed_s:.1f}",
+                size=BLOCK_BYTES,
             ),
             tr("This delay affects every upload."),
         )
@@ -147,7 +150,7 @@ def _check_write(folder: Path) -> Finding:
         tr(
             "{folder} is writable; a write and flush took {milliseconds} ms",
             folder=folder,
-            milliseconds=f"{took_s * 1000:.1f}",
+            milliseconds=f"{elapsed_s * 1000:.1f}",
         ),
     )
 
@@ -164,7 +167,7 @@ def _write_advice(error: OSError) -> str:
     return tr("Give write permission to the user that runs the gateway or node.")
 
 
-def _disk(folder: Path, config: Config) -> Iterator[Finding]:
+def _check_disk(folder: Path, config: Config) -> Iterator[DoctorFinding]:
     """Check the free space, free inodes and type of the file system containing `folder`.
 
     `reserve` is the space that nodes leave free; below that, they stop accepting chunks. File systems without a fixed
@@ -197,44 +200,44 @@ def _disk(folder: Path, config: Config) -> Iterator[Finding]:
         )
     else:
         yield ok(DISK, tr("{free} free on the disk containing {folder}", free=size_words(free), folder=folder))
-    names = os.statvfs(folder)
-    if names.f_files and names.f_favail < FEW_NAMES:
+    fs_stats = os.statvfs(folder)
+    if fs_stats.f_files and fs_stats.f_favail < MIN_FREE_INODES:
         yield wrong(
             DISK,
             trn(
                 "only {n} inode is free, and each file needs one",
                 "only {n} inodes are free, and each file needs one",
-                names.f_favail,
+                fs_stats.f_favail,
             ),
             tr("Use a file system with more inodes."),
         )
-    yield from _kind(folder, config)
+    yield from _check_file_system(folder, config)
 
 
-def _kind(folder: Path, config: Config) -> Iterator[Finding]:
+def _check_file_system(folder: Path, config: Config) -> Iterator[DoctorFinding]:
     """Report file systems that lose data on reboot, or that acknowledge a flush before the data is on disk."""
-    kind = file_system(folder)
-    if kind in IN_MEMORY:
+    kind = file_system_type(folder)
+    if kind in MEMORY_FILE_SYSTEMS:
         yield wrong(
             DISK,
             tr("{folder} is in memory ({kind}) and will be lost at the next reboot", folder=folder, kind=kind),
             tr("Choose a folder on a disk."),
         )
-    elif kind in ACROSS_A_NETWORK and config.database.host:
-        words = tr(
+    elif kind in NETWORK_FILE_SYSTEMS and config.database.host:
+        message = tr(
             "{folder} is on a network file system ({file_system}), where flushed data may not reach the disk",
             folder=folder,
             file_system=kind,
         )
-        yield note(DISK, words, tr("A local disk is safer."))
-    elif kind in ACROSS_A_NETWORK:
-        words = tr(
+        yield note(DISK, message, tr("A local disk is safer."))
+    elif kind in NETWORK_FILE_SYSTEMS:
+        message = tr(
             "{folder} is on a network file system ({file_system}), where flushed data may not reach the disk; SQLite "
             "also needs reliable file locking",
             folder=folder,
             file_system=kind,
         )
-        yield wrong(DISK, words, tr("Use a local disk, or switch to PostgreSQL."))
+        yield wrong(DISK, message, tr("Use a local disk, or switch to PostgreSQL."))
     elif kind == "overlay":
         yield note(
             DISK,
@@ -243,33 +246,33 @@ def _kind(folder: Path, config: Config) -> Iterator[Finding]:
         )
 
 
-def file_system(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
+def file_system_type(folder: Path, mounts: Path = Path("/proc/self/mounts")) -> str:
     """Return the folder's file system type, such as ext4, or "" if it's unknown.
 
     The longest mount point containing the folder wins. Linux's mount table writes spaces as octal escapes.
     """
-    place = str(folder.resolve())
+    path = str(folder.resolve())
     best = ""
     kind = ""
     with contextlib.suppress(OSError):
         for line in mounts.read_text(encoding="utf-8", errors="replace").splitlines():
-            _, point, file_type, *_ = line.split(" ")
-            point = point.replace("\\040", " ")
-            is_above = place == point or place.startswith(f"{point.rstrip('/')}/")
+            _, mount_point, file_type, *_ = line.split(" ")
+            mount_point = mount_point.replace("\\040", " ")
+            is_ancestor = path == mount_point or path.startswith(f"{mount_point.rstrip('/')}/")
             # If two file systems are mounted at the same path, the later one hides the earlier one.
-            if is_above and len(point) >= len(best):
-                best = point
+            if is_ancestor and len(mount_point) >= len(best):
+                best = mount_point
                 kind = file_type
     return kind
 
 
-def _node(folder: Path) -> Iterator[Finding]:
+def _check_node_folder(folder: Path) -> Iterator[DoctorFinding]:
     """Check that a node's folder is writable, and report any corrupt chunks the node has quarantined."""
     if not os.path.exists(folder):  # noqa: PTH110 - Path.exists raises on a failing disk
-        place = os.path.realpath(folder)
+        path = os.path.realpath(folder)
         yield wrong(
             "node",
-            tr("can't find {place}", place=place),
+            tr("can't find {place}", place=path),
             tr(
                 "Mount the node's disk. If it's a new disk, also run: sudo cloudgrpc setup (on a remote node: sudo "
                 "cloudgrpc setup node)"
@@ -284,20 +287,20 @@ def _node(folder: Path) -> Iterator[Finding]:
         )
         return
     # Only a write reveals a failed disk, because the OS serves everything else from its cache.
-    written = _check_write(folder)
-    if written.status is CheckStatus.WRONG:
-        yield wrong("node", written.words, written.to_do)
+    write_result = _check_write(folder)
+    if write_result.status is CheckStatus.WRONG:
+        yield wrong("node", write_result.words, write_result.to_do)
         return
-    bad = sum(1 for _ in folder.glob("quarantine/*"))
-    if bad:
-        words = trn(
+    quarantined = sum(1 for _ in folder.glob("quarantine/*"))
+    if quarantined:
+        message = trn(
             "{folder}: {n} file was quarantined after a checksum mismatch",
             "{folder}: {n} files were quarantined after checksum mismatches",
-            bad,
+            quarantined,
             folder=folder,
         )
         yield note(
-            "node", words, tr("Intact copies were restored elsewhere. If this happens again soon, check the disk.")
+            "node", message, tr("Intact copies were restored elsewhere. If this happens again soon, check the disk.")
         )
     else:
         yield ok("node", tr("{folder} is readable and writable", folder=folder))

@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.doctor.checks_machine import judge_skew
-from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.doctor.checks_machine import check_clock_skew
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.terminal.language import advice_of, say, tr
+from cloudgrpc.terminal.language import tr, translate, translate_advice
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -20,32 +20,32 @@ if TYPE_CHECKING:
 MAX_TIMEOUT_S = 8.0
 
 
-def look_at_mail(config: Config) -> Iterator[Finding]:
+def check_email(config: Config) -> Iterator[DoctorFinding]:
     """Connect and sign in to the mail server without sending an email, and report the result.
 
-    `is_login` detects a relay username that only looks like an email address. The relay accepts emails from that sender
-    but never delivers them.
+    `is_relay_login` detects a relay username that only looks like an email address. The relay accepts emails from that
+    sender but never delivers them.
     """
     mail = config.mail
-    if not mail.gives_codes:
-        yield _without_mail(config)
+    if not mail.can_send_codes:
+        yield _report_email_disabled(config)
         return
-    if not mail.is_on:
+    if not mail.is_enabled:
         yield note(
             "mail",
             tr("not configured; the gateway prints sign-in codes to its console"),
             tr("To send codes by email, set [mail] user and password (GMAIL_USER, GMAIL_APP_PASSWORD)."),
         )
         return
-    from cloudgrpc.integrations.mail import fault_of
+    from cloudgrpc.integrations.email_sender import diagnose
 
     try:
-        fault = fault_of(replace(mail, timeout_s=min(mail.timeout_s, MAX_TIMEOUT_S)))
+        fault = diagnose(replace(mail, timeout_s=min(mail.timeout_s, MAX_TIMEOUT_S)))
     except SettingsWrong as error:
         fault = str(error)
     if fault:
-        yield wrong("mail", tr("can't send sign-in codes: {reason}", reason=fault), mail_advice(fault))
-    elif is_login(mail.sender or mail.user):
+        yield wrong("mail", tr("can't send sign-in codes: {reason}", reason=fault), email_advice(fault))
+    elif is_relay_login(mail.sender or mail.user):
         yield wrong(
             "mail",
             tr("the sender address is the mail relay's login name, so the relay won't deliver any emails"),
@@ -67,25 +67,25 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
         )
 
 
-def _without_mail(config: Config) -> Finding:
+def _report_email_disabled(config: Config) -> DoctorFinding:
     """Report on a server whose admin has chosen sign-in links. That's fine for a family, but not for customers."""
-    words = tr("not used; users sign in with links from an admin")
+    message = tr("not used; users sign in with links from an admin")
     if not config.site.sells:
-        return ok("mail", words)
+        return ok("mail", message)
     advice = tr("Customers can't sign up without email. To add a mail server, run: sudo cloudgrpc setup")
-    return note("mail", words, advice)
+    return note("mail", message, advice)
 
 
-def is_login(address: str) -> bool:
+def is_relay_login(address: str) -> bool:
     """Return whether `address` is a relay login. The relay accepts it as a sender but delivers nothing."""
     return address.lower().endswith("@smtp-brevo.com")
 
 
-def mail_advice(fault: str) -> str:
+def email_advice(fault: str) -> str:
     """Return advice for a mail server failure, based on the step and reason given in `fault`."""
-    from cloudgrpc.integrations.mail_connections import ASKS_TO_WAIT, CONNECTING, SIGNING_IN, TIMED_OUT
+    from cloudgrpc.integrations.smtp_connections import BACKOFF_MESSAGE, CONNECTING, SIGNING_IN, TIMED_OUT
 
-    if ASKS_TO_WAIT in fault:
+    if BACKOFF_MESSAGE in fault:
         return tr("Wait a few minutes, then try again. You don't need to change any settings.")
     if SIGNING_IN in fault:
         return tr("Correct [mail] user and password. For Gmail, turn on 2-Step Verification and use an app password.")
@@ -97,7 +97,7 @@ def mail_advice(fault: str) -> str:
     return tr("Check [mail] host, port, security and ca_file, and make sure this machine can reach the mail server.")
 
 
-def look_at_campay(config: Config) -> Iterator[Finding]:
+def check_campay(config: Config) -> Iterator[DoctorFinding]:
     """Request a Campay token to test the credentials without moving any money, and check for clock skew.
 
     `campay.mode` is "" if payments aren't configured. A local sandbox (`is_here`) shares our clock, so the skew check
@@ -117,12 +117,12 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
         )
         return
     # Imported here because the requests library is slow to load.
-    from cloudgrpc.integrations.campay.check import meet
+    from cloudgrpc.integrations.campay.check import probe
 
     try:
-        result = meet(replace(campay, timeout_s=min(campay.timeout_s, MAX_TIMEOUT_S)))
+        result = probe(replace(campay, timeout_s=min(campay.timeout_s, MAX_TIMEOUT_S)))
     except SettingsWrong as error:
-        yield wrong("campay", say(error), advice_of(error))
+        yield wrong("campay", translate(error), translate_advice(error))
         return
     if result.fault:
         yield wrong(
@@ -131,13 +131,13 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
     else:
         yield ok(
             "campay",
-            _acceptance(campay),
+            _success_message(campay),
         )
-    if result.ahead_s is not None and not campay.is_here:
-        yield judge_skew(result.ahead_s, "Campay")
+    if result.ahead_s is not None and not campay.is_local:
+        yield check_clock_skew(result.ahead_s, "Campay")
 
 
-def _acceptance(campay: Campay) -> str:
+def _success_message(campay: Campay) -> str:
     return {
         "sandbox": tr(
             "{url} accepted the credentials; this is a local sandbox, so no money is charged", url=campay.api_url

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config import MIB
-from cloudgrpc.doctor.checks_build import judge_build
+from cloudgrpc.doctor.checks_build import check_build
 from cloudgrpc.doctor.findings import note, ok, wrong
 from cloudgrpc.system.machine_clocks import TIME_ERROR, kernel_clock
 from cloudgrpc.terminal.language import size_words, tr
@@ -20,76 +20,76 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import Finding
+    from cloudgrpc.doctor.findings import DoctorFinding
 
-OLDEST = (3, 11)
+MIN_PYTHON_VERSION = (3, 11)
 
 # Warning thresholds. A gateway opens 20 connections to the database and 2 to each node.
-FEW_FILES = 256
-FILES = 1024
+MIN_OPEN_FILES = 256
+RECOMMENDED_OPEN_FILES = 1024
 # Warning thresholds. During transfers, a gateway needs at least 150 MiB and a node needs 100 MiB.
 MIN_MEMORY = 64 * MIB
-MEMORY = 300 * MIB
+RECOMMENDED_MEMORY = 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
 
 # The maximum clock skew. Any more invalidates sign-in codes and new certificates.
-SKEW_S = 30.0
+MAX_SKEW_S = 30.0
 
 
-def look(config: Config) -> Iterator[Finding]:
-    yield _python()
-    yield from judge_build()
-    yield from _memory()
-    yield _open_files()
-    yield from _clock(config)
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
+    yield _check_python()
+    yield from check_build()
+    yield from _check_memory()
+    yield _check_open_files()
+    yield from _check_clock(config)
 
 
-def judge_skew(ahead_s: float, service: str) -> Finding:
+def check_clock_skew(ahead_s: float, service: str) -> DoctorFinding:
     """Report whether this machine's clock matches another service's clock.
 
     `ahead_s`: how far ahead this machine's clock is. `service`: the other service's name, such as "Campay".
     """
     seconds = max(1, round(abs(ahead_s)))
-    if abs(ahead_s) <= SKEW_S:
+    if abs(ahead_s) <= MAX_SKEW_S:
         return ok("clock", tr("within {seconds} s of {service}'s clock", seconds=seconds, service=service))
     if ahead_s > 0:
-        words = tr(
+        message = tr(
             "{seconds} s ahead of {service}'s clock; codes, sessions and certificates depend on accurate time",
             seconds=seconds,
             service=service,
         )
     else:
-        words = tr(
+        message = tr(
             "{seconds} s behind {service}'s clock; codes, sessions and certificates depend on accurate time",
             seconds=seconds,
             service=service,
         )
     return wrong(
-        "clock", words, tr("Synchronise both clocks with a time server, for example: timedatectl set-ntp true")
+        "clock", message, tr("Synchronise both clocks with a time server, for example: timedatectl set-ntp true")
     )
 
 
-def _python() -> Finding:
+def _check_python() -> DoctorFinding:
     name = f"{platform.python_implementation()} {platform.python_version()}"
     bits = sys.maxsize.bit_length() + 1
-    words = tr("{name}, {bits}-bit", name=name, bits=bits)
-    if sys.version_info < OLDEST:
-        return wrong("python", words, tr("CloudGrpc requires Python 3.11 or later."))
-    return ok("python", words)
+    message = tr("{name}, {bits}-bit", name=name, bits=bits)
+    if sys.version_info < MIN_PYTHON_VERSION:
+        return wrong("python", message, tr("CloudGrpc requires Python 3.11 or later."))
+    return ok("python", message)
 
 
-def _memory() -> Iterator[Finding]:
+def _check_memory() -> Iterator[DoctorFinding]:
     """Check the currently available memory. Yield nothing if the system doesn't report it."""
     free = _free_memory()
     if free is None:
         return
-    words = tr("{free} available", free=size_words(free))
+    message = tr("{free} available", free=size_words(free))
     if free < MIN_MEMORY:
-        yield wrong("memory", words, tr("Stop other programs or add more memory. A gateway needs at least 150 MB."))
-    elif free < MEMORY:
-        yield note("memory", words, tr("During transfers, a gateway needs at least 150 MB and a node needs 100 MB."))
+        yield wrong("memory", message, tr("Stop other programs or add more memory. A gateway needs at least 150 MB."))
+    elif free < RECOMMENDED_MEMORY:
+        yield note("memory", message, tr("During transfers, a gateway needs at least 150 MB and a node needs 100 MB."))
     else:
-        yield ok("memory", words)
+        yield ok("memory", message)
 
 
 def _free_memory() -> int | None:
@@ -105,26 +105,26 @@ def _free_memory() -> int | None:
     return None
 
 
-def _open_files() -> Finding:
+def _check_open_files() -> DoctorFinding:
     """Check the soft limit on open files, which also counts client, node and database connections."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return ok("open files", tr("unlimited"))
-    words = tr("limited to {limit} per process", limit=soft)
-    higher = min(hard, 65536) if hard > 0 else 65536
-    more = tr("Increase the limit, for example: ulimit -n {limit}", limit=higher)
-    if soft < FEW_FILES:
-        return wrong("open files", words, more)
-    if soft < FILES:
+    message = tr("limited to {limit} per process", limit=soft)
+    suggested = min(hard, 65536) if hard > 0 else 65536
+    advice = tr("Increase the limit, for example: ulimit -n {limit}", limit=suggested)
+    if soft < MIN_OPEN_FILES:
+        return wrong("open files", message, advice)
+    if soft < RECOMMENDED_OPEN_FILES:
         return note(
             "open files",
             tr("limited to {limit} per process, which may be too low if you have many clients", limit=soft),
-            more,
+            advice,
         )
-    return ok("open files", words)
+    return ok("open files", message)
 
 
-def _clock(config: Config) -> Iterator[Finding]:
+def _check_clock(config: Config) -> Iterator[DoctorFinding]:
     """Check whether the clock has been set back, and whether the kernel reports it as synchronised.
 
     A modification time in the future means the clock was set back.
@@ -132,7 +132,7 @@ def _clock(config: Config) -> Iterator[Finding]:
     for path in (config.data_folder / "metadata.sqlite3", config.data_folder / "gateway.lock"):
         with contextlib.suppress(OSError):
             ahead_s = path.stat().st_mtime - time.time()
-            if ahead_s > SKEW_S:
+            if ahead_s > MAX_SKEW_S:
                 yield wrong(
                     "clock",
                     tr(

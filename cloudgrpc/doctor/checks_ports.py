@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from cloudgrpc.admin.client import AdminClient
-from cloudgrpc.admin.key import admin_key
+from cloudgrpc.admin.key import load_admin_key
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Web
-from cloudgrpc.core.monitoring import concerns
+from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.nodes.problems import UNWRITABLE
-from cloudgrpc.doctor.findings import Finding, failed, has_only_nodes, note, ok, words_of_warning, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, describe_warning, failed, has_only_nodes, note, ok, wrong
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, PortInUse
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text.reasons import system_reason
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
-from cloudgrpc.trust.join_record import read_joined
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
+from cloudgrpc.trust.join_record import read_join_record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -37,22 +37,29 @@ if TYPE_CHECKING:
 GATEWAY = "gateway"
 PORTS = "ports"
 WEB_FLAG = "[web] port"
-CALL_S = 3.0
+TIMEOUT_S = 3.0
 # Wildcard listen address -> the address a local client connects to.
-ANYWHERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
+WILDCARD_TO_LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
 
 # The state code of a listening socket in /proc/net/tcp.
 LISTENING = "0A"
 
 # Warnings that mean files wouldn't survive the loss of one machine.
-WEAKNESSES = frozenset({concerns.CopiesTogether.code, concerns.FewZones.code, concerns.NodeDistrusted.code})
+REDUNDANCY_WARNINGS = frozenset(
+    {admin_warnings.CopiesInSameZone.code, admin_warnings.TooFewZones.code, admin_warnings.NodeDistrustedWarning.code}
+)
 # A dead disk shows up as one of these warnings, or as a node that can't write.
-FAILURES = frozenset(
-    {concerns.DataLost.code, concerns.NodeOffline.code, concerns.NodeUnreachable.code, concerns.NodeDistrusted.code}
+FAILURE_WARNINGS = frozenset(
+    {
+        admin_warnings.DataLostWarning.code,
+        admin_warnings.NodeOfflineWarning.code,
+        admin_warnings.NodeUnreachableWarning.code,
+        admin_warnings.NodeDistrustedWarning.code,
+    }
 )
 
 
-def look(config: Config) -> Iterator[Finding]:
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
     """Check the gateway's ports, and the gateway itself if it's running.
 
     On a machine that only runs nodes, connect to their gateway instead. If a program is listening on the gateway's port
@@ -62,39 +69,39 @@ def look(config: Config) -> Iterator[Finding]:
     host = config.gateway.host
     port = config.gateway.port
     try:
-        joined = read_joined(config.data_folder / FOLDER) if has_only_nodes(config) else None
+        joined = read_join_record(config.data_folder / CERTS_FOLDER) if has_only_nodes(config) else None
         if joined:
-            yield _call_as_node(config, joined)
+            yield _connect_as_node(config, joined)
             return
     except CloudError as error:
         yield failed(GATEWAY, error)
         return
-    is_free = _check_port(host, port, "--port")
-    if is_free is None:
-        found = _call_gateway(config, rpc.address(ANYWHERE.get(host, host), port))
-        yield found
-        is_ours = found.check == GATEWAY
+    port_finding = _check_port(host, port, "--port")
+    if port_finding is None:
+        finding = _check_gateway_health(config, rpc.address(WILDCARD_TO_LOOPBACK.get(host, host), port))
+        yield finding
+        is_ours = finding.check == GATEWAY
     else:
-        yield is_free
+        yield port_finding
         is_ours = False
-        if (config.data_folder / "gateway.lock").exists() and is_free.status == "ok":
+        if (config.data_folder / "gateway.lock").exists() and port_finding.status == "ok":
             yield note(GATEWAY, tr("not running on this machine"), tr("Start it with: cloudgrpc gateway"))
     yield from _check_other_ports(config, is_ours=is_ours)
     if is_ours:
         yield from _check_copies(config)
 
 
-def _check_copies(config: Config) -> Iterator[Finding]:
+def _check_copies(config: Config) -> Iterator[DoctorFinding]:
     """Report the gateway's replication warnings. A rejected request is left for `--production` to report."""
-    with contextlib.suppress(CloudError), own_gateway(config) as gateway:
-        client = AdminClient(gateway, admin_key(config, may_ask=False))
+    with contextlib.suppress(CloudError), connect_to_gateway(config) as gateway:
+        client = AdminClient(gateway, load_admin_key(config, may_ask=False))
         accepts_fewer = config.cluster.accepted_copies > 0
-        yield from judge_copies(client.status().concerns, client.nodes(), accepts_fewer=accepts_fewer)
+        yield from assess_copies(client.status().concerns, client.nodes(), accepts_fewer=accepts_fewer)
 
 
-def judge_copies(
+def assess_copies(
     warnings: Sequence[pb.Concern], nodes: Sequence[pb.NodeInfo], *, accepts_fewer: bool
-) -> Iterator[Finding]:
+) -> Iterator[DoctorFinding]:
     """Convert the gateway's replication warnings into findings.
 
     `accepts_fewer`: the admin has chosen to run without a spare node. Repair then can't make up for a failed node, so a
@@ -104,15 +111,15 @@ def judge_copies(
     unwritable_codes = {problem.code for problem in UNWRITABLE}
     unwritable_ids = {node.node_id for node in nodes if node.problem.code in unwritable_codes}
     for warning in warnings:
-        is_unwritable = warning.kind == concerns.NodeRefusing.code and warning.node_id in unwritable_ids
-        has_failed = warning.kind in FAILURES or is_unwritable or warning.HasField("diagnosis")
+        is_unwritable = warning.kind == admin_warnings.NodeRejectingChunks.code and warning.node_id in unwritable_ids
+        has_failed = warning.kind in FAILURE_WARNINGS or is_unwritable or warning.HasField("diagnosis")
         if accepts_fewer and has_failed and warning.node_id not in draining_ids:
-            yield wrong("copies", *words_of_warning(warning))
-        elif warning.kind in WEAKNESSES:
-            yield note("copies", *words_of_warning(warning))
+            yield wrong("copies", *describe_warning(warning))
+        elif warning.kind in REDUNDANCY_WARNINGS:
+            yield note("copies", *describe_warning(warning))
 
 
-def own_gateway(config: Config) -> Gateway:
+def connect_to_gateway(config: Config) -> Gateway:
     """Connect to the configured gateway. A public certificate is only valid for the public hostname."""
     host = config.gateway.host
     port = config.gateway.port
@@ -120,61 +127,61 @@ def own_gateway(config: Config) -> Gateway:
     name = urlsplit(config.web.public_url).hostname if has_public_certificate else None
     if name:
         return connect(config, rpc.address(name, port), wants_system=True, remembers=False)
-    return connect(config, rpc.address(ANYWHERE.get(host, host), port), remembers=False)
+    return connect(config, rpc.address(WILDCARD_TO_LOOPBACK.get(host, host), port), remembers=False)
 
 
-def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
+def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[DoctorFinding]:
     """Check the gateway's ports for nodes, for metrics and webhooks, and for the web app.
 
     If `is_ours` is true, the gateway is running on this machine, so these ports should be in use. Otherwise they should
     be free. The node port only exists if the cluster has certificates. `_check_port` returns None for a port that's in
     use, and `flag` is the setting that changes the port.
     """
-    places = []
-    if (config.data_folder / FOLDER).is_dir():
-        places.append((*config.cluster_place, "[cluster] listen"))
+    endpoints = []
+    if (config.data_folder / CERTS_FOLDER).is_dir():
+        endpoints.append((*config.cluster_endpoint, "[cluster] listen"))
     if config.http.port:
         try:
             rpc.check_http(config.http.host, config.cluster.allow_plaintext)
         except CloudError as error:
             yield failed(PORTS, error)
-        places.append((config.http.host, config.http.port, "[http] port"))
+        endpoints.append((config.http.host, config.http.port, "[http] port"))
     if config.web.port:
         yield from _check_web_host(config)
-        places.append((config.web_host, config.web.port, WEB_FLAG))
-    for host, port, flag in places:
-        found = _check_port(host, port, flag)
-        if found is None:
-            yield _judge_user(config, host, port, flag, is_ours=is_ours)
-        elif is_ours and found.status == "ok":
-            words = tr("the gateway is running, but isn't listening on {address}", address=rpc.address(host, port))
+        endpoints.append((config.web_host, config.web.port, WEB_FLAG))
+    for host, port, flag in endpoints:
+        finding = _check_port(host, port, flag)
+        if finding is None:
+            yield _check_port_owner(config, host, port, flag, is_ours=is_ours)
+        elif is_ours and finding.status == "ok":
+            message = tr("the gateway is running, but isn't listening on {address}", address=rpc.address(host, port))
             yield note(
-                PORTS, words, tr("{flag} was changed after the gateway started. Restart the gateway.", flag=flag)
+                PORTS, message, tr("{flag} was changed after the gateway started. Restart the gateway.", flag=flag)
             )
         else:
-            yield found
+            yield finding
 
 
-def _check_web_host(config: Config) -> Iterator[Finding]:
-    if config.web.host and not (config.data_folder / FOLDER).is_dir():
+def _check_web_host(config: Config) -> Iterator[DoctorFinding]:
+    if config.web.host and not (config.data_folder / CERTS_FOLDER).is_dir():
         try:
             rpc.check_listen(config.web.host, config.cluster.allow_plaintext)
         except CloudError as error:
             yield failed(PORTS, error)
 
 
-def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> Finding:
+def _check_port_owner(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> DoctorFinding:
     """Report on a port that's in use. If the web app's default port is taken, the gateway runs without the app."""
     if is_ours and (flag != WEB_FLAG or listening_program(port) == listening_program(config.gateway.port)):
         return ok(PORTS, tr("the gateway is also listening on {address}", address=rpc.address(host, port)))
-    found = _port_in_use(host, port, flag)
+    finding = _report_port_in_use(host, port, flag)
     if (flag, port) == (WEB_FLAG, Web().port):
         # Translators: {finding} is a complete statement, such as "... is in use by another program".
-        return note(PORTS, tr("{finding}; the web app isn't being served", finding=found.words), found.to_do)
-    return found
+        return note(PORTS, tr("{finding}; the web app isn't being served", finding=finding.words), finding.to_do)
+    return finding
 
 
-def _check_port(host: str, port: int, flag: str) -> Finding | None:
+def _check_port(host: str, port: int, flag: str) -> DoctorFinding | None:
     """Check whether a port is free. Return None if a program is listening on it."""
     try:
         rpc.check_port(host, port, flag)
@@ -185,50 +192,52 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
     return ok(PORTS, tr("{address} is available", address=rpc.address(host, port)))
 
 
-def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
+def _connect_as_node(config: Config, joined: JoinRecord) -> DoctorFinding:
     """Connect to a gateway's node port using the certificate of one of this machine's nodes.
 
     `joined` is the record saved on joining the cluster: the gateway's address and the IDs of this machine's nodes. The
     result comes from a test TLS handshake with the first gateway that accepts a TCP connection.
     """
-    folder = config.data_folder / FOLDER
-    faults = []
-    credentials = next(filter(None, (Credentials.open(folder, node_identity(one)) for one in joined.uses)), None)
+    folder = config.data_folder / CERTS_FOLDER
+    errors = []
+    credentials = next(
+        filter(None, (Credentials.open(folder, node_identity(node_id)) for node_id in joined.uses)), None
+    )
     for host, port in rpc.places(config.node.gateways or rpc.address(joined.cluster_host, joined.cluster_port)):
         address = rpc.address(host, port)
         try:
-            socket.create_connection((host.strip("[]"), port), CALL_S).close()
+            socket.create_connection((host.strip("[]"), port), TIMEOUT_S).close()
         except OSError as error:
-            faults.append(
+            errors.append(
                 tr("The gateway at {address} isn't responding: {reason}.", address=address, reason=system_reason(error))
             )
             continue
-        problem = tls_diagnosis.diagnose(host, port, credentials.tls, THE_GATEWAY.host) if credentials else None
+        problem = tls_diagnosis.diagnose(host, port, credentials.tls, GATEWAY_IDENTITY.host) if credentials else None
         if problem:
             return failed(GATEWAY, problem)
         return ok(GATEWAY, tr("responding to nodes on {address}", address=address))
     return wrong(
-        GATEWAY, " ".join(faults), tr("Start the gateway on its machine, and make sure this machine can reach it.")
+        GATEWAY, " ".join(errors), tr("Start the gateway on its machine, and make sure this machine can reach it.")
     )
 
 
-def _call_gateway(config: Config, address: str) -> Finding:
+def _check_gateway_health(config: Config, address: str) -> DoctorFinding:
     """Call the health service on the gateway's port, which is in use, and report what responds.
 
     `is_serving` is None if a different kind of server responds. That, or no response at all, means another program has
     taken the port. `address` is only used in the finding's message.
     """
     try:
-        with own_gateway(config) as gateway:
-            is_serving = gateway.is_serving(CALL_S)
+        with connect_to_gateway(config) as gateway:
+            is_serving = gateway.is_serving(TIMEOUT_S)
     except (GatewayUnreachable, CallTooSlow):
         host, _, port = address.rpartition(":")
-        return _port_in_use(host, int(port), "--port")
+        return _report_port_in_use(host, int(port), "--port")
     except CloudError as error:
         return failed(GATEWAY, error)
     if is_serving is None:
         host, _, port = address.rpartition(":")
-        return _port_in_use(host, int(port), "--port")
+        return _report_port_in_use(host, int(port), "--port")
     if is_serving:
         return ok(GATEWAY, tr("responding on {address} and accepting files", address=address))
     return note(
@@ -242,15 +251,15 @@ def _call_gateway(config: Config, address: str) -> Finding:
     )
 
 
-def _port_in_use(host: str, port: int, flag: str) -> Finding:
+def _report_port_in_use(host: str, port: int, flag: str) -> DoctorFinding:
     address = rpc.address(host, port)
     if program := listening_program(port):
-        words = tr(
+        message = tr(
             "{address} is in use by {program}, which isn't a CloudGrpc gateway", address=address, program=program
         )
     else:
-        words = tr("{address} is in use by a program that isn't a CloudGrpc gateway", address=address)
-    return wrong(PORTS, words, tr("Stop that program, or choose another port with {flag}", flag=flag))
+        message = tr("{address} is in use by a program that isn't a CloudGrpc gateway", address=address)
+    return wrong(PORTS, message, tr("Stop that program, or choose another port with {flag}", flag=flag))
 
 
 def listening_program(port: int) -> str:
@@ -259,7 +268,7 @@ def listening_program(port: int) -> str:
     The result looks like "caddy (process 812)". The program is found through the socket's inode in /proc, so only root
     can see other users' programs.
     """
-    sockets = {f"socket:[{inode}]" for inode in _inodes(port)}
+    sockets = {f"socket:[{inode}]" for inode in _listening_inodes(port)}
     for process in Path("/proc").glob("[0-9]*") if sockets else ():
         # The process may have exited, or may belong to another user.
         with contextlib.suppress(OSError):
@@ -275,7 +284,7 @@ def _open_files(process: Path) -> Iterator[str]:
             yield str(descriptor.readlink())
 
 
-def _inodes(port: int) -> Iterator[str]:
+def _listening_inodes(port: int) -> Iterator[str]:
     for table in ("tcp", "tcp6"):
         with contextlib.suppress(OSError):
             for line in Path(f"/proc/net/{table}").read_text(encoding="ascii").splitlines()[1:]:

@@ -10,7 +10,7 @@ from cloudgrpc.decoder import confinement, programs
 from cloudgrpc.decoder.messages import Request
 from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.decoder.samples import SAMPLES
-from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -19,11 +19,11 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
-def look(config: Config) -> Iterator[Finding]:
+def run_checks(config: Config) -> Iterator[DoctorFinding]:
     """Decode sample files in a real decoder process, and report a missing ffmpeg or a weak sandbox.
 
     The decoder handles untrusted files while running as the gateway's user. Only Landlock hides the keys from it, and
-    Landlock doesn't hide anything in the system folders listed in `confinement.READABLE`.
+    Landlock doesn't hide anything in the system folders listed in `confinement.READABLE_PATHS`.
     """
     if not config.previews.enabled:
         yield note("previews", tr("disabled on this gateway"), tr("Set [previews] enabled = true."))
@@ -42,23 +42,23 @@ def look(config: Config) -> Iterator[Finding]:
             "Install ffmpeg on each gateway (Debian: apt install ffmpeg). Existing videos will then get previews too."
         )
         yield note("previews", tr("not available for videos because ffmpeg isn't installed"), advice)
-    if not confinement.hides_files():
-        words = tr("this system can't hide the key files from the image decoder process")
-        yield note("previews", words, tr("If you have customers, use Linux 5.13 or later with Landlock enabled."))
-    elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE):
-        words = tr("the data folder is inside a system program folder, which the image decoder process can read")
-        yield note("previews", words, tr("Move the data folder, for example to /var/lib/cloudgrpc."))
+    if not confinement.can_hide_files():
+        message = tr("this system can't hide the key files from the image decoder process")
+        yield note("previews", message, tr("If you have customers, use Linux 5.13 or later with Landlock enabled."))
+    elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE_PATHS):
+        message = tr("the data folder is inside a system program folder, which the image decoder process can read")
+        yield note("previews", message, tr("Move the data folder, for example to /var/lib/cloudgrpc."))
 
 
 async def _failing_samples() -> list[str]:
     decoder = Decoder()
     try:
-        return [name for name, sample in SAMPLES.items() if not await _decodes(decoder, sample)]
+        return [name for name, sample in SAMPLES.items() if not await _can_decode(decoder, sample)]
     finally:
         await decoder.close()
 
 
-async def _decodes(decoder: Decoder, sample: bytes) -> bool:
+async def _can_decode(decoder: Decoder, sample: bytes) -> bool:
     async def content() -> AsyncIterator[bytes]:
         yield sample
 

@@ -12,29 +12,29 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
 from cloudgrpc.api.http import webhook
-from cloudgrpc.doctor.checks_ports import ANYWHERE
-from cloudgrpc.doctor.checks_trust import OWN_DAYS
-from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.doctor.checks_ports import WILDCARD_TO_LOOPBACK
+from cloudgrpc.doctor.checks_trust import EXPIRY_WARNING_DAYS
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.network import home_address, rpc
-from cloudgrpc.servers.gateway.rotation import idle_gateways
-from cloudgrpc.terminal.language import advice_of, say, tr, trn
-from cloudgrpc.trust.authority import DAY_S
-from cloudgrpc.trust.credentials import FOLDER
+from cloudgrpc.servers.gateway.proxy_readiness import idle_gateways
+from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
+from cloudgrpc.trust.certificate_authority import DAY_S
+from cloudgrpc.trust.credentials import CERTS_FOLDER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
 
-CALL_S = 5.0
+TIMEOUT_S = 5.0
 # Distinguishes our web app from a proxy's welcome page.
-PAGE_MARK = b'<meta name="cloudgrpc"'
+WEB_APP_MARKER = b'<meta name="cloudgrpc"'
 MAX_BYTES = 1 << 20
-METRIC = b"# HELP cloudgrpc_"
+METRICS_MARKER = b"# HELP cloudgrpc_"
 
 
 @dataclass(frozen=True)
-class Answer:
+class HttpCheckResponse:
     """The result of an HTTP request.
 
     `summary` describes the status, or why there was no response. `days_left` and `issuer` describe the certificate.
@@ -47,13 +47,13 @@ class Answer:
     issuer: str = ""
 
 
-def look_at_tls(config: Config) -> Iterator[Finding]:
+def check_tls(config: Config) -> Iterator[DoctorFinding]:
     """Check that nodes and customers reach the gateway over TLS, whether its own or a proxy's.
 
     `[web] port` is 0 if the web app is disabled. The gateway only uses its own certificate for the web app on a
     non-loopback address.
     """
-    has_certificates = (config.data_folder / FOLDER / "gateway.crt").exists()
+    has_certificates = (config.data_folder / CERTS_FOLDER / "gateway.crt").exists()
     if has_certificates:
         yield ok("tls", tr("the gateway and nodes use certificates"))
     elif config.cluster.allow_plaintext:
@@ -62,10 +62,10 @@ def look_at_tls(config: Config) -> Iterator[Finding]:
             tr("traffic between the gateway and nodes isn't encrypted"),
             tr("Keep the gateway and nodes on a private network."),
         )
-    if _is_at_home(config):
+    if _is_on_home_network(config):
         return
     if config.web.port:
-        yield from _page(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
+        yield from _check_web_app(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
     elif not has_certificates and config.gateway.behind_proxy:
         yield note(
             "tls",
@@ -76,7 +76,7 @@ def look_at_tls(config: Config) -> Iterator[Finding]:
         yield wrong("tls", tr("users can't connect over TLS"), tr("Create certificates with: cloudgrpc certs init"))
 
 
-def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
+def _check_web_app(config: Config, *, has_own_tls: bool) -> Iterator[DoctorFinding]:
     """Fetch the web app at its public URL, check its certificate, and check that the metrics aren't exposed.
 
     `has_own_tls` means the gateway serves HTTPS itself. Otherwise a proxy does, and without `behind_proxy` the gateway
@@ -100,17 +100,17 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
     if page.status != 200:
         yield wrong("tls", page.summary, tr("Check [web] public_url, the proxy and its certificate."))
         return
-    words = trn(
+    message = trn(
         "{url} is responding; its certificate is trusted and expires in {n} day",
         "{url} is responding; its certificate is trusted and expires in {n} days",
         round(page.days_left),
         url=url,
     )
-    if page.days_left < OWN_DAYS:
-        yield note("tls", words, tr("Renew the web app's certificate."))
+    if page.days_left < EXPIRY_WARNING_DAYS:
+        yield note("tls", message, tr("Renew the web app's certificate."))
     else:
-        yield ok("tls", words)
-    if METRIC in _get(config, f"{url}/metrics").body:
+        yield ok("tls", message)
+    if METRICS_MARKER in _get(config, f"{url}/metrics").body:
         yield wrong(
             "monitoring",
             tr("{url}/metrics is publicly accessible", url=url),
@@ -118,42 +118,42 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
         )
 
 
-def _is_at_home(config: Config) -> bool:
+def _is_on_home_network(config: Config) -> bool:
     """Return whether the admin chose in `setup` to serve the web app over plain HTTP on a home network."""
     return bool(config.cluster.gateway_host) and config.web.public_url.startswith("http:")
 
 
-def look_at_home_page(config: Config) -> Iterator[Finding]:
+def check_home_web_app(config: Config) -> Iterator[DoctorFinding]:
     """Check the web app on a home network, where the router can change the machine's IP address at any time."""
-    if not _is_at_home(config):
+    if not _is_on_home_network(config):
         return
-    running = home_address.followed(config)
-    for concern in (*home_address.concerns(running), *home_address.name_concerns(running)):
-        yield wrong("page", say(concern), advice_of(concern))
+    running = home_address.with_current_address(config)
+    for warning in (*home_address.get_warnings(running), *home_address.get_hostname_warnings(running)):
+        yield wrong("page", translate(warning), translate_advice(warning))
     url = running.web.public_url
-    if fault := fault_of_page(config, url):
+    if error := diagnose_web_app(config, url):
         advice = tr("Run sudo cloudgrpc setup to start the services and detect any change to this machine's address.")
-        yield wrong("page", fault, advice)
+        yield wrong("page", error, advice)
     else:
         yield ok("page", tr("{url} is responding on the home network (unencrypted)", url=url))
 
 
-def fetch_page(config: Config) -> Answer:
+def fetch_web_app(config: Config) -> HttpCheckResponse:
     return _get(config, config.web.public_url)
 
 
-def fault_of_page(config: Config, url: str = "") -> str:
+def diagnose_web_app(config: Config, url: str = "") -> str:
     """Return why a browser can't open the web app at `url` (default: the public URL), or "" if it can."""
     url = url or config.web.public_url
     page = _get(config, url)
     if page.status != 200:
         return page.summary
-    if PAGE_MARK not in page.body:
+    if WEB_APP_MARKER not in page.body:
         return tr("{url} is serving something other than this server's web app", url=url)
     return ""
 
 
-def look_at_gateways(config: Config) -> Iterator[Finding]:
+def check_gateways(config: Config) -> Iterator[DoctorFinding]:
     """On a machine with several gateway processes, report any that the proxy isn't sending requests to.
 
     Each process has its own node port, numbered consecutively from the first, and a firewall may block the later ports.
@@ -161,7 +161,7 @@ def look_at_gateways(config: Config) -> Iterator[Finding]:
     if config.gateway.processes == 1:
         return
     for number in (idle := idle_gateways(config)):
-        port = config.cluster_place[1] + number - 1
+        port = config.cluster_endpoint[1] + number - 1
         advice = tr("Open TCP port {port} for nodes, and check the logs: journalctl -u 'cloudgrpc-gateway*'", port=port)
         yield wrong(
             "gateway", tr("gateway {number} isn't running, or hasn't connected to all nodes", number=number), advice
@@ -177,17 +177,17 @@ def look_at_gateways(config: Config) -> Iterator[Finding]:
         )
 
 
-def look_at_payments(config: Config) -> Iterator[Finding]:
+def check_payments(config: Config) -> Iterator[DoctorFinding]:
     if config.campay.mode == "production":
         yield ok("payments", tr("live mode"))
     elif config.campay.mode:
-        words = tr("{mode} mode: customers get storage without paying the real price", mode=config.campay.mode)
+        message = tr("{mode} mode: customers get storage without paying the real price", mode=config.campay.mode)
         yield wrong(
-            "payments", words, tr("Set [campay] base_url to https://www.campay.net/api and use a live Campay app.")
+            "payments", message, tr("Set [campay] base_url to https://www.campay.net/api and use a live Campay app.")
         )
 
 
-def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
+def check_webhook(config: Config, url: str | None) -> Iterator[DoctorFinding]:
     """Check that the public URL of Campay's webhook leads to a gateway. `url` overrides the default URL.
 
     The request is unsigned, so it has no effect. The response body distinguishes the gateway's rejection from a
@@ -208,8 +208,8 @@ def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
             "webhook", tr("no HTTPS URL is configured"), tr("Set [web] public_url, or pass --webhook https://…")
         )
         return
-    answer = _get(config, url)
-    if answer.body.strip() == webhook.UNSIGNED.encode():
+    response = _get(config, url)
+    if response.body.strip() == webhook.BAD_SIGNATURE_MESSAGE.encode():
         yield ok(
             "webhook",
             tr("{url} is reachable from this machine and points to a gateway that verifies signatures", url=url),
@@ -220,13 +220,14 @@ def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
             "--webhook URL.",
             path=webhook.PATH,
         )
-        yield wrong("webhook", answer.summary, advice)
+        yield wrong("webhook", response.summary, advice)
 
 
-def look_at_monitoring(config: Config) -> Iterator[Finding]:
+def check_monitoring(config: Config) -> Iterator[DoctorFinding]:
     """Check that the gateway on this machine serves its Prometheus metrics.
 
-    `ANYWHERE` maps a wildcard address such as 0.0.0.0 to the loopback address, which a client can connect to.
+    `WILDCARD_TO_LOOPBACK` maps a wildcard address such as 0.0.0.0 to the loopback address, which a client can connect
+    to.
     """
     if not config.http.port:
         yield wrong(
@@ -235,35 +236,41 @@ def look_at_monitoring(config: Config) -> Iterator[Finding]:
             tr("Set [http] port, and configure Prometheus to scrape /metrics on that port."),
         )
         return
-    url = f"http://{rpc.address(ANYWHERE.get(config.http.host, config.http.host), config.http.port)}/metrics"
-    answer = _get(config, url)
-    if METRIC in answer.body:
+    url = (
+        f"http://{rpc.address(WILDCARD_TO_LOOPBACK.get(config.http.host, config.http.host), config.http.port)}/metrics"
+    )
+    response = _get(config, url)
+    if METRICS_MARKER in response.body:
         yield ok("monitoring", tr("{url} is serving metrics", url=url))
     else:
         yield wrong(
             "monitoring",
-            tr("metrics unavailable: {reason}", reason=answer.summary),
+            tr("metrics unavailable: {reason}", reason=response.summary),
             tr("Make sure the gateway is running with the current settings."),
         )
 
 
-def _get(config: Config, url: str) -> Answer:
+def _get(config: Config, url: str) -> HttpCheckResponse:
     """Send a GET request without following redirects. On failure, return status 0 with the reason.
 
     For HTTPS, the result also includes the number of days until the server's certificate expires.
     """
     try:
-        with closing(_connection(config, url)) as connection:
+        with closing(_create_connection(config, url)) as connection:
             connection.request("GET", urlsplit(url).path or "/")
-            shown = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
-            left_s = ssl.cert_time_to_seconds(str(shown["notAfter"])) - time.time() if shown else 0
+            certificate = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
+            remaining_s = ssl.cert_time_to_seconds(str(certificate["notAfter"])) - time.time() if certificate else 0
             with connection.getresponse() as reply:
                 summary = tr("{url} returned {status}", url=url, status=reply.status)
-                return Answer(summary, reply.status, reply.read(MAX_BYTES), left_s / DAY_S, _issuer(shown))
+                return HttpCheckResponse(
+                    summary, reply.status, reply.read(MAX_BYTES), remaining_s / DAY_S, _issuer(certificate)
+                )
     except ssl.SSLCertVerificationError as error:
-        return Answer(tr("{url} has an untrusted certificate: {reason}", url=url, reason=error.verify_message))
+        return HttpCheckResponse(
+            tr("{url} has an untrusted certificate: {reason}", url=url, reason=error.verify_message)
+        )
     except (OSError, ValueError, http.client.HTTPException) as error:
-        return Answer(tr("can't reach {url}: {reason}", url=url, reason=error))
+        return HttpCheckResponse(tr("can't reach {url}: {reason}", url=url, reason=error))
 
 
 def _issuer(certificate: dict[str, Any] | None) -> str:
@@ -272,11 +279,11 @@ def _issuer(certificate: dict[str, Any] | None) -> str:
     return str(names.get("organizationName", ""))
 
 
-def _connection(config: Config, url: str) -> http.client.HTTPConnection:
+def _create_connection(config: Config, url: str) -> http.client.HTTPConnection:
     parts = urlsplit(url)
     if parts.scheme == "http":
-        return http.client.HTTPConnection(parts.netloc, timeout=CALL_S)
+        return http.client.HTTPConnection(parts.netloc, timeout=TIMEOUT_S)
     context = ssl.create_default_context()
     if config.tls.ca_file:
         context.load_verify_locations(Path(config.tls.ca_file).expanduser())
-    return http.client.HTTPSConnection(parts.netloc, timeout=CALL_S, context=context)
+    return http.client.HTTPSConnection(parts.netloc, timeout=TIMEOUT_S, context=context)

@@ -6,18 +6,18 @@ from collections import defaultdict
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import AdminClient, Kinds, Start
-from cloudgrpc.admin.key import admin_key
-from cloudgrpc.core.monitoring.concerns import SAVE_SECRETS, KeyUnsaved
-from cloudgrpc.core.units import day
+from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
+from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND, MasterKeyNotBackedUp
+from cloudgrpc.core.units import format_day
 from cloudgrpc.doctor import checks_terms
-from cloudgrpc.doctor.checks_ports import own_gateway
-from cloudgrpc.doctor.findings import Finding, concern_to_translate, note, ok, wrong
+from cloudgrpc.doctor.checks_ports import connect_to_gateway
+from cloudgrpc.doctor.findings import DoctorFinding, decode_warning, note, ok, wrong
 from cloudgrpc.meta.database import inspection
-from cloudgrpc.terminal.language import advice_of, listed, say, size_words, tr, trn
+from cloudgrpc.terminal.language import format_name_list, size_words, tr, translate, translate_advice, trn
 from cloudgrpc.trust.secret_files import kept
-from cloudgrpc.trust.secrets import NAMES, is_generated
-from cloudgrpc.trust.secrets_backup import last, saved_fingerprints, sealed_fingerprints
+from cloudgrpc.trust.secrets import SECRET_NAMES, is_generated
+from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -26,18 +26,18 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # Allows for a nightly backup plus the time it takes to finish.
-BACKUP_HOURS = 26
+MAX_BACKUP_AGE_HOURS = 26
 
 SPACE = "spare space"
 
 
-def look_at_keys(config: Config) -> Iterator[Finding]:
+def check_keys(config: Config) -> Iterator[DoctorFinding]:
     """Check that the recovery code or the latest recovery kit file covers all generated keys.
 
     Keys that the admin defined in the settings may not be in any recovery kit, so they only get a reminder.
     """
-    backup = last(config)
-    generated_names = {name for key, name in NAMES.items() if is_generated(config, key)}
+    backup = read_last_backup(config)
+    generated_names = {name for key, name in SECRET_NAMES.items() if is_generated(config, key)}
     generated = [secret for secret in kept(config) if secret.name in generated_names and secret.fingerprints]
     saved = saved_fingerprints(config)
     unsaved_names = [secret.name for secret in generated if not saved.issuperset(secret.fingerprints)]
@@ -46,33 +46,35 @@ def look_at_keys(config: Config) -> Iterator[Finding]:
         yield wrong(
             "keys",
             tr("not backed up: {names}", names=", ".join(unsaved_names)),
-            tr("Get a recovery code: {command}", command=SAVE_SECRETS),
+            tr("Get a recovery code: {command}", command=SAVE_SECRETS_COMMAND),
         )
     elif sealed_fingerprints(config):
         yield ok("keys", tr("backed up on the nodes and protected by your recovery code"))
     elif generated:
-        yield ok("keys", tr("backed up to {file} on {day}", file=backup.file, day=day(backup.made_at * 1_000_000)))
+        yield ok(
+            "keys", tr("backed up to {file} on {day}", file=backup.file, day=format_day(backup.made_at * 1_000_000))
+        )
 
-    configured_names = [name for name in NAMES.values() if name not in generated_names]
+    configured_names = [name for name in SECRET_NAMES.values() if name not in generated_names]
     if configured_names:
-        words = tr(
+        message = tr(
             "`secrets backup` doesn't include these keys because they're defined in your settings: {names}",
             names=", ".join(configured_names),
         )
-        yield note("keys", words, tr("Make sure you have a copy of these keys somewhere else."))
+        yield note("keys", message, tr("Make sure you have a copy of these keys somewhere else."))
 
 
-def look_at_replica(config: Config) -> Iterator[Finding]:
+def check_replica(config: Config) -> Iterator[DoctorFinding]:
     if config.database.host:
-        yield judge_standbys(*inspection.standbys(config.database))
+        yield check_standbys(*inspection.read_standby_status(config.database))
     else:
-        words = tr("SQLite has no replica, so if the disk fails, the server will be down until you recover it")
+        message = tr("SQLite has no replica, so if the disk fails, the server will be down until you recover it")
         advice = tr("Switch to PostgreSQL with a synchronous standby.")
         # An admin who has accepted fewer copies doesn't have a spare machine for a standby.
-        yield note("replica", words, "" if config.cluster.accepted_copies else advice)
+        yield note("replica", message, "" if config.cluster.accepted_copies else advice)
 
 
-def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
+def check_standbys(connected: int, is_synchronous: bool) -> DoctorFinding:
     """Assess PostgreSQL replication from the number of connected standbys and whether commits wait for one.
 
     Having no standby is only a note, because a hosting provider may run one that the database server doesn't report.
@@ -86,8 +88,8 @@ def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
             tr("Start the standby."),
         )
     if connected:
-        words = tr("synchronous replication is off, so committed changes could be lost in a failover")
-        return wrong("replica", words, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
+        message = tr("synchronous replication is off, so committed changes could be lost in a failover")
+        return wrong("replica", message, tr("Set synchronous_standby_names, and set synchronous_commit = on."))
     return note(
         "replica",
         tr("no standby is connected"),
@@ -95,37 +97,41 @@ def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
     )
 
 
-def look_at_cluster(config: Config) -> Iterator[Finding]:
+def check_cluster(config: Config) -> Iterator[DoctorFinding]:
     """Query the running gateway and check its warnings, spare space, latest backup and terms."""
-    with own_gateway(config) as gateway:
-        client = AdminClient(gateway, admin_key(config, may_ask=False))
+    with connect_to_gateway(config) as gateway:
+        client = AdminClient(gateway, load_admin_key(config, may_ask=False))
         status = client.status()
-        yield _health(status)
+        yield _check_health(status)
         # Full nodes reclaim the space used by deleted chunks, so those chunks don't count.
         copy_bytes = status.disk.live_bytes + status.disk.history_bytes
         accepts_fewer = config.cluster.accepted_copies > 0
-        yield judge_space(client.nodes(), status.chunks.copies_promised, copy_bytes, accepts_fewer=accepts_fewer)
-        yield _backup(client, status, config.upkeep.grace_s)
+        yield check_spare_space(client.nodes(), status.chunks.copies_promised, copy_bytes, accepts_fewer=accepts_fewer)
+        yield _check_backup(client, status, config.upkeep.grace_s)
         is_selling = bool(config.campay.mode or client.places().places)
-        yield from checks_terms.judge(client.site().settings, is_selling=is_selling)
+        yield from checks_terms.run_checks(client.site().settings, is_selling=is_selling)
 
 
-def _health(status: pb.SystemStatusResponse) -> Finding:
-    words = "; ".join(_message(each) for each in status.concerns if each.kind != KeyUnsaved.code)
+def _check_health(status: pb.SystemStatusResponse) -> DoctorFinding:
+    message = "; ".join(
+        _format_warning(warning) for warning in status.concerns if warning.kind != MasterKeyNotBackedUp.code
+    )
     advice = tr("Resolve the warnings shown by: cloudgrpc admin --status")
     if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
-        return wrong("cluster", words, advice)
-    if words:
-        return note("cluster", words, advice)
+        return wrong("cluster", message, advice)
+    if message:
+        return note("cluster", message, advice)
     return ok("cluster", tr("accepting files, with no warnings"))
 
 
-def _message(warning: pb.Concern) -> str:
-    concern = concern_to_translate(warning)
-    return f"{say(concern)} {advice_of(concern)}".rstrip() if concern else warning.message
+def _format_warning(warning: pb.Concern) -> str:
+    translated = decode_warning(warning)
+    return f"{translate(translated)} {translate_advice(translated)}".rstrip() if translated else warning.message
 
 
-def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool = False) -> Finding:
+def check_spare_space(
+    nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool = False
+) -> DoctorFinding:
     """Check whether all copies would still fit after losing the largest zone, so that repair could finish.
 
     `copies` is the number of copies of each chunk, and `copy_bytes` is the size of one copy of everything. A zone is a
@@ -142,47 +148,47 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, a
             tr("each chunk has only one copy, so losing a node means losing its chunks"),
             "" if accepts_fewer else advice,
         )
-    staying = [node for node in nodes if not (node.offline_since or node.draining_since)]
-    if len(staying) <= copies and accepts_fewer:
-        words = tr(
+    active = [node for node in nodes if not (node.offline_since or node.draining_since)]
+    if len(active) <= copies and accepts_fewer:
+        message = tr(
             "there's no spare node (nodes online: {online}); if a node fails, its copies can't be recreated until you "
             "replace it",
-            online=len(staying),
+            online=len(active),
         )
-        return note(SPACE, words)
-    if len(staying) <= copies:
-        words = trn(
+        return note(SPACE, message)
+    if len(active) <= copies:
+        message = trn(
             "you need {n} node to maintain {copies} copies if a node goes offline (nodes online: {online})",
             "you need {n} nodes to maintain {copies} copies if a node goes offline (nodes online: {online})",
             copies + 1,
             copies=copies,
-            online=len(staying),
+            online=len(active),
         )
-        return wrong(SPACE, words, tr("Add a node."))
-    return _judge_largest_loss(staying, copies, copy_bytes, accepts_fewer=accepts_fewer)
+        return wrong(SPACE, message, tr("Add a node."))
+    return _check_largest_loss(active, copies, copy_bytes, accepts_fewer=accepts_fewer)
 
 
-def _judge_largest_loss(
-    staying: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool
-) -> Finding:
+def _check_largest_loss(
+    active: Sequence[pb.NodeInfo], copies: int, copy_bytes: int, *, accepts_fewer: bool
+) -> DoctorFinding:
     # A node with `reason` set isn't accepting any more chunks.
-    sizes = {node.node_id: node.storage_used if node.reason else node.storage_capacity for node in staying}
+    sizes = {node.node_id: node.storage_used if node.reason else node.storage_capacity for node in active}
     zones = defaultdict[str, list[str]](list)
-    has_zones = len({node.failure_zone for node in staying}) > 1
-    for node in staying:
+    has_zones = len({node.failure_zone for node in active}) > 1
+    for node in active:
         zones[(has_zones and node.failure_zone) or node.node_id].append(node.node_id)
-    gone = max(zones.values(), key=lambda node_ids: (sum(map(sizes.__getitem__, node_ids)), node_ids))
-    largest = listed(gone)
-    left = [size for node_id, size in sizes.items() if node_id not in gone]
+    lost_ids = max(zones.values(), key=lambda node_ids: (sum(map(sizes.__getitem__, node_ids)), node_ids))
+    largest = format_name_list(lost_ids)
+    left = [size for node_id, size in sizes.items() if node_id not in lost_ids]
     copies_left = min(copies, len(left)) if accepts_fewer else copies
     # However large a node is, it only stores one copy of each chunk.
-    if (lacking := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
+    if (shortfall := copy_bytes * copies_left - sum(min(size, copy_bytes) for size in left)) > 0:
         return wrong(
             SPACE,
             tr(
                 "if you lost {name}, the remaining nodes would need another {size} to store all copies",
                 name=largest,
-                size=size_words(lacking),
+                size=size_words(shortfall),
             ),
             tr("Add a node."),
         )
@@ -194,12 +200,12 @@ def _judge_largest_loss(
                 name=largest,
             ),
         )
-    if len(gone) > 1:
+    if len(lost_ids) > 1:
         return ok(SPACE, tr("all copies would still fit without the largest zone ({name})", name=largest))
     return ok(SPACE, tr("all copies would still fit without the largest node ({name})", name=largest))
 
 
-def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> Finding:
+def _check_backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> DoctorFinding:
     """Check the age of the latest metadata backup, and whether it would survive the loss of this machine.
 
     Automatic backups are stored on the nodes, and `is_backup_elsewhere` means the latest is on a node on another
@@ -209,28 +215,32 @@ def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float
     # After the grace period, nodes may have deleted chunks that the backup refers to.
     hour = timedelta(hours=1)
     now = datetime.fromisoformat(status.asked_at)
-    limit = min(BACKUP_HOURS * hour, timedelta(seconds=grace_s))
-    on_nodes = now - datetime.fromisoformat(status.backup_made_at) if status.backup_made_at else limit
-    if on_nodes < limit and status.is_backup_elsewhere:
+    limit = min(MAX_BACKUP_AGE_HOURS * hour, timedelta(seconds=grace_s))
+    node_age = now - datetime.fromisoformat(status.backup_made_at) if status.backup_made_at else limit
+    if node_age < limit and status.is_backup_elsewhere:
         return ok(
             "backup",
             tr(
                 "the latest backup is {hours} hours old and is stored on another machine",
-                hours=f"{abs(on_nodes) / hour:.1f}",
+                hours=f"{abs(node_age) / hour:.1f}",
             ),
         )
-    events = client.events(Kinds(["backup.made"]), Start(since=(now - limit).isoformat()), stop_at_end=True)
-    age = min([on_nodes, *(now - datetime.fromisoformat(event.timestamp) for event in events)])
+    events = client.events(
+        EventSelection(["backup.made"]), EventStreamStart(since=(now - limit).isoformat()), stop_at_end=True
+    )
+    age = min([node_age, *(now - datetime.fromisoformat(event.timestamp) for event in events)])
     if age >= limit:
         return wrong(
             "backup",
             tr("no backups in the last {hours} hours", hours=f"{limit / hour:.3g}"),
             tr("Create a backup: cloudgrpc admin backups --now"),
         )
-    words = tr(
+    message = tr(
         "the latest backup is {hours} hours old, but could be lost if this machine fails",
         hours=f"{abs(age) / hour:.1f}",
     )
     return note(
-        "backup", words, tr("Add a node on another machine, or copy the file created by `admin backup` somewhere else.")
+        "backup",
+        message,
+        tr("Add a node on another machine, or copy the file created by `admin backup` somewhere else."),
     )

@@ -14,21 +14,21 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import Finding
+    from cloudgrpc.doctor.findings import DoctorFinding
 
 SETUP_FOLDER = Path("/etc/cloudgrpc")
 
 # Each command's marker file exists from its first change until it has started and checked the services.
-UNFINISHED = {"setup": SETUP_FOLDER / "unfinished-drive", "setup node": SETUP_FOLDER / "unfinished-node"}
+UNFINISHED_MARKERS = {"setup": SETUP_FOLDER / "unfinished-drive", "setup node": SETUP_FOLDER / "unfinished-node"}
 
 
-def look(_config: Config) -> Iterator[Finding]:
-    yield from _unfinished_runs()
+def run_checks(_config: Config) -> Iterator[DoctorFinding]:
+    yield from _check_unfinished_runs()
     if SETUP_FOLDER.is_dir():
-        yield from judge_fstab(FSTAB)
+        yield from check_fstab(FSTAB)
 
 
-def judge_fstab(path: Path) -> Iterator[Finding]:
+def check_fstab(path: Path) -> Iterator[DoctorFinding]:
     for line in find_invalid_lines(path):
         yield wrong(
             "setup",
@@ -44,9 +44,9 @@ def judge_fstab(path: Path) -> Iterator[Finding]:
         )
 
 
-def _unfinished_runs() -> Iterator[Finding]:
-    for command, record in UNFINISHED.items():
-        if os.path.lexists(record):
+def _check_unfinished_runs() -> Iterator[DoctorFinding]:
+    for command, marker in UNFINISHED_MARKERS.items():
+        if os.path.lexists(marker):
             yield wrong(
                 "setup",
                 tr("the last setup run hasn't finished"),

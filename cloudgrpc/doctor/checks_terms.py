@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 
 from cloudgrpc.admin import client as admin_client
-from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.doctor.findings import DoctorFinding, note, ok, wrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal.language import tr
 
 # The site settings required to complete the terms template.
-NEEDED = ("server_countries", "seller_name", "seller_address", "contact_email")
+REQUIRED_SETTINGS = ("server_countries", "seller_name", "seller_address", "contact_email")
 
 
-def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
+def run_checks(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[DoctorFinding]:
     """Yield one finding about the terms. Missing terms are only an error on a server that sells storage."""
     if site.terms_en or site.terms_fr or site.terms_translations:
         yield ok("terms", tr("users are asked to accept your custom terms"))
@@ -25,7 +25,7 @@ def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
             yield ok("terms", tr("no terms published"))
         return
 
-    missing = [name for name in NEEDED if not getattr(site, name)]
+    missing = [name for name in REQUIRED_SETTINGS if not getattr(site, name)]
     if not missing:
         yield note(
             "terms",
@@ -41,5 +41,5 @@ def judge(site: pb.SiteSettings, *, is_selling: bool) -> Iterator[Finding]:
         else tr("there are no terms for customers to accept")
     )
     options = " ".join(f"--{name.replace('_', '-')} …" for name in missing)
-    finding = wrong if is_selling else note
-    yield finding("terms", problem, tr("Run: cloudgrpc admin site set {options}", options=options))
+    make_finding = wrong if is_selling else note
+    yield make_finding("terms", problem, tr("Run: cloudgrpc admin site set {options}", options=options))

@@ -10,20 +10,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import placeholders
-from cloudgrpc.core.monitoring.concerns import SAVE_SECRETS
-from cloudgrpc.core.units import day
-from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
+from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
+from cloudgrpc.core.units import format_day
+from cloudgrpc.doctor.findings import DoctorFinding, failed, note, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
-from cloudgrpc.terminal.language import advice_of, say, tr
+from cloudgrpc.terminal.language import tr, translate, translate_advice
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.authority import DAY_S, KEY_FILE
-from cloudgrpc.trust.ca_bundle import authorities, issuer_among
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.identity import RESERVED, THE_GATEWAY, node_identity
+from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
+from cloudgrpc.trust.certificate_authority import DAY_S, KEY_FILE
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_NODE_IDS, node_identity
 from cloudgrpc.trust.secret_files import kept
-from cloudgrpc.trust.secrets import MASTER, NAMES, folder_of, is_generated
+from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
 from cloudgrpc.trust.secrets_backup import saved_fingerprints
 
 if TYPE_CHECKING:
@@ -34,22 +34,22 @@ if TYPE_CHECKING:
 SECRETS = "secrets"
 CERTIFICATES = "certificates"
 # Warning thresholds, in days before a CA expires. They're early because replacing a CA takes a while.
-SHORT_DAYS = 30
-LONG_DAYS = 365
+CA_ERROR_DAYS = 30
+CA_WARNING_DAYS = 365
 
 # The warning threshold, in days before an externally issued certificate expires.
-OWN_DAYS = 14
+EXPIRY_WARNING_DAYS = 14
 
 
-def look_at_secrets(config: Config) -> Iterator[Finding]:
+def check_secrets(config: Config) -> Iterator[DoctorFinding]:
     """Check that the gateway's secrets aren't placeholders, are private, and that the master key is backed up.
 
     `kept` reads the secrets without creating any, and raises if one is corrupt or readable by other users. Findings
     only show fingerprints.
     """
-    yield from _placeholders_in_settings(config)
-    if foreign := _foreign_folder(SECRETS, folder_of(config)):
-        yield foreign
+    yield from _check_placeholders(config)
+    if owner_finding := _check_folder_owner(SECRETS, secrets_folder(config)):
+        yield owner_finding
         return
     try:
         secrets = kept(config)
@@ -57,30 +57,34 @@ def look_at_secrets(config: Config) -> Iterator[Finding]:
     except CloudError as error:
         yield failed(SECRETS, error)
         return
-    there = [each for each in secrets if each.fingerprints]
-    if not there:
+    existing = [secret for secret in secrets if secret.fingerprints]
+    if not existing:
         yield note(
             SECRETS,
-            tr("none in {folder} yet; the gateway will create them when it first starts", folder=folder_of(config)),
+            tr(
+                "none in {folder} yet; the gateway will create them when it first starts", folder=secrets_folder(config)
+            ),
         )
         return
-    listing = ", ".join(f"{each.name} {'+'.join(each.fingerprints)}" for each in there)
+    listing = ", ".join(f"{secret.name} {'+'.join(secret.fingerprints)}" for secret in existing)
     yield ok(SECRETS, tr("{names} (not accessible to other users)", names=listing))
-    master = {fingerprint for each in there if each.name == NAMES[MASTER] for fingerprint in each.fingerprints}
+    master = {
+        fingerprint for secret in existing if secret.name == SECRET_NAMES[MASTER] for fingerprint in secret.fingerprints
+    }
     if is_generated(config, MASTER) and master - saved:
-        words = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
-        yield note(SECRETS, words, tr("Get a recovery code: {command}", command=SAVE_SECRETS))
+        message = tr("the only copy of the master key is on this machine; if it's lost, no files can be read")
+        yield note(SECRETS, message, tr("Get a recovery code: {command}", command=SAVE_SECRETS_COMMAND))
 
 
-def _placeholders_in_settings(config: Config) -> Iterator[Finding]:
+def _check_placeholders(config: Config) -> Iterator[DoctorFinding]:
     cluster_secrets = [*config.cluster.secret.splitlines(), *config.cluster.old_secrets]
-    for warning in placeholders.warnings(
+    for warning in placeholders.list_warnings(
         admin_key=config.admin.key, cluster_secrets=cluster_secrets, digest_key=config.gateway.digest_key
     ):
-        yield note(SECRETS, say(warning), advice_of(warning))
+        yield note(SECRETS, translate(warning), translate_advice(warning))
 
 
-def _foreign_folder(check: str, folder: Path) -> Finding | None:
+def _check_folder_owner(check: str, folder: Path) -> DoctorFinding | None:
     """Report a folder owned by another user, for example when root runs doctor for a service.
 
     The other checks must then be skipped. They would advise changing the owner, which would stop the service from
@@ -89,30 +93,30 @@ def _foreign_folder(check: str, folder: Path) -> Finding | None:
     # Another check also reads the folder, and will report the error.
     with contextlib.suppress(OSError):
         if (owner := folder.stat().st_uid) != os.geteuid():
-            words = tr(
+            message = tr(
                 "{folder} wasn't checked because it's owned by another user (uid {owner})", folder=folder, owner=owner
             )
-            return note(check, words, tr("Run doctor as the same user as the gateway or node."))
+            return note(check, message, tr("Run doctor as the same user as the gateway or node."))
     return None
 
 
-def look_at_certificates(config: Config) -> Iterator[Finding]:
+def check_certificates(config: Config) -> Iterator[DoctorFinding]:
     """Check the CAs, the gateway's and local nodes' certificates, and the client-facing certificate.
 
     If there's no certificates folder, check that plaintext is allowed instead. `KEY_FILE` is the CA's private key, so
     it only exists on a gateway's machine, where a missing certificate is created automatically.
     """
-    folder = config.data_folder / FOLDER
-    if foreign := _foreign_folder(CERTIFICATES, folder):
-        yield foreign
+    folder = config.data_folder / CERTS_FOLDER
+    if owner_finding := _check_folder_owner(CERTIFICATES, folder):
+        yield owner_finding
         return
     if not folder.is_dir():
         yield from _check_plaintext(config)
         return
-    names = sorted(path.stem for path in folder.glob("*.crt") if path.stem not in RESERVED)
+    names = sorted(path.stem for path in folder.glob("*.crt") if path.stem not in RESERVED_NODE_IDS)
     try:
-        yield from _authority(config)
-        for identity in [THE_GATEWAY, *map(node_identity, names)]:
+        yield from _check_authorities(config)
+        for identity in [GATEWAY_IDENTITY, *map(node_identity, names)]:
             credentials = Credentials.open(folder, identity)
             if credentials is not None:
                 yield _check_certificate(config, credentials)
@@ -125,7 +129,7 @@ def look_at_certificates(config: Config) -> Iterator[Finding]:
         yield failed(CERTIFICATES, error)
 
 
-def _check_plaintext(config: Config) -> Iterator[Finding]:
+def _check_plaintext(config: Config) -> Iterator[DoctorFinding]:
     """Check a cluster that has no certificates.
 
     Listening for other machines in plaintext without `allow_plaintext` is an error, because the gateway would refuse to
@@ -159,113 +163,115 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
         )
 
 
-def _authority(config: Config) -> Iterator[Finding]:
+def _check_authorities(config: Config) -> Iterator[DoctorFinding]:
     """Report when each of the cluster's certificate authorities expires. A node-only machine has none.
 
     There are several while a CA is being replaced, but only one of them signs new certificates.
     """
-    from cloudgrpc.trust.gateway_credentials import authority_of
+    from cloudgrpc.trust.gateway_credentials import open_authority
 
-    authority = authority_of(config)
-    for known in authority.known if authority else []:
-        days = (known.expires_at - time.time()) / DAY_S
-        words = tr(
+    authority = open_authority(config)
+    for ca in authority.trusted_cas if authority else []:
+        days = (ca.expires_at - time.time()) / DAY_S
+        message = tr(
             "certificate authority {authority_id} is valid until {day}",
-            authority_id=known.authority_id,
-            day=_day(known.expires_at),
+            authority_id=ca.authority_id,
+            day=_format_date(ca.expires_at),
         )
-        if days < SHORT_DAYS:
+        if days < CA_ERROR_DAYS:
             yield wrong(
                 CERTIFICATES,
-                words,
+                message,
                 tr("Replace the CA now. Run cloudgrpc certs ca add, then certs ca use, then certs ca remove."),
             )
-        elif days < LONG_DAYS:
+        elif days < CA_WARNING_DAYS:
             yield note(
                 CERTIFICATES,
-                words,
+                message,
                 tr(
                     "Replace the CA before it expires. Run cloudgrpc certs ca add, then certs ca use, then certs ca "
                     "remove."
                 ),
             )
-        elif known.signs:
+        elif ca.signs:
             yield ok(
                 CERTIFICATES,
                 tr(
                     "certificate authority {authority_id} is valid until {day} and is used to sign certificates",
-                    authority_id=known.authority_id,
-                    day=_day(known.expires_at),
+                    authority_id=ca.authority_id,
+                    day=_format_date(ca.expires_at),
                 ),
             )
         else:
-            yield ok(CERTIFICATES, words)
+            yield ok(CERTIFICATES, message)
 
 
-def _check_certificate(config: Config, credentials: Credentials) -> Finding:
+def _check_certificate(config: Config, credentials: Credentials) -> DoctorFinding:
     """Check a gateway or node certificate's issuer and dates, and that the gateway's covers its hostname.
 
     A gateway can only replace its own expired certificate if it has the CA's key (`KEY_FILE`). Nodes request a new one
     from the gateway.
     """
-    whose = credentials.identity.name
-    until = _day(credentials.expires_at)
-    is_gateway = credentials.identity == THE_GATEWAY
+    holder = credentials.identity.name
+    until = _format_date(credentials.expires_at)
+    is_gateway = credentials.identity == GATEWAY_IDENTITY
     now = time.time()
-    if fault := _distrust_reason(credentials, now):
-        return wrong(CERTIFICATES, fault, _replacement_advice(credentials))
-    is_authority_here = (config.data_folder / FOLDER / KEY_FILE).exists()
+    if reason := _distrust_reason(credentials, now):
+        return wrong(CERTIFICATES, reason, _replacement_advice(credentials))
+    has_ca_key = (config.data_folder / CERTS_FOLDER / KEY_FILE).exists()
     if credentials.expires_at <= now:
-        if is_gateway and is_authority_here:
+        if is_gateway and has_ca_key:
             advice = tr("Start the gateway to create a new certificate.")
         elif not is_gateway:
             advice = tr(
                 "Start the gateway and the node to renew the certificate. If the renewal is rejected, run: cloudgrpc "
                 "certs invite {holder}",
-                holder=whose,
+                holder=holder,
             )
         else:
             advice = _replacement_advice(credentials)
-        return wrong(CERTIFICATES, tr("the certificate for {holder} expired on {day}", holder=whose, day=until), advice)
+        return wrong(
+            CERTIFICATES, tr("the certificate for {holder} expired on {day}", holder=holder, day=until), advice
+        )
     if credentials.renew_at <= now:
         return note(
             CERTIFICATES,
-            tr("the certificate for {holder} is valid until {day} and is due for renewal", holder=whose, day=until),
+            tr("the certificate for {holder} is valid until {day} and is due for renewal", holder=holder, day=until),
             tr("The certificate will be renewed automatically as long as its gateway or node is running."),
         )
     host = config.gateway.host
     if is_gateway and not rpc.is_loopback(host) and host not in {"0.0.0.0", "::", *credentials.names}:
-        words = tr(
+        message = tr(
             "the gateway listens on {host}, but its certificate is only valid for {names}",
             names=", ".join(credentials.names),
             host=host,
         )
-        return wrong(CERTIFICATES, words, f"cloudgrpc certs init --name {host}")
-    return ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=whose, day=until))
+        return wrong(CERTIFICATES, message, f"cloudgrpc certs init --name {host}")
+    return ok(CERTIFICATES, tr("the certificate for {holder} is valid until {day}", holder=holder, day=until))
 
 
 def _distrust_reason(credentials: Credentials, now: float) -> str:
     """Return why other machines would reject the certificate, apart from expiry, or "" if they'd accept it."""
     from cryptography import x509
 
-    shown = x509.load_pem_x509_certificate(credentials.tls.certificate)
-    if issuer_among(shown, authorities(credentials.bundle)) is None:
+    certificate = x509.load_pem_x509_certificate(credentials.tls.certificate)
+    if find_issuer(certificate, parse_bundle(credentials.bundle)) is None:
         return tr(
             "the certificate for {holder} isn't signed by a certificate authority that this machine trusts",
             holder=credentials.identity.name,
         )
-    if (begins := shown.not_valid_before_utc.timestamp()) > now:
+    if (valid_from := certificate.not_valid_before_utc.timestamp()) > now:
         return tr(
             "the certificate for {holder} isn't valid before {day}: either this machine's clock is behind, or the "
             "issuer's clock was ahead",
             holder=credentials.identity.name,
-            day=_day(begins),
+            day=_format_date(valid_from),
         )
     return ""
 
 
 def _replacement_advice(credentials: Credentials) -> str:
-    if credentials.identity == THE_GATEWAY:
+    if credentials.identity == GATEWAY_IDENTITY:
         return tr("To create a new certificate, run this on the gateway's machine: cloudgrpc certs init")
     return tr(
         "Rejoin the cluster with a new code. To get one, run this on the gateway's machine: cloudgrpc certs invite "
@@ -274,7 +280,7 @@ def _replacement_advice(credentials: Credentials) -> str:
     )
 
 
-def _check_client_certificate(config: Config) -> Iterator[Finding]:
+def _check_client_certificate(config: Config) -> Iterator[DoctorFinding]:
     """Check the client-facing certificate, if one is configured. Otherwise clients see the same one as nodes.
 
     Raises: LocalFile, SettingsWrong.
@@ -289,7 +295,7 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
     # Read the key only to check that other users can't read it.
     _ = private_files.read(key)
     try:
-        shown = x509.load_pem_x509_certificates(pem or b"")[0]
+        certificate = x509.load_pem_x509_certificates(pem or b"")[0]
     except ValueError:
         yield wrong(
             CERTIFICATES,
@@ -297,32 +303,32 @@ def _check_client_certificate(config: Config) -> Iterator[Finding]:
             tr("Check [tls] certificate_file."),
         )
         return
-    until = shown.not_valid_after_utc.timestamp()
-    if fault := _unusable(path, key):
+    until = certificate.not_valid_after_utc.timestamp()
+    if reason := _key_pair_error(path, key):
         yield wrong(
             CERTIFICATES,
-            tr("{path} and {key}: {reason}", path=path, key=key, reason=fault),
+            tr("{path} and {key}: {reason}", path=path, key=key, reason=reason),
             tr("Check [tls] certificate_file and key_file."),
         )
         return
-    words = tr("the client-facing certificate {path} is valid until {day}", path=path, day=_day(until))
+    message = tr("the client-facing certificate {path} is valid until {day}", path=path, day=_format_date(until))
     if until <= time.time():
         yield wrong(
             CERTIFICATES,
-            tr("the client-facing certificate {path} expired on {day}", path=path, day=_day(until)),
+            tr("the client-facing certificate {path} expired on {day}", path=path, day=_format_date(until)),
             tr("Renew the certificate with its issuer."),
         )
-    elif until - time.time() < OWN_DAYS * DAY_S:
+    elif until - time.time() < EXPIRY_WARNING_DAYS * DAY_S:
         yield note(
             CERTIFICATES,
-            words,
+            message,
             tr("Renew the certificate with its issuer. The gateway will reload the file automatically."),
         )
     else:
-        yield ok(CERTIFICATES, words)
+        yield ok(CERTIFICATES, message)
 
 
-def _unusable(certificate: Path, key: Path) -> str:
+def _key_pair_error(certificate: Path, key: Path) -> str:
     try:
         ssl.create_default_context(ssl.Purpose.CLIENT_AUTH).load_cert_chain(certificate, key)
     except OSError as error:
@@ -331,5 +337,5 @@ def _unusable(certificate: Path, key: Path) -> str:
     return ""
 
 
-def _day(seconds: float) -> str:
-    return day(int(seconds * 1_000_000))
+def _format_date(seconds: float) -> str:
+    return format_day(int(seconds * 1_000_000))

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring.concerns import Concern, decoded
-from cloudgrpc.languages import ENGLISH, Message
-from cloudgrpc.terminal.language import advice_of, reader, say, tr
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, decode
+from cloudgrpc.languages import ENGLISH, TranslatableText
+from cloudgrpc.terminal.language import current_locale, tr, translate, translate_advice
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
@@ -19,40 +19,40 @@ if TYPE_CHECKING:
 # Scripts use a check's name as a key, while people see its translation. Labels of up to 13 characters keep the columns
 # aligned.
 LABELS = (
-    Message("app", context="label of a check"),
-    Message("backup", context="label of a check"),
-    Message("build", context="label of a check"),
-    Message("certificate", context="label of a check"),
-    Message("certificates", context="label of a check"),
-    Message("clock", context="label of a check"),
-    Message("cluster", context="label of a check"),
-    Message("copies", context="label of a check"),
-    Message("data folder", context="label of a check"),
-    Message("database", context="label of a check"),
-    Message("disk", context="label of a check"),
-    Message("forwarder", context="label of a check"),
-    Message("gateway", context="label of a check"),
-    Message("gateways", context="label of a check"),
-    Message("keys", context="label of a check"),
-    Message("machine", context="label of a check"),
-    Message("mail", context="label of a check"),
-    Message("memory", context="label of a check"),
-    Message("monitoring", context="label of a check"),
-    Message("node", context="label of a check"),
-    Message("open files", context="label of a check"),
-    Message("page", context="label of a check"),
-    Message("payment", context="label of a check"),
-    Message("payments", context="label of a check"),
-    Message("ports", context="label of a check"),
-    Message("previews", context="label of a check"),
-    Message("replica", context="label of a check"),
-    Message("restore", context="label of a check"),
-    Message("secrets", context="label of a check"),
-    Message("settings", context="label of a check"),
-    Message("setup", context="label of a check"),
-    Message("spare space", context="label of a check"),
-    Message("terms", context="label of a check"),
-    Message("webhook", context="label of a check"),
+    TranslatableText("app", context="label of a check"),
+    TranslatableText("backup", context="label of a check"),
+    TranslatableText("build", context="label of a check"),
+    TranslatableText("certificate", context="label of a check"),
+    TranslatableText("certificates", context="label of a check"),
+    TranslatableText("clock", context="label of a check"),
+    TranslatableText("cluster", context="label of a check"),
+    TranslatableText("copies", context="label of a check"),
+    TranslatableText("data folder", context="label of a check"),
+    TranslatableText("database", context="label of a check"),
+    TranslatableText("disk", context="label of a check"),
+    TranslatableText("forwarder", context="label of a check"),
+    TranslatableText("gateway", context="label of a check"),
+    TranslatableText("gateways", context="label of a check"),
+    TranslatableText("keys", context="label of a check"),
+    TranslatableText("machine", context="label of a check"),
+    TranslatableText("mail", context="label of a check"),
+    TranslatableText("memory", context="label of a check"),
+    TranslatableText("monitoring", context="label of a check"),
+    TranslatableText("node", context="label of a check"),
+    TranslatableText("open files", context="label of a check"),
+    TranslatableText("page", context="label of a check"),
+    TranslatableText("payment", context="label of a check"),
+    TranslatableText("payments", context="label of a check"),
+    TranslatableText("ports", context="label of a check"),
+    TranslatableText("previews", context="label of a check"),
+    TranslatableText("replica", context="label of a check"),
+    TranslatableText("restore", context="label of a check"),
+    TranslatableText("secrets", context="label of a check"),
+    TranslatableText("settings", context="label of a check"),
+    TranslatableText("setup", context="label of a check"),
+    TranslatableText("spare space", context="label of a check"),
+    TranslatableText("terms", context="label of a check"),
+    TranslatableText("webhook", context="label of a check"),
 )
 
 
@@ -65,7 +65,7 @@ class CheckStatus(StrEnum):
 
 
 @dataclass(frozen=True)
-class Finding:
+class DoctorFinding:
     """One result of a check. `check` names what was checked. `to_do` is advice, or "" if none is needed."""
 
     check: str
@@ -74,39 +74,43 @@ class Finding:
     to_do: str = ""
 
 
-def ok(check: str, words: str) -> Finding:
-    return Finding(check, CheckStatus.OK, words)
+def ok(check: str, words: str) -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.OK, words)
 
 
-def note(check: str, words: str, to_do: str = "") -> Finding:
-    return Finding(check, CheckStatus.NOTE, words, to_do)
+def note(check: str, words: str, to_do: str = "") -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.NOTE, words, to_do)
 
 
-def wrong(check: str, words: str, to_do: str) -> Finding:
-    return Finding(check, CheckStatus.WRONG, words, to_do)
+def wrong(check: str, words: str, to_do: str) -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.WRONG, words, to_do)
 
 
-def failed(check: str, error: CloudError) -> Finding:
-    return Finding(check, CheckStatus.WRONG, say(error), advice_of(error))
+def failed(check: str, error: CloudError) -> DoctorFinding:
+    return DoctorFinding(check, CheckStatus.WRONG, translate(error), translate_advice(error))
 
 
-def label_of(check: str) -> str:
+def check_label(check: str) -> str:
     return next((tr(label) for label in LABELS if label == check), check)
 
 
-def words_of_warning(warning: pb.Concern) -> tuple[str, str]:
+def describe_warning(warning: pb.Concern) -> tuple[str, str]:
     """Return the title and advice of a gateway warning."""
-    concern = concern_to_translate(warning)
-    return (say(concern), concern.full_advice(reader())) if concern else (warning.title, warning.advice)
+    translatable = decode_warning(warning)
+    return (
+        (translate(translatable), translatable.full_advice(current_locale()))
+        if translatable
+        else (warning.title, warning.advice)
+    )
 
 
-def concern_to_translate(warning: pb.Concern) -> Concern | None:
+def decode_warning(warning: pb.Concern) -> AdminWarning | None:
     """Rebuild a warning from its facts so that it can be translated.
 
     Return None if the gateway's English text can be used as it is, or if the warning's code is unknown.
     """
     coded = warning.diagnosis if warning.HasField("diagnosis") else warning.coded
-    return None if reader().language == ENGLISH else decoded(coded.code, coded.facts)
+    return None if current_locale().language == ENGLISH else decode(coded.code, coded.facts)
 
 
 def has_only_nodes(config: Config) -> bool:

@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.doctor.findings import CheckStatus, Finding, has_only_nodes, label_of, note, ok, wrong
+from cloudgrpc.doctor.findings import CheckStatus, DoctorFinding, check_label, has_only_nodes, note, ok, wrong
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.language import advice_of, say, tr, trn
+from cloudgrpc.terminal.language import tr, translate, translate_advice, trn
 from cloudgrpc.terminal.stream_table import terminal_width
 from cloudgrpc.text.reasons import system_reason
 
@@ -35,36 +35,36 @@ PATIENCE_S = 12.0
 # The module and function for each check, in output order. The module is imported in the check's thread, so that an
 # import error is reported like any other problem.
 CHECKS: dict[str, tuple[str, str]] = {
-    "setup": ("cloudgrpc.doctor.checks_setup", "look"),
-    "machine": ("cloudgrpc.doctor.checks_machine", "look"),
-    "data folder": ("cloudgrpc.doctor.checks_folder", "look"),
-    "database": ("cloudgrpc.doctor.checks_database", "look"),
-    "secrets": ("cloudgrpc.doctor.checks_trust", "look_at_secrets"),
-    "certificates": ("cloudgrpc.doctor.checks_trust", "look_at_certificates"),
-    "gateway": ("cloudgrpc.doctor.checks_ports", "look"),
-    "gateways": ("cloudgrpc.doctor.checks_public", "look_at_gateways"),
-    "page": ("cloudgrpc.doctor.checks_public", "look_at_home_page"),
-    "previews": ("cloudgrpc.doctor.checks_previews", "look"),
-    "mail": ("cloudgrpc.doctor.checks_integrations", "look_at_mail"),
-    "campay": ("cloudgrpc.doctor.checks_integrations", "look_at_campay"),
+    "setup": ("cloudgrpc.doctor.checks_setup", "run_checks"),
+    "machine": ("cloudgrpc.doctor.checks_machine", "run_checks"),
+    "data folder": ("cloudgrpc.doctor.checks_folder", "run_checks"),
+    "database": ("cloudgrpc.doctor.checks_database", "run_checks"),
+    "secrets": ("cloudgrpc.doctor.checks_trust", "check_secrets"),
+    "certificates": ("cloudgrpc.doctor.checks_trust", "check_certificates"),
+    "gateway": ("cloudgrpc.doctor.checks_ports", "run_checks"),
+    "gateways": ("cloudgrpc.doctor.checks_public", "check_gateways"),
+    "page": ("cloudgrpc.doctor.checks_public", "check_home_web_app"),
+    "previews": ("cloudgrpc.doctor.checks_previews", "run_checks"),
+    "mail": ("cloudgrpc.doctor.checks_integrations", "check_email"),
+    "campay": ("cloudgrpc.doctor.checks_integrations", "check_campay"),
 }
 PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
-    "tls": ("cloudgrpc.doctor.checks_public", "look_at_tls"),
-    "payments": ("cloudgrpc.doctor.checks_public", "look_at_payments"),
-    "webhook": ("cloudgrpc.doctor.checks_public", "look_at_webhook"),
-    "monitoring": ("cloudgrpc.doctor.checks_public", "look_at_monitoring"),
-    "keys": ("cloudgrpc.doctor.checks_recovery", "look_at_keys"),
-    "replica": ("cloudgrpc.doctor.checks_recovery", "look_at_replica"),
-    "cluster": ("cloudgrpc.doctor.checks_recovery", "look_at_cluster"),
-    "restore": ("cloudgrpc.doctor.restore_trial", "look"),
+    "tls": ("cloudgrpc.doctor.checks_public", "check_tls"),
+    "payments": ("cloudgrpc.doctor.checks_public", "check_payments"),
+    "webhook": ("cloudgrpc.doctor.checks_public", "check_webhook"),
+    "monitoring": ("cloudgrpc.doctor.checks_public", "check_monitoring"),
+    "keys": ("cloudgrpc.doctor.checks_recovery", "check_keys"),
+    "replica": ("cloudgrpc.doctor.checks_recovery", "check_replica"),
+    "cluster": ("cloudgrpc.doctor.checks_recovery", "check_cluster"),
+    "restore": ("cloudgrpc.doctor.restore_test", "run_checks"),
 }
-OF_NODES = ("setup", "machine", "data folder", "secrets", "certificates", "gateway")
+NODE_CHECKS = ("setup", "machine", "data folder", "secrets", "certificates", "gateway")
 
 # The column where descriptions start.
 MARGIN = 21
 
 # ANSI style codes.
-SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}
+STATUS_STYLES = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}
 
 
 def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
@@ -74,8 +74,8 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """
     # Silence gRPC's own logging, because doctor already reports why a connection failed.
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")
-    if args.trial:
-        return _run_trial(load, args)
+    if args.prepare_write_test:
+        return _run_smoke_test(load, args)
     return _run_checks(load, args)
 
 
@@ -83,51 +83,54 @@ def _run_checks(load: Callable[[list[str]], Config], args: argparse.Namespace) -
     """Run all checks and print the results. `--production` adds its own checks and a to-do list."""
     if args.webhook and not args.production:
         raise UsageWrong(reason=tr("--webhook requires --production"))
-    config, found = _settings(load, args)
+    config, results = _load_settings(load, args)
     if args.try_restore:
-        from cloudgrpc.doctor import restore_trial
+        from cloudgrpc.doctor import restore_test
 
         # The restore test has no timeout.
-        found.append(restore_trial.attempt(config, args.try_restore))
+        results.append(restore_test.try_restore(config, args.try_restore))
     if args.send_sms is not None:
-        from cloudgrpc.doctor import sms_trial
+        from cloudgrpc.doctor import sms_test
 
-        found.append(sms_trial.attempt(config, args.send_sms))
+        results.append(sms_test.send(config, args.send_sms))
     checks = _start_checks(config, args)
     deadline = time.monotonic() + PATIENCE_S
     if not args.json:
-        _show(found)
+        _print_findings(results)
     for check in checks:
         # Print results in the order of `CHECKS`, each as soon as that check and all earlier ones have finished.
-        findings = [_for_production(each) if args.production else each for each in check.findings(deadline)]
-        found += findings
+        findings = [
+            _apply_production_rules(finding) if args.production else finding
+            for finding in check.wait_for_findings(deadline)
+        ]
+        results += findings
         if not args.json:
-            _show(findings)
-    if checks and not any(each.check == "clock" for each in found):
+            _print_findings(findings)
+    if checks and not any(finding.check == "clock" for finding in results):
         unknown = [note("clock", tr("no other clock to compare with"), tr("Check the time with: date -u"))]
-        found += unknown
+        results += unknown
         if not args.json:
-            _show(unknown)
-    _sum_up(found, is_json=args.json, to_do=_left_to_do(found) if args.production else None)
+            _print_findings(unknown)
+    _print_summary(results, is_json=args.json, to_do=_build_to_do_list(results) if args.production else None)
     sys.stdout.flush()
-    code = Exit.FAILED if any(each.status is CheckStatus.WRONG for each in found) else Exit.OK
+    code = Exit.FAILED if any(finding.status is CheckStatus.WRONG for finding in results) else Exit.OK
     if any(check.is_running for check in checks):
         # A normal exit would wait for threads that are stuck, for example in a DNS lookup.
         os._exit(code)
     return code
 
 
-def _run_trial(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
+def _run_smoke_test(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """Run the smoke test (`--trial`), unless the settings are invalid. Raises: UsageWrong."""
-    from cloudgrpc.doctor.trial import steps
+    from cloudgrpc.doctor.live_test import steps
 
     if args.production or args.json or args.try_restore or args.webhook or args.send_sms is not None:
         raise UsageWrong(reason=tr("--trial can't be combined with another check or with --json"))
-    config, found = _settings(load, args)
-    _show(found)
-    if any(each.status is CheckStatus.WRONG for each in found):
+    config, results = _load_settings(load, args)
+    _print_findings(results)
+    if any(finding.status is CheckStatus.WRONG for finding in results):
         return Exit.FAILED
-    return steps.run(config, _show)
+    return steps.run(config, _print_findings)
 
 
 def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck]:
@@ -136,31 +139,31 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
     With only `--try-restore` or `--send-sms`, no checks are started. A machine that only runs storage nodes skips the
     checks for gateway services.
     """
-    is_trial = args.try_restore or args.send_sms
-    if is_trial and not args.production:
+    has_one_off_test = args.try_restore or args.send_sms
+    if has_one_off_test and not args.production:
         return []
     chosen = CHECKS | (PRODUCTION_CHECKS if args.production else {})
     if has_only_nodes(config):
-        chosen = {name: CHECKS[name] for name in OF_NODES}
+        chosen = {name: CHECKS[name] for name in NODE_CHECKS}
     return [
         RunningCheck(name, module, function, (config, args.webhook) if name == "webhook" else (config,))
         for name, (module, function) in chosen.items()
     ]
 
 
-def _for_production(finding: Finding) -> Finding:
+def _apply_production_rules(finding: DoctorFinding) -> DoctorFinding:
     """Treat missing email settings as a problem, because people can't sign in without email."""
     is_needed = (finding.check, finding.status) == ("mail", CheckStatus.NOTE)
     return wrong(finding.check, finding.words, finding.to_do) if is_needed else finding
 
 
-def _left_to_do(found: list[Finding]) -> list[Finding]:
+def _build_to_do_list(results: list[DoctorFinding]) -> list[DoctorFinding]:
     """Return one finding for each distinct piece of advice, with problems before notes."""
-    first: dict[str, Finding] = {}
-    for each in sorted(found, key=lambda each: each.status is not CheckStatus.WRONG):
-        if each.to_do or each.status is CheckStatus.WRONG:
-            first.setdefault(each.to_do or each.words, each)
-    return list(first.values())
+    by_advice: dict[str, DoctorFinding] = {}
+    for finding in sorted(results, key=lambda each: each.status is not CheckStatus.WRONG):
+        if finding.to_do or finding.status is CheckStatus.WRONG:
+            by_advice.setdefault(finding.to_do or finding.words, finding)
+    return list(by_advice.values())
 
 
 class RunningCheck:
@@ -168,7 +171,7 @@ class RunningCheck:
 
     def __init__(self, name: str, module: str, function: str, arguments: tuple[object, ...]) -> None:
         self._name = name
-        self._findings: list[Finding] = []
+        self._findings: list[DoctorFinding] = []
         self._thread = threading.Thread(
             target=self._run, args=(module, function, arguments), name=f"doctor-{name}", daemon=True
         )
@@ -178,7 +181,7 @@ class RunningCheck:
     def is_running(self) -> bool:
         return self._thread.is_alive()
 
-    def findings(self, deadline: float) -> list[Finding]:
+    def wait_for_findings(self, deadline: float) -> list[DoctorFinding]:
         """Return the check's findings, waiting for them until `deadline` (a monotonic time).
 
         If the check hasn't finished by then, the last finding reports the timeout.
@@ -204,72 +207,72 @@ class RunningCheck:
             for finding in getattr(importlib.import_module(module), function)(*arguments):
                 self._findings.append(finding)
         except CloudError as error:
-            self._give_up(say(error), advice_of(error))
+            self._record_failure(translate(error), translate_advice(error))
         except OSError as error:
-            reason = f"{error.filename or self._name}: {say(system_reason(error))}"
-            self._give_up(reason, tr("Run doctor as the same user as the gateway or node."))
+            reason = f"{error.filename or self._name}: {translate(system_reason(error))}"
+            self._record_failure(reason, tr("Run doctor as the same user as the gateway or node."))
         except Exception as error:  # noqa: BLE001 - a bug in one check must not hide the results of the others
             reason = f"{type(error).__name__}: {error}"
-            self._give_up(reason, tr("Please report this problem and include the output from doctor."))
+            self._record_failure(reason, tr("Please report this problem and include the output from doctor."))
 
-    def _give_up(self, reason: str, advice: str) -> None:
+    def _record_failure(self, reason: str, advice: str) -> None:
         self._findings.append(wrong(self._name, tr("couldn't be checked: {reason}", reason=reason), advice))
 
 
-def _settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> tuple[Config, list[Finding]]:
+def _load_settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> tuple[Config, list[DoctorFinding]]:
     """Load the settings and return them with the findings from validating them.
 
     If some settings are invalid, the other checks continue with the ones that could be read.
     """
-    faults: list[str] = []
+    errors: list[str] = []
     try:
-        config = load(faults)
+        config = load(errors)
     except Exception as error:  # noqa: BLE001 - any error, such as an unreadable file, becomes a result
         from cloudgrpc.config import Config
 
         config = Config()
-        faults.append(f"{type(error).__name__}: {error}")
+        errors.append(f"{type(error).__name__}: {error}")
     advice = tr("Nothing will start until you fix the settings. To see what each setting means, run: cloudgrpc config")
-    found = [wrong("settings", say(fault), advice if fault == faults[-1] else "") for fault in faults]
-    if not faults:
+    results = [wrong("settings", translate(problem), advice if problem == errors[-1] else "") for problem in errors]
+    if not errors:
         path = args.config or Path(os.environ.get("CLOUDGRPC_CONFIG", "config.toml"))
         if path.exists():
-            words = tr("loaded from {path}", path=path)
+            message = tr("loaded from {path}", path=path)
         else:
-            words = tr("{path} not found; using defaults and environment variables", path=path)
-        found.append(ok("settings", words))
-    return config, found
+            message = tr("{path} not found; using defaults and environment variables", path=path)
+        results.append(ok("settings", message))
+    return config, results
 
 
-def _show(findings: Iterable[Finding]) -> None:
-    for each in findings:
-        sign = render.styled(f"{each.status:<5}", SIGNS[each.status])
-        print(f"{sign}  {label_of(each.check):<13} {_folded(each.words)}")
-        if each.to_do:
-            print(f"{'':{MARGIN}}{render.styled(f'> {_folded(each.to_do, 2)}', render.DIM)}")
+def _print_findings(findings: Iterable[DoctorFinding]) -> None:
+    for finding in findings:
+        status = render.styled(f"{finding.status:<5}", STATUS_STYLES[finding.status])
+        print(f"{status}  {check_label(finding.check):<13} {_wrap(finding.words)}")
+        if finding.to_do:
+            print(f"{'':{MARGIN}}{render.styled(f'> {_wrap(finding.to_do, 2)}', render.DIM)}")
     sys.stdout.flush()
 
 
-def _folded(text: str, more: int = 0) -> str:
+def _wrap(text: str, extra_indent: int = 0) -> str:
     """Wrap text to the terminal width. Words are never split, so that commands can be copied."""
-    words = render.printable(text)
+    printable_text = render.printable(text)
     if not sys.stdout.isatty():
-        return words
-    columns = max(MARGIN + 20, terminal_width()) - MARGIN - more
-    lines = textwrap.wrap(words, columns, break_long_words=False, break_on_hyphens=False)
-    return f"\n{'':{MARGIN + more}}".join(lines)
+        return printable_text
+    columns = max(MARGIN + 20, terminal_width()) - MARGIN - extra_indent
+    lines = textwrap.wrap(printable_text, columns, break_long_words=False, break_on_hyphens=False)
+    return f"\n{'':{MARGIN + extra_indent}}".join(lines)
 
 
-def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None) -> None:
+def _print_summary(results: list[DoctorFinding], *, is_json: bool, to_do: list[DoctorFinding] | None) -> None:
     """Print the number of problems and notes, or the whole report if `is_json` is set.
 
     `to_do` is the final checklist for `--production`, or None without that flag.
     """
-    problems = sum(each.status is CheckStatus.WRONG for each in found)
-    notes = sum(each.status is CheckStatus.NOTE for each in found)
+    problems = sum(finding.status is CheckStatus.WRONG for finding in results)
+    notes = sum(finding.status is CheckStatus.NOTE for finding in results)
     if is_json:
-        facts = {"version": __version__, "wrong": problems, "notes": notes, "checks": list(_facts(found))}
-        render.print_json(facts if to_do is None else facts | {"to_do": list(_facts(to_do))})
+        report = {"version": __version__, "wrong": problems, "notes": notes, "checks": list(_findings_to_json(results))}
+        render.print_json(report if to_do is None else report | {"to_do": list(_findings_to_json(to_do))})
         return
     counts = [trn("{n} problem found", "{n} problems found", problems) if problems else tr("No problems found")]
     if notes:
@@ -277,12 +280,12 @@ def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None)
     print(f"\n{', '.join(counts)}.")
     if to_do is not None:
         print(tr("\nStill to do:") if to_do else tr("Nothing left to do."))
-        for each in to_do:
+        for finding in to_do:
             # Translators: How urgent a task is. Use at most 6 letters.
-            urgency = tr("must") if each.status is CheckStatus.WRONG else tr("should")
-            print(f"{urgency:<6} {label_of(each.check):<13} {_folded(each.to_do or each.words)}")
+            urgency = tr("must") if finding.status is CheckStatus.WRONG else tr("should")
+            print(f"{urgency:<6} {check_label(finding.check):<13} {_wrap(finding.to_do or finding.words)}")
 
 
-def _facts(found: list[Finding]) -> Iterator[dict[str, str]]:
-    for each in found:
-        yield {"check": each.check, "standing": str(each.status), "words": each.words, "to_do": each.to_do}
+def _findings_to_json(results: list[DoctorFinding]) -> Iterator[dict[str, str]]:
+    for finding in results:
+        yield {"check": finding.check, "standing": str(finding.status), "words": finding.words, "to_do": finding.to_do}

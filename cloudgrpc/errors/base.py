@@ -79,9 +79,9 @@ class CloudError(Entry, Exception):
 
         An `Entry` is included twice: as text, and as `NAME_coded` for translation.
         """
-        given = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
-        coded = {f"{name}_coded": fact.coded() for name, fact in given.items() if isinstance(fact, Entry)}
-        return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in given.items()} | coded
+        values = {name.rstrip("_"): fact for name in self.fact_names if (fact := vars(self).get(name)) is not None}
+        coded = {f"{name}_coded": fact.coded() for name, fact in values.items() if isinstance(fact, Entry)}
+        return {name: fact if isinstance(fact, int | float) else str(fact) for name, fact in values.items()} | coded
 
     @classmethod
     def told(cls, message: str, facts: dict[str, object] | None = None) -> Self:

@@ -18,7 +18,7 @@ class InvalidField(BadInput):
     hint = "Correct the value and try again."
     page_words = ("The server rejected the value for {field}[{reason_coded:if}: {reason}].",)
     field: str
-    # An entry from `core.faults`, or plain text for a mistake that only a program would make.
+    # An entry from `core.field_errors`, or plain text for a mistake that only a program would make.
     reason: Entry | str
 
 

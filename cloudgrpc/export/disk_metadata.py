@@ -14,28 +14,28 @@ from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.key_repair import BackupKeyRepair
 from cloudgrpc.actions.database.name_repair import rename_duplicates
 from cloudgrpc.errors import BackupUnreadable, ExportFailed
-from cloudgrpc.export.source import Gap
-from cloudgrpc.meta.export.snapshot import loaded
+from cloudgrpc.export.source import ChangeLogGap
+from cloudgrpc.meta.export.snapshot import open_backup
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
     from typing import BinaryIO
 
-    from cloudgrpc.actions.database.backup_reader import BackupReader, Found, StoredBackup
+    from cloudgrpc.actions.database.backup_reader import BackupReader, RestorePoint, RestorePointListing
     from cloudgrpc.actions.database.sealed_files import SealedFile
     from cloudgrpc.core.encryption.sealing import Keyring
-    from cloudgrpc.meta.export.snapshot import Snapshot
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot
 
 
 @dataclass
 class DiskMetadata:
     """Metadata loaded from the disks. `position` and `node_ids` come from the last file applied."""
 
-    snapshot: Snapshot
+    snapshot: ExportSnapshot
     position: str
     node_ids: list[str]
-    gaps: list[Gap] = field(default_factory=list)
+    gaps: list[ChangeLogGap] = field(default_factory=list)
     # True if a disk has backup pieces that are damaged or can't be decrypted with any key.
     has_suspects: bool = False
     repaired_keys: int = 0
@@ -50,17 +50,17 @@ class MetadataLoader:
         self._file = file
         self._open_snapshot = stack.enter_context(ExitStack())
         # The newest backup that is readable but has missing rows.
-        self._inconsistent: StoredBackup | None = None
+        self._inconsistent: RestorePoint | None = None
 
     async def load(self) -> DiskMetadata:
         """Load the most complete metadata available. Raises: ExportFailed, LocalFile, OSError."""
         first_search = await self._reader.find()
         # A merge that happens during the search looks like a gap, so search again.
-        found = await self._reader.find() if any(one.gap for one in first_search.backups) else first_search
-        found, backup, snapshot = await self._load_newest_intact(found)
+        search = await self._reader.find() if any(point.gap for point in first_search.backups) else first_search
+        search, backup, snapshot = await self._load_newest_intact(search)
 
         start = backup or self._inconsistent
-        later = [segment for segment in await self._list_log(found) if not start or segment.end > start.position]
+        later = [segment for segment in await self._list_log(search) if not start or segment.end > start.position]
         if backup and snapshot and not later:
             snapshot.made_at = backup.moment
             metadata = DiskMetadata(snapshot, backup.position, backup.manifest.node_ids)
@@ -68,43 +68,47 @@ class MetadataLoader:
             metadata = salvaged
         else:
             has_unreadable = bool(first_search.backups or first_search.unreadable or first_search.suspects)
-            raise ExportFailed(reason=no_backup_words(has_unreadable=has_unreadable))
+            raise ExportFailed(reason=no_backup_message(has_unreadable=has_unreadable))
 
         known_ends = [*first_search.unreadable]
         for newest in first_search.backups[:1]:
             known_ends += [newest.position, *(segment.end for segment in newest.after_gap)]
         if max(known_ends, default="") > metadata.position:
-            metadata.gaps.append(Gap(since_at=metadata.snapshot.made_at, until_at=None))
+            metadata.gaps.append(ChangeLogGap(since_at=metadata.snapshot.made_at, until_at=None))
         metadata.has_suspects = bool(first_search.suspects)
         metadata.repaired_keys = self._key_repair.repaired_count
         return metadata
 
-    async def _load_newest_intact(self, found: Found) -> tuple[Found, StoredBackup | None, Snapshot | None]:
+    async def _load_newest_intact(
+        self, search: RestorePointListing
+    ) -> tuple[RestorePointListing, RestorePoint | None, ExportSnapshot | None]:
         """Return the last search result, the newest readable and consistent restore point, and its snapshot.
 
         The search is repeated after each failed read. This finds a way around a damaged piece, and also finds the new
         segment if a running gateway has just merged the ones that disappeared.
         """
         failed: list[list[str]] = []
-        while backup := next((way for way in _ways(found) if _file_names(way) not in failed), None):
+        while backup := next(
+            (candidate for candidate in _iter_candidates(search) if _file_names(candidate) not in failed), None
+        ):
             failed.append(_file_names(backup))
             try:
                 snapshot = await self._load(self._reader.read(backup))
             except BackupUnreadable:
-                found = await self._reader.find()
+                search = await self._reader.find()
                 continue
             if snapshot.is_consistent():
-                return found, backup, snapshot
+                return search, backup, snapshot
             self._inconsistent = self._inconsistent or backup
-        return found, None, None
+        return search, None, None
 
-    async def _list_log(self, found: Found) -> list[SealedFile]:
+    async def _list_log(self, search: RestorePointListing) -> list[SealedFile]:
         """Return the segments up to the end of the log, oldest first, even if there are gaps between them."""
-        if found.backups:
-            return [*found.backups[0].segments, *found.backups[0].after_gap]
+        if search.backups:
+            return [*search.backups[0].segments, *search.backups[0].after_gap]
         return sorted((await self._reader.segments.find()).files, key=lambda segment: segment.end)
 
-    async def _salvage(self, start: StoredBackup | None, later: list[SealedFile]) -> DiskMetadata | None:
+    async def _salvage(self, start: RestorePoint | None, later: list[SealedFile]) -> DiskMetadata | None:
         """Apply every readable segment in `later` to the restore point, or to an empty state if there is none.
 
         Return None if nothing can be salvaged.
@@ -114,7 +118,7 @@ class MetadataLoader:
         skipped: list[SealedFile] = []
         segments = [*start.segments, *later] if start else later
         try:
-            snapshot = await self._load(self._reader.salvaged(segments, start.base if start else None, skipped))
+            snapshot = await self._load(self._reader.read_salvaged(segments, start.base if start else None, skipped))
         except BackupUnreadable:
             # The backup may have been written by a newer release, and the admin needs to know that.
             if len(skipped) < len(segments):
@@ -126,12 +130,12 @@ class MetadataLoader:
         last = start.files[-1] if start else None
         position = start.position if start else ""
         if start and start is self._inconsistent:
-            gaps.append(Gap(since_at=None, until_at=start.moment))
+            gaps.append(ChangeLogGap(since_at=None, until_at=start.moment))
         for segment in later:
             if segment in skipped:
                 continue
             if segment.start > position:
-                gaps.append(Gap(last.manifest.made_at if last else None, segment.manifest.made_at))
+                gaps.append(ChangeLogGap(last.manifest.made_at if last else None, segment.manifest.made_at))
             last = segment
             position = segment.end
         if last is None:
@@ -139,21 +143,21 @@ class MetadataLoader:
         snapshot.made_at = last.manifest.made_at
         return DiskMetadata(snapshot, position, last.manifest.node_ids, gaps)
 
-    async def _load(self, pieces: AsyncIterator[bytes]) -> Snapshot:
+    async def _load(self, pieces: AsyncIterator[bytes]) -> ExportSnapshot:
         """Load a backup, replacing the previously loaded one. Raises: BackupUnreadable."""
         self._open_snapshot.close()
-        await spool.receive(self._file, self._key_repair.repaired(pieces))
-        snapshot = self._open_snapshot.enter_context(loaded(self._file))
+        await spool.receive(self._file, self._key_repair.repair(pieces))
+        snapshot = self._open_snapshot.enter_context(open_backup(self._file))
         if not snapshot.has_duplicate_names():
             return snapshot
         # Rename files that have the same name, or one would overwrite the other.
         self._open_snapshot.close()
         with spool.opened(self._reader.folder) as renamed:
             await spool.receive(renamed, rename_duplicates(self._file))
-            return self._open_snapshot.enter_context(loaded(renamed))
+            return self._open_snapshot.enter_context(open_backup(renamed))
 
 
-def no_backup_words(*, has_unreadable: bool) -> str:
+def no_backup_message(*, has_unreadable: bool) -> str:
     if has_unreadable:
         return tr(
             "none of the backups on these disks can be opened with these keys; use this server's latest recovery code "
@@ -162,9 +166,9 @@ def no_backup_words(*, has_unreadable: bool) -> str:
     return tr("there's no metadata backup on these disks; add the server's other disks with --from")
 
 
-def _ways(found: Found) -> Iterator[StoredBackup]:
-    return (way for point in found.backups if not point.is_abandoned for way in point.ways)
+def _iter_candidates(search: RestorePointListing) -> Iterator[RestorePoint]:
+    return (candidate for point in search.backups if not point.is_abandoned for candidate in point.restore_paths)
 
 
-def _file_names(backup: StoredBackup) -> list[str]:
+def _file_names(backup: RestorePoint) -> list[str]:
     return [file.name for file in backup.files]

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import ExportNeedsSecrets
-from cloudgrpc.setup.kit_secrets import DriveSecrets, read_secrets
+from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets, read_secrets
 from cloudgrpc.terminal import recovery_kit
-from cloudgrpc.trust.secrets import DIGEST, MASTER, NO_KEYS, file_of, master_keys, shared_secret
+from cloudgrpc.trust.secrets import DIGEST, MASTER, NO_KEYS, master_keys, secret_path, shared_secret
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -16,14 +16,16 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config, Key
 
 
-def of_machine(config: Config) -> DriveSecrets:
+def from_machine(config: Config) -> RecoveryKitSecrets:
     """Read the gateway's secrets without creating any. Raises: ExportNeedsSecrets, SettingsWrong, LocalFile."""
-    if not _has(config, DIGEST):
+    if not _has_secret(config, DIGEST):
         raise ExportNeedsSecrets
-    return DriveSecrets(master_keys(config) if _has(config, MASTER) else NO_KEYS, shared_secret(config, DIGEST))
+    return RecoveryKitSecrets(
+        master_keys(config) if _has_secret(config, MASTER) else NO_KEYS, shared_secret(config, DIGEST)
+    )
 
 
-def of_kit(kit: Path | None, node_folders: Sequence[Path]) -> DriveSecrets:
+def from_recovery_kit(kit: Path | None, node_folders: Sequence[Path]) -> RecoveryKitSecrets:
     """Read the secrets from a recovery kit file, or from the sealed kit in the nodes' folders.
 
     For a sealed kit, prompt for the recovery code. Raises: the same as `open_kit`.
@@ -31,6 +33,6 @@ def of_kit(kit: Path | None, node_folders: Sequence[Path]) -> DriveSecrets:
     return read_secrets(recovery_kit.open_kit(kit) if kit else recovery_kit.open_newest(node_folders))
 
 
-def _has(config: Config, secret: Key) -> bool:
-    path = file_of(config, secret)
+def _has_secret(config: Config, secret: Key) -> bool:
+    path = secret_path(config, secret)
     return path is None or path.exists()

@@ -16,17 +16,17 @@ from cloudgrpc.system.files import config_folder
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import private_files
 
-RECORD = "export-disks.json"
+MOUNT_POINTS_FILE = "export-disks.json"
 
 # Disks and network shares of these types will be read by Windows, even though Linux may allow more file names on them.
-WINDOWS_TYPES = disks.FOREIGN_TYPES | {"cifs", "smb3"}
+WINDOWS_TYPES = disks.NON_LINUX_TYPES | {"cifs", "smb3"}
 
 
 def check_mounted(folder: Path) -> None:
     """Raise ExportFailed if the folder's disk isn't mounted or its parent folder doesn't exist."""
-    absent = [point for point in _remembered() if folder.is_relative_to(point) and not os.path.ismount(point)]
+    unmounted = [point for point in _load_mount_points() if folder.is_relative_to(point) and not os.path.ismount(point)]
     expected = disks.missing_mount(folder) if disks.MOUNTS.exists() else None
-    if point := next(iter(absent), expected):
+    if point := next(iter(unmounted), expected):
         raise ExportFailed(
             reason=tr("no disk is mounted at {mount_point}; mount it, or choose a different folder", mount_point=point)
         )
@@ -39,11 +39,11 @@ def check_mounted(folder: Path) -> None:
 def remember(folder: Path) -> None:
     """Record the folder's mount point, if the user has a writable home directory."""
     point = next(path for path in (folder, *folder.parents) if os.path.ismount(path))
-    points = _remembered()
+    points = _load_mount_points()
     if point != Path(folder.anchor) and str(point) not in points:
         with suppress(OSError, LocalFile):
             config_folder().mkdir(mode=0o700, parents=True, exist_ok=True)
-            private_files.write(config_folder() / RECORD, json.dumps([*points, str(point)]).encode())
+            private_files.write(config_folder() / MOUNT_POINTS_FILE, json.dumps([*points, str(point)]).encode())
 
 
 def describe_disk(folder: Path) -> list[str]:
@@ -52,22 +52,22 @@ def describe_disk(folder: Path) -> list[str]:
         return []
     if is_on_system_disk(folder):
         return [tr("Warning: {folder} is on the system disk. To use another disk, mount it first.", folder=folder)]
-    mount = disks.mount_of(folder)
+    mount = disks.find_mount(folder)
     return [
         tr("The export will be saved to disk {device}, mounted at {folder}.", device=mount.source, folder=mount.point)
     ]
 
 
 def is_on_system_disk(folder: Path) -> bool:
-    return disks.MOUNTS.exists() and disks.is_on_system_disk(disks.mount_of(folder))
+    return disks.MOUNTS.exists() and disks.is_on_system_disk(disks.find_mount(folder))
 
 
 def is_for_windows(folder: Path) -> bool:
-    return disks.MOUNTS.exists() and disks.mount_of(folder).kind in WINDOWS_TYPES
+    return disks.MOUNTS.exists() and disks.find_mount(folder).kind in WINDOWS_TYPES
 
 
-def _remembered() -> list[str]:
+def _load_mount_points() -> list[str]:
     try:
-        return [str(point) for point in json.loads((config_folder() / RECORD).read_bytes())]
+        return [str(point) for point in json.loads((config_folder() / MOUNT_POINTS_FILE).read_bytes())]
     except (OSError, ValueError, TypeError):
         return []

@@ -14,10 +14,10 @@ from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.core.encryption.sealing import Keyring
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, DiskFailed, ExportFailed
 from cloudgrpc.export import report
-from cloudgrpc.export.disk_metadata import MetadataLoader, no_backup_words
-from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE
+from cloudgrpc.export.disk_metadata import MetadataLoader, no_backup_message
+from cloudgrpc.export.target import EARLIER, INCOMPLETE, STATE_FOLDER
 from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.terminal.language import listed, tr, trn
+from cloudgrpc.terminal.language import format_name_list, tr, trn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator, Sequence
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.export.source import ChunkRequest, ChunkResult, Gap
-    from cloudgrpc.meta.export.snapshot import Owner, Snapshot
-    from cloudgrpc.setup.kit_secrets import DriveSecrets
+    from cloudgrpc.export.source import ChangeLogGap, ChunkRequest, ChunkResult
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
+    from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets
 
 PREFIX = "node_storage_"
 
@@ -41,20 +41,20 @@ def find_folders(places: Sequence[Path], warn: Callable[[str], None]) -> list[Pa
     Raises: ExportFailed if a path has no readable node folder.
     """
     folders = []
-    for place in places:
-        closed: list[Path] = []
-        found = list(_folders_below(place.resolve(strict=True), MAX_DEPTH, closed))
-        closed_nodes = [folder for folder in closed if folder.name.startswith(PREFIX)]
-        if not found:
-            raise ExportFailed(reason=_no_folder_words(place, closed_nodes or closed))
-        for folder in closed_nodes:
+    for root in places:
+        unreadable: list[Path] = []
+        node_folders = list(_walk_node_folders(root.resolve(strict=True), MAX_DEPTH, unreadable))
+        unreadable_nodes = [folder for folder in unreadable if folder.name.startswith(PREFIX)]
+        if not node_folders:
+            raise ExportFailed(reason=_no_folder_message(root, unreadable_nodes or unreadable))
+        for folder in unreadable_nodes:
             warn(
                 tr(
                     "Warning: {folder} was skipped because only its owner can read it. Run the command with sudo.",
                     folder=folder,
                 )
             )
-        folders += found
+        folders += node_folders
     return list(dict.fromkeys(folders))
 
 
@@ -63,49 +63,49 @@ def is_node_folder(folder: Path) -> bool:
     return folder.name.startswith(PREFIX) or all(os.path.lexists(folder / name) for name in ("identity.json", "ff"))
 
 
-def _folders_below(folder: Path, depth: int, closed: list[Path]) -> Iterator[Path]:
-    """Yield node folders, and append any folders that this user isn't allowed to read to `closed`."""
+def _walk_node_folders(folder: Path, depth: int, unreadable: list[Path]) -> Iterator[Path]:
+    """Yield node folders, and append any folders that this user isn't allowed to read to `unreadable`."""
     try:
         with os.scandir(folder) as listing:
             entries = {entry.name: entry for entry in listing}
     except OSError as error:
         if isinstance(error, PermissionError):
-            closed.append(folder)
+            unreadable.append(folder)
         return
     if entries and is_node_folder(folder):
         yield folder
     elif depth:
         for name, entry in sorted(entries.items()):
-            is_exported = STATE in entries and ("@" in name or name in {EARLIER, INCOMPLETE})
+            is_exported = STATE_FOLDER in entries and ("@" in name or name in {EARLIER, INCOMPLETE})
             # In a data folder, a node on another disk appears as a symlink.
-            may_hold_node = name.startswith(PREFIX) or entry.is_dir(follow_symlinks=False)
-            if may_hold_node and not is_exported:
-                yield from _folders_below(Path(os.path.realpath(entry.path)), depth - 1, closed)
+            may_contain_node = name.startswith(PREFIX) or entry.is_dir(follow_symlinks=False)
+            if may_contain_node and not is_exported:
+                yield from _walk_node_folders(Path(os.path.realpath(entry.path)), depth - 1, unreadable)
 
 
 class NodeDisks:
     """A Source that reads a server's disks. Raises: ExportFailed if they all belong to another installation."""
 
-    def __init__(self, folders: Sequence[Path], secrets: DriveSecrets, scratch_folder: Path) -> None:
+    def __init__(self, folders: Sequence[Path], secrets: RecoveryKitSecrets, scratch_folder: Path) -> None:
         self.master_keys = secrets.master_keys
         self.warnings: list[str] = []
-        self.gaps: list[Gap] = []
+        self.gaps: list[ChangeLogGap] = []
         self.nodes_missing: list[str] = []
         self._scratch_folder = scratch_folder
         own_folders = choose_own_folders(folders, secrets, note=self.warnings.append)
         if not own_folders:
-            raise ExportFailed(reason=no_backup_words(has_unreadable=True))
+            raise ExportFailed(reason=no_backup_message(has_unreadable=True))
         self._readers = [FolderReader(folder) for folder in own_folders]
         self._backup_keys = secrets.backup_keys
 
-    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
-        reader = BackupReader(self._stores, lambda: self._backup_keys, self._scratch_folder)
+    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> ExportSnapshot:
+        reader = BackupReader(self._get_stores, lambda: self._backup_keys, self._scratch_folder)
         keyring = Keyring(self.master_keys.keys, self.master_keys.current)
         metadata = asyncio.run(MetadataLoader(reader, keyring, file, stack).load())
         self.gaps = metadata.gaps
         if metadata.gaps or metadata.has_suspects:
-            self.warnings.append(_outdated_words())
-        self.warnings += map(report.gap_line, metadata.gaps)
+            self.warnings.append(_outdated_warning())
+        self.warnings += map(report.describe_gap, metadata.gaps)
         if metadata.repaired_keys:
             self.warnings.append(
                 trn(
@@ -114,17 +114,17 @@ class NodeDisks:
                     metadata.repaired_keys,
                 )
             )
-        self._note_missing_nodes(metadata.node_ids)
+        self._warn_about_missing_nodes(metadata.node_ids)
         return metadata.snapshot
 
-    def announce(self, owners: Sequence[Owner]) -> None:
+    def announce(self, owners: Sequence[SnapshotAccount]) -> None:
         """Do nothing, because there's no gateway to notify anyone."""
 
     def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
         for request in requests:
-            yield self._first_intact(request)
+            yield self._read_intact_copy(request)
 
-    def _first_intact(self, request: ChunkRequest) -> ChunkResult:
+    def _read_intact_copy(self, request: ChunkRequest) -> ChunkResult:
         """Try every folder, because a repair may have moved the chunk since the backup."""
         error_code = ChunkMissing.code
         for reader in self._readers:
@@ -136,42 +136,42 @@ class NodeDisks:
                 error_code = ChunkCorrupt.code
         return error_code
 
-    async def _stores(self) -> Sequence[ChunkStore]:
+    async def _get_stores(self) -> Sequence[ChunkStore]:
         # The backup reader never calls the write methods.
         return cast("Sequence[ChunkStore]", self._readers)
 
-    def _note_missing_nodes(self, node_ids: Sequence[str]) -> None:
+    def _warn_about_missing_nodes(self, node_ids: Sequence[str]) -> None:
         """Warn about cluster nodes that weren't read.
 
         A disk has no way of knowing that it was unplugged while the other nodes kept running.
         """
-        self.nodes_missing = sorted(set(node_ids) - set(map(_node_id_of, self._readers)))
+        self.nodes_missing = sorted(set(node_ids) - set(map(_get_node_id, self._readers)))
         if self.nodes_missing:
             self.warnings.append(
                 tr(
                     "Warning: the server had other disks that may contain more recent changes: {nodes}. If you still "
                     "have them, add them with --from.",
-                    nodes=listed(self.nodes_missing),
+                    nodes=format_name_list(self.nodes_missing),
                 )
             )
 
 
-def _node_id_of(reader: FolderReader) -> str:
+def _get_node_id(reader: FolderReader) -> str:
     identity = reader.identity()
     return identity.node_id if identity else Path(reader.name).name.removeprefix(PREFIX)
 
 
-def _no_folder_words(place: Path, closed: Sequence[Path]) -> str:
-    if closed:
-        return tr("only the owner of {folder} can read it; run the command with sudo", folder=closed[0])
+def _no_folder_message(root: Path, unreadable: Sequence[Path]) -> str:
+    if unreadable:
+        return tr("only the owner of {folder} can read it; run the command with sudo", folder=unreadable[0])
     return tr(
         "no {prefix}… folder was found in {place}; mount the disk, or specify a different folder",
-        place=place,
+        place=root,
         prefix=PREFIX,
     )
 
 
-def _outdated_words() -> str:
+def _outdated_warning() -> str:
     return tr(
         "Warning: some of the metadata on these disks is missing, damaged or encrypted with a different key, so "
         "recent changes may be missing. Add the other disks with --from, and use the latest recovery code or recovery "

@@ -10,31 +10,31 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import names_in
+from cloudgrpc.client.transfers.disk_names import list_names
 from cloudgrpc.core.files.exported_account import SUFFIX
-from cloudgrpc.export.comparing import holds_content, stamp_of
+from cloudgrpc.export.file_comparison import change_token, has_same_content
 from cloudgrpc.export.target import PARTIAL
-from cloudgrpc.meta.export.snapshot import Action, Task
-from cloudgrpc.terminal.language import reader, tr
+from cloudgrpc.meta.export.snapshot import ExportAction, ExportTask
+from cloudgrpc.terminal.language import current_locale, tr
 from cloudgrpc.terminal.terminal import ProgressLine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from cloudgrpc.export.source import ContentKeys
-    from cloudgrpc.export.target import Target
-    from cloudgrpc.meta.export.index import Index
-    from cloudgrpc.meta.export.snapshot import Owner, Snapshot
+    from cloudgrpc.export.target import ExportTarget
+    from cloudgrpc.meta.export.index import ExportIndex
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
 
 # The approximate space that a file uses in the index and in its folder's listing.
 OVERHEAD_BYTES = 512
 
 
 @dataclass
-class Plan:
+class ExportPlan:
     """The totals for an export. A task is a file that must be written, moved or have its timestamp set."""
 
-    folders: dict[Owner, str]
+    folders: dict[SnapshotAccount, str]
     free_bytes: int
     needed_bytes: int = 0
     files: int = 0
@@ -54,69 +54,69 @@ class Plan:
         return self.needed_bytes <= self.free_bytes
 
 
-class Planner:
-    def __init__(self, snapshot: Snapshot, target: Target, index: Index, keys: ContentKeys) -> None:
+class ExportPlanner:
+    def __init__(self, snapshot: ExportSnapshot, target: ExportTarget, index: ExportIndex, keys: ContentKeys) -> None:
         self._snapshot = snapshot
         self._target = target
         self._index = index
         self._keys = keys
         self._progress = ProgressLine()
-        self._plan = Plan(folders={}, free_bytes=target.free_bytes())
+        self._plan = ExportPlan(folders={}, free_bytes=target.free_bytes())
 
-    def plan(self, owners: Sequence[Owner]) -> Plan:
+    def plan(self, owners: Sequence[SnapshotAccount]) -> ExportPlan:
         """Plan the export of these accounts. Raises: OSError."""
-        folders = self._account_folders()
+        folders = self._name_account_folders()
         for owner in owners:
             self._plan.folders[owner] = folders[owner]
             self._plan_account(owner, folders[owner])
         self._progress.end()
 
-        present = set(names_in(self._target.root))
-        exported = {name for name in present if "@" in name and name + SUFFIX in present}
+        existing = set(list_names(self._target.root))
+        exported = {name for name in existing if "@" in name and name + SUFFIX in existing}
         self._plan.former_accounts = sorted(exported - set(folders.values()))
         self._plan.needed_bytes = max(0, self._plan.needed_bytes - self._partial_bytes())
         return self._plan
 
-    def _account_folders(self) -> dict[Owner, str]:
+    def _name_account_folders(self) -> dict[SnapshotAccount, str]:
         """Choose a folder name for every account that doesn't collide with another account's JSON file."""
         rules = replace(self._target.rules, max_bytes=self._target.rules.max_bytes - len(SUFFIX))
         names = {}
         for owner in self._snapshot.owners():
             names[owner] = f"{owner.email}_" if owner.email.endswith(SUFFIX) else owner.email
-        substitutes = rules.substitutes(list(names.values()))
+        substitutes = rules.choose_substitutes(list(names.values()))
         return {owner: substitutes.get(name, name) for owner, name in names.items()}
 
-    def _plan_account(self, owner: Owner, top: str) -> None:
-        exists = self._target.has_folder(top)
-        if not exists and self._target.state_of(top):
-            self._add_obsolete(top)
-        pending = [(owner.root_id, top, exists)]
+    def _plan_account(self, owner: SnapshotAccount, account_folder: str) -> None:
+        exists = self._target.has_folder(account_folder)
+        if not exists and self._target.stat_entry(account_folder):
+            self._add_obsolete(account_folder)
+        pending = [(owner.root_id, account_folder, exists)]
         while pending:
             folder_id, path, exists = pending.pop()
             if not exists:
                 self._plan.needed_bytes += self._target.block_bytes
-            for task, state in self._children(owner, folder_id, path, exists=exists):
-                self._snapshot.note_place(task)
+            for task, state in self._match_children(owner, folder_id, path, exists=exists):
+                self._snapshot.record_path(task)
                 if task.entry.version_id:
                     self._plan_file(task, state)
                 else:
-                    self._snapshot.add_task(Action.FOLDER, task)
+                    self._snapshot.add_task(ExportAction.FOLDER, task)
                     pending.append((task.entry.entry_id, task.path, state is not None))
 
-    def _children(
-        self, owner: Owner, folder_id: str, path: str, *, exists: bool
-    ) -> Iterator[tuple[Task, os.stat_result | None]]:
+    def _match_children(
+        self, owner: SnapshotAccount, folder_id: str, path: str, *, exists: bool
+    ) -> Iterator[tuple[ExportTask, os.stat_result | None]]:
         """Yield a task for each entry in a folder, with the stat result of its counterpart on disk.
 
         Anything else in the folder on disk is marked as obsolete.
         """
-        substitutes = self._target.rules.substitutes(self._snapshot.names_in(folder_id))
+        substitutes = self._target.rules.choose_substitutes(self._snapshot.list_names(folder_id))
         self._plan.renamed += len(substitutes)
         self._show_progress()
         with ExitStack() as stack:
             folder = stack.enter_context(self._target.folder(path)) if exists else None
-            unmatched = set(names_in(folder)) if folder else set()
-            for entry in self._snapshot.entries_in(folder_id):
+            unmatched = set(list_names(folder)) if folder else set()
+            for entry in self._snapshot.iter_entries(folder_id):
                 name = substitutes.get(entry.name, entry.name)
                 state = os.lstat(f"{folder}/{name}") if name in unmatched else None
                 is_folder = not entry.version_id
@@ -124,29 +124,29 @@ class Planner:
                     unmatched.remove(name)
                 else:
                     state = None
-                yield Task(f"{path}/{name}", owner.account_id, entry), state
+                yield ExportTask(f"{path}/{name}", owner.account_id, entry), state
         for name in unmatched:
             self._add_obsolete(f"{path}/{name}")
 
-    def _plan_file(self, task: Task, state: os.stat_result | None) -> None:
+    def _plan_file(self, task: ExportTask, state: os.stat_result | None) -> None:
         plan = self._plan
         file = task.entry
         plan.files += 1
         plan.size_bytes += file.size_bytes
         indexed = self._index.find(file.version_id)
-        if state and indexed and (indexed.path, indexed.stamp) == (task.path, stamp_of(file, state)):
+        if state and indexed and (indexed.path, indexed.stamp) == (task.path, change_token(file, state)):
             return
 
         former_path = ""
-        if state and holds_content(self._target, task.path, task, self._keys):
+        if state and has_same_content(self._target, task.path, task, self._keys):
             former_path = task.path
             self._show_progress()
-        elif indexed and indexed.path != task.path and self._target.state_of(indexed.path):
+        elif indexed and indexed.path != task.path and self._target.stat_entry(indexed.path):
             # The folder for a former email address is left untouched, so a file can only be moved instead of rewritten
             # within the same account folder.
             is_same_folder = indexed.path.partition("/")[0] == task.path.partition("/")[0]
             former_path = indexed.path if is_same_folder else ""
-        self._snapshot.add_task(Action.FILE, task._replace(former_path=former_path))
+        self._snapshot.add_task(ExportAction.FILE, task._replace(former_path=former_path))
         plan.tasks += 1
         plan.task_bytes += file.size_bytes
         if not former_path:
@@ -166,5 +166,5 @@ class Planner:
         return 0
 
     def _show_progress(self) -> None:
-        count = reader().number(self._plan.files)
-        self._progress.tell(tr("Files compared: {count}", count=count))
+        count = current_locale().number(self._plan.files)
+        self._progress.update(tr("Files compared: {count}", count=count))

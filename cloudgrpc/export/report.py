@@ -8,33 +8,33 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, KeyDamaged, LocalFile, MasterKeyMissing
-from cloudgrpc.terminal.language import listed, reader, say, size_words, tr
+from cloudgrpc.terminal.language import current_locale, format_name_list, size_words, tr, translate
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.export.applying import Outcome
-    from cloudgrpc.export.planning import Plan
-    from cloudgrpc.export.source import Gap, Source
-    from cloudgrpc.export.writing import Failure
+    from cloudgrpc.export.file_writer import ExportFailure
+    from cloudgrpc.export.planning import ExportPlan
+    from cloudgrpc.export.source import ChangeLogGap, ExportSource
+    from cloudgrpc.export.task_runner import ExportResult
 
 
-def plan_lines(plan: Plan, folder: Path, moment: int) -> Iterator[str]:
-    when = reader().minute(moment)
+def format_plan(plan: ExportPlan, folder: Path, moment: int) -> Iterator[str]:
+    when = current_locale().minute(moment)
     yield tr("Server contents as of {time}:", time=when)
-    accounts = reader().number(len(plan.folders))
+    accounts = current_locale().number(len(plan.folders))
     yield tr("  Accounts: {accounts}", accounts=accounts)
-    stored = _amount(plan.files, plan.size_bytes)
+    stored = _format_count_and_size(plan.files, plan.size_bytes)
     yield tr("  Files: {stored}", stored=stored)
-    new = _amount(plan.files_to_write, plan.bytes_to_write)
+    new = _format_count_and_size(plan.files_to_write, plan.bytes_to_write)
     yield tr("  To write: {new}", new=new)
     if plan.obsolete:
-        count = reader().number(plan.obsolete)
+        count = current_locale().number(plan.obsolete)
         yield tr("  Moved or deleted since the last export: {count}", count=count)
     if plan.renamed:
-        count = reader().number(plan.renamed)
+        count = current_locale().number(plan.renamed)
         yield tr("  Renamed for compatibility with this disk: {count}", count=count)
     for name in plan.former_accounts:
         yield tr(
@@ -47,7 +47,7 @@ def plan_lines(plan: Plan, folder: Path, moment: int) -> Iterator[str]:
     yield tr("The export isn't encrypted. Anyone who has the disk can read every file.")
 
 
-def shortage(plan: Plan, folder: Path) -> str:
+def describe_low_space(plan: ExportPlan, folder: Path) -> str:
     needed = size_words(plan.needed_bytes)
     free = size_words(plan.free_bytes)
     return tr(
@@ -59,7 +59,7 @@ def shortage(plan: Plan, folder: Path) -> str:
     )
 
 
-def disk_fault(error: OSError | LocalFile, folder: Path) -> str:
+def describe_disk_error(error: OSError | LocalFile, folder: Path) -> str:
     """Describe an error on the target disk. The error's own path isn't used, as it only names a descriptor."""
     cause = error if isinstance(error, OSError) else error.__cause__
     if isinstance(cause, OSError) and cause.errno in {errno.ENOSPC, errno.EDQUOT}:
@@ -68,15 +68,15 @@ def disk_fault(error: OSError | LocalFile, folder: Path) -> str:
     return tr("couldn't write to {folder}: {reason}; check the disk", folder=folder, reason=reason)
 
 
-def no_gateway(address: str) -> str:
+def describe_unreachable_gateway(address: str) -> str:
     return tr(
         "the gateway at {address} isn't responding; start it, or read from the nodes' disks with --from",
         address=address,
     )
 
 
-def newer_copy(folder: Path, moment: int) -> str:
-    when = reader().minute(moment)
+def newer_export_warning(folder: Path, moment: int) -> str:
+    when = current_locale().minute(moment)
     return tr(
         "Warning: {folder} contains a newer export, from {time}. The newer files will be moved to earlier/. To leave "
         "them in place, choose a different folder.",
@@ -85,9 +85,9 @@ def newer_copy(folder: Path, moment: int) -> str:
     )
 
 
-def gap_line(gap: Gap) -> str:
-    start = reader().minute(gap.since_at) if gap.since_at else ""
-    end = reader().minute(gap.until_at) if gap.until_at else ""
+def describe_gap(gap: ChangeLogGap) -> str:
+    start = current_locale().minute(gap.since_at) if gap.since_at else ""
+    end = current_locale().minute(gap.until_at) if gap.until_at else ""
     if not start:
         return tr("Files and folders last changed before {end} may be missing.", end=end)
     if not end:
@@ -100,8 +100,8 @@ def gap_line(gap: Gap) -> str:
     )
 
 
-def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
-    written = _amount(outcome.written_files, outcome.written_bytes)
+def format_outcome(outcome: ExportResult, folder: Path, moment: int, nodes_missing: list[str]) -> Iterator[str]:
+    written = _format_count_and_size(outcome.written_files, outcome.written_bytes)
     yield tr("Files written and verified: {written}", written=written)
     if outcome.earlier:
         earlier = folder / outcome.earlier
@@ -111,8 +111,8 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
             "The export in {folder} contains every file as of {time}. Any later changes are only on the other disks: "
             "{nodes}.",
             folder=folder,
-            time=reader().minute(moment),
-            nodes=listed(nodes_missing),
+            time=current_locale().minute(moment),
+            nodes=format_name_list(nodes_missing),
         )
     elif outcome.is_complete:
         yield tr("The export in {folder} is complete.", folder=folder)
@@ -124,10 +124,10 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
     if not outcome.failures:
         return
     for failure in outcome.failures:
-        yield f"  {failure.path} ({_reason(failure)})"
+        yield f"  {failure.path} ({_describe_failure(failure)})"
         if failure.salvaged:
             yield tr("    Readable parts saved to: {path}", path=failure.salvaged)
-    count = reader().number(len(outcome.failures))
+    count = current_locale().number(len(outcome.failures))
     yield tr(
         "Files that couldn't be exported: {count}. If a disk or remote node was missing, connect it and run the "
         "export again.",
@@ -135,8 +135,8 @@ def outcome_lines(outcome: Outcome, folder: Path, moment: int, nodes_missing: li
     )
 
 
-def document(
-    plan: Plan, outcome: Outcome | None, moment: int, warnings: list[str], source: Source
+def to_json(
+    plan: ExportPlan, outcome: ExportResult | None, moment: int, warnings: list[str], source: ExportSource
 ) -> dict[str, object]:
     """Return the --json output. `outcome` is None if the export stopped after planning."""
     return {
@@ -161,17 +161,17 @@ def document(
     }
 
 
-def _amount(count: int, size_bytes: int) -> str:
-    return f"{reader().number(count)} ({size_words(size_bytes)})"
+def _format_count_and_size(count: int, size_bytes: int) -> str:
+    return f"{current_locale().number(count)} ({size_words(size_bytes)})"
 
 
-def _reason(failure: Failure) -> str:
+def _describe_failure(failure: ExportFailure) -> str:
     reasons = {
         ChunkMissing.code: tr("part of the file wasn't found on any disk"),
         ChunkCorrupt.code: tr("part of the file is damaged in every copy"),
         BackupUnreadable.code: tr("its metadata is in a damaged part of the backup"),
         MasterKeyMissing.code: tr("its master key is missing"),
         KeyDamaged.code: tr("its encryption key is damaged"),
-        LocalFile.code: say(failure.detail),
+        LocalFile.code: translate(failure.detail),
     }
     return reasons.get(failure.code, tr("the nodes that store it aren't responding"))

@@ -10,15 +10,15 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.operator_links import expand_user_name
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import Exit, ExportFailed, GatewayUnreachable, LocalFile, UsageWrong
-from cloudgrpc.export import applying, keys, mounts, node_disks, report
-from cloudgrpc.export.planning import Planner
-from cloudgrpc.export.running_drive import RunningDrive
+from cloudgrpc.export import keys, mounts, node_disks, report, task_runner
+from cloudgrpc.export.file_writer import BatchWriter
+from cloudgrpc.export.gateway_source import GatewaySource
+from cloudgrpc.export.planning import ExportPlanner
 from cloudgrpc.export.source import ContentKeys
-from cloudgrpc.export.target import INDEX, Target
-from cloudgrpc.export.writing import BatchWriter
-from cloudgrpc.meta.export.index import Index
+from cloudgrpc.export.target import INDEX, ExportTarget
+from cloudgrpc.meta.export.index import ExportIndex
 from cloudgrpc.setup import service_user
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
@@ -30,12 +30,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.export.applying import Outcome
-    from cloudgrpc.export.source import Source
-    from cloudgrpc.meta.export.snapshot import Owner, Snapshot
+    from cloudgrpc.export.source import ExportSource
+    from cloudgrpc.export.task_runner import ExportResult
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount
 
 # Unlike /tmp, this folder is on disk, so a large backup doesn't use up memory. SQLite uses it too.
-LARGE_TEMPORARY_FILES = "/var/tmp"  # noqa: S108 - the file there has no name
+DISK_TEMP_DIR = "/var/tmp"  # noqa: S108 - the file there has no name
 
 
 def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
@@ -50,47 +50,47 @@ def run(load: Callable[[], Config], args: argparse.Namespace) -> int:
         raise UsageWrong(reason=tr("can't export to {folder} because it's inside a node's folder", folder=folder))
     try:
         mounts.check_mounted(folder)
-        outcome = _from_disks(load, folder, args) if args.sources else _from_gateway(load, folder, args)
+        outcome = _export_from_disks(load, folder, args) if args.sources else _export_from_gateway(load, folder, args)
     except OSError as error:
         raise LocalFile(path=error.filename or folder, reason=system_reason(error)) from error
     except GatewayUnreachable as error:
-        raise ExportFailed(reason=report.no_gateway(error.address)) from error
+        raise ExportFailed(reason=report.describe_unreachable_gateway(error.address)) from error
     return Exit.FAILED if outcome and not outcome.is_complete else Exit.OK
 
 
-def _from_gateway(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> Outcome | None:
-    with closing(RunningDrive(load, is_installed=service_user.means_installed_drive(args))) as drive:
+def _export_from_gateway(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
+    with closing(GatewaySource(load, is_installed=service_user.is_for_installed_server(args))) as drive:
         outcome = _export(drive, folder, args)
         if outcome and outcome.is_complete and not args.user:
-            drive.note_success(folder)
+            drive.record_success(folder)
         return outcome
 
 
-def _from_disks(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> Outcome | None:
-    node_folders = node_disks.find_folders(args.sources, warn=lambda line: _say(args, [line]))
-    _say(args, [tr("Reading {path}", path=path) for path in node_folders])
+def _export_from_disks(load: Callable[[], Config], folder: Path, args: argparse.Namespace) -> ExportResult | None:
+    node_folders = node_disks.find_folders(args.sources, warn=lambda line: _print_lines(args, [line]))
+    _print_lines(args, [tr("Reading {path}", path=path) for path in node_folders])
     if not args.kit and (args.data_dir or args.config):
-        secrets = keys.of_machine(load())
+        secrets = keys.from_machine(load())
     else:
-        secrets = keys.of_kit(args.kit, node_folders)
+        secrets = keys.from_recovery_kit(args.kit, node_folders)
     return _export(node_disks.NodeDisks(node_folders, secrets, _scratch_folder()), folder, args)
 
 
-def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome | None:
+def _export(source: ExportSource, folder: Path, args: argparse.Namespace) -> ExportResult | None:
     """Export from either source. Return None after a dry run, or if the admin declines."""
     with ExitStack() as stack:
-        target = stack.enter_context(closing(Target(folder)))
-        index = stack.enter_context(closing(Index(folder / INDEX)))
-        _say(args, [tr("Reading the file list…")])
+        target = stack.enter_context(closing(ExportTarget(folder)))
+        index = stack.enter_context(closing(ExportIndex(folder / INDEX)))
+        _print_lines(args, [tr("Reading the file list…")])
         snapshot = _load_snapshot(source, stack)
-        moment = snapshot.made_at
-        owners = _selected(snapshot.owners(), args.user)
+        timestamp = snapshot.made_at
+        owners = _select_owners(snapshot.owners(), args.user)
         content_keys = ContentKeys(source.master_keys, owners)
-        plan = Planner(snapshot, target, index, content_keys).plan(owners)
+        plan = ExportPlanner(snapshot, target, index, content_keys).plan(owners)
         warnings = list(source.warnings)
-        if moment < index.moment() and (plan.obsolete or plan.files_to_write):
-            warnings.append(report.newer_copy(folder, index.moment()))
-        _say(args, [*warnings, *report.plan_lines(plan, folder, moment), *mounts.describe_disk(folder)])
+        if timestamp < index.moment() and (plan.obsolete or plan.files_to_write):
+            warnings.append(report.newer_export_warning(folder, index.moment()))
+        _print_lines(args, [*warnings, *report.format_plan(plan, folder, timestamp), *mounts.describe_disk(folder)])
 
         outcome = None
         if plan.fits and not args.dry_run and (args.yes or _confirm(folder)):
@@ -99,16 +99,16 @@ def _export(source: Source, folder: Path, args: argparse.Namespace) -> Outcome |
             with metered("Export", plan.task_bytes, plan.tasks) as meter:
                 writer = BatchWriter(source, target, content_keys, meter)
                 try:
-                    outcome = applying.apply(plan, snapshot, target, index, writer)
-                    index.set_moment(moment)
+                    outcome = task_runner.apply(plan, snapshot, target, index, writer)
+                    index.set_snapshot_time(timestamp)
                 except (OSError, LocalFile) as error:
-                    raise ExportFailed(reason=report.disk_fault(error, folder)) from error
+                    raise ExportFailed(reason=report.describe_disk_error(error, folder)) from error
             outcome.is_outdated = bool(source.gaps)
-            _say(args, report.outcome_lines(outcome, folder, moment, source.nodes_missing))
+            _print_lines(args, report.format_outcome(outcome, folder, timestamp, source.nodes_missing))
     if args.json:
-        render.print_json(report.document(plan, outcome, moment, warnings, source))
+        render.print_json(report.to_json(plan, outcome, timestamp, warnings, source))
     if not plan.fits:
-        raise ExportFailed(reason=report.shortage(plan, folder))
+        raise ExportFailed(reason=report.describe_low_space(plan, folder))
     return outcome
 
 
@@ -117,7 +117,7 @@ def _confirm(folder: Path) -> bool:
     return terminal.confirm_change(question)
 
 
-def _load_snapshot(source: Source, stack: ExitStack) -> Snapshot:
+def _load_snapshot(source: ExportSource, stack: ExitStack) -> ExportSnapshot:
     """Return a snapshot of the server's metadata, which stays open until `stack` closes."""
     scratch = _scratch_folder()
     try:
@@ -128,11 +128,11 @@ def _load_snapshot(source: Source, stack: ExitStack) -> Snapshot:
 
 
 def _scratch_folder() -> Path:
-    has_own_choice = "TMPDIR" in os.environ or not os.access(LARGE_TEMPORARY_FILES, os.W_OK)
-    return Path(tempfile.gettempdir() if has_own_choice else LARGE_TEMPORARY_FILES)
+    use_default = "TMPDIR" in os.environ or not os.access(DISK_TEMP_DIR, os.W_OK)
+    return Path(tempfile.gettempdir() if use_default else DISK_TEMP_DIR)
 
 
-def _selected(owners: list[Owner], user: str | None) -> list[Owner]:
+def _select_owners(owners: list[SnapshotAccount], user: str | None) -> list[SnapshotAccount]:
     if user is None:
         return owners
     address = expand_user_name(user.strip()).lower()
@@ -142,6 +142,6 @@ def _selected(owners: list[Owner], user: str | None) -> list[Owner]:
     return selected
 
 
-def _say(args: argparse.Namespace, lines: Iterable[str]) -> None:
+def _print_lines(args: argparse.Namespace, lines: Iterable[str]) -> None:
     for line in lines:
         print(render.printable(line), file=sys.stderr if args.json else sys.stdout, flush=True)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks import sealed
-from cloudgrpc.core.encryption.sealing import SEALED, Keyring
+from cloudgrpc.chunks import sealed_store
+from cloudgrpc.core.encryption.sealing import SEALED_PREFIX, Keyring
 from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from contextlib import ExitStack
     from typing import BinaryIO
 
-    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.chunks.base import ChunkData
     from cloudgrpc.core.encryption.rotation import MasterKeys
-    from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.meta.export.snapshot import Owner, Snapshot, StoredEntry, StoredExtent
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.meta.export.snapshot import ExportSnapshot, SnapshotAccount, StoredEntry, StoredExtent
 
     # A chunk's plaintext, or the code of the error that made it unreadable.
     ChunkResult = Sequence[memoryview] | str
@@ -26,39 +26,39 @@ if TYPE_CHECKING:
 @dataclass(frozen=True)
 class ChunkRequest:
     extent: StoredExtent
-    seal: Seal | None
+    seal: ContentCipher | None
 
-    def decrypt(self, chunk: Chunk) -> Sequence[memoryview]:
+    def decrypt(self, chunk: ChunkData) -> Sequence[memoryview]:
         """Return the plaintext of a stored chunk. Raises: ChunkCorrupt."""
         if self.seal is None or not self.extent.is_sealed:
             return [memoryview(chunk.data)]
-        return sealed.opened(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
+        return sealed_store.opened(self.seal, self.extent.position, chunk, self.extent.length, PIECE_BYTES)
 
 
 @dataclass(frozen=True)
-class Gap:
+class ChangeLogGap:
     """A period in which some changes couldn't be read. None means that end is unbounded."""
 
     since_at: int | None
     until_at: int | None
 
 
-class Source(Protocol):
+class ExportSource(Protocol):
     master_keys: MasterKeys
 
     # Messages explaining why the metadata may be out of date.
     warnings: list[str]
 
     # Periods whose changes are known to be missing from the metadata.
-    gaps: list[Gap]
+    gaps: list[ChangeLogGap]
 
     # Nodes whose disks weren't read and may have newer metadata.
     nodes_missing: list[str]
 
-    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> Snapshot:
+    def load_snapshot(self, file: BinaryIO, stack: ExitStack) -> ExportSnapshot:
         """Return the metadata, which stays open until `stack` closes. `file` is an empty temporary file."""
 
-    def announce(self, owners: Sequence[Owner]) -> None:
+    def announce(self, owners: Sequence[SnapshotAccount]) -> None:
         """Notify these owners that their files are being copied, if the server can still send notifications."""
 
     def read(self, requests: Sequence[ChunkRequest]) -> Generator[ChunkResult, None, None]:
@@ -68,13 +68,13 @@ class Source(Protocol):
 class ContentKeys:
     """Decrypts file keys and digests. Both methods can raise MasterKeyMissing and KeyDamaged."""
 
-    def __init__(self, master_keys: MasterKeys, owners: Sequence[Owner]) -> None:
+    def __init__(self, master_keys: MasterKeys, owners: Sequence[SnapshotAccount]) -> None:
         self._keyring = Keyring(master_keys.keys, master_keys.current)
         self._account_keys = {owner.account_id: owner.wrapped_key for owner in owners}
 
-    def seal(self, account_id: str, file: StoredEntry) -> Seal | None:
+    def seal(self, account_id: str, file: StoredEntry) -> ContentCipher | None:
         return self._keyring.seal(self._account_keys[account_id], file.wrapped_key) if file.wrapped_key else None
 
     def digest(self, account_id: str, file: StoredEntry) -> str:
         seal = self.seal(account_id, file)
-        return seal.open_digest(file.digest) if seal and file.digest.startswith(SEALED) else file.digest
+        return seal.decrypt_digest(file.digest) if seal and file.digest.startswith(SEALED_PREFIX) else file.digest

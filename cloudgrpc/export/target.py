@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.client.transfers.disk_names import DiskFolder
-from cloudgrpc.core.files.paths import NAME_BYTES, free_name
+from cloudgrpc.core.files.paths import MAX_NAME_BYTES, find_free_name
 from cloudgrpc.errors import FolderInUse
 from cloudgrpc.export import mounts
 from cloudgrpc.export.names import NameRules
@@ -32,16 +32,16 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-STATE = schedule.STATE_FOLDER
-INDEX = f"{STATE}/index.sqlite3"
-PARTIAL = f"{STATE}/partial"
+STATE_FOLDER = schedule.STATE_FOLDER
+INDEX = f"{STATE_FOLDER}/index.sqlite3"
+PARTIAL = f"{STATE_FOLDER}/partial"
 EARLIER = schedule.EARLIER_FOLDER
 INCOMPLETE = schedule.INCOMPLETE_FOLDER
 
 FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW
 
 
-class Target:
+class ExportTarget:
     """An export folder, locked against other exports. Nothing in it changes until `prepare` is called.
 
     Paths are relative to the folder and use "/" as the separator. Methods raise OSError.
@@ -53,15 +53,15 @@ class Target:
         self._new_owner: tuple[int, int] | None = None
         # Stops one thread from removing an empty dated folder just as another is about to move a file into it.
         self._dated_folder_lock = threading.Lock()
-        self._has_descriptor_paths = files.OWN_DESCRIPTORS.is_dir()
+        self._has_descriptor_paths = files.PROC_FD_FOLDER.is_dir()
         self._existing = root if root.exists() else root.parent
-        facts = os.statvfs(self._existing)
-        self.block_bytes = facts.f_frsize
+        fs_stats = os.statvfs(self._existing)
+        self.block_bytes = fs_stats.f_frsize
         is_portable = mounts.is_for_windows(root) or DiskFolder(self._existing).ignores_case
-        self.rules = NameRules(is_portable, min(facts.f_namemax or NAME_BYTES, NAME_BYTES))
+        self.rules = NameRules(is_portable, min(fs_stats.f_namemax or MAX_NAME_BYTES, MAX_NAME_BYTES))
         if root.exists():
             self._lock()
-        self.dated_folder = f"{EARLIER}/{self._free_date()}"
+        self.dated_folder = f"{EARLIER}/{self._choose_dated_name()}"
 
     def free_bytes(self) -> int:
         return shutil.disk_usage(self._existing).free
@@ -94,7 +94,7 @@ class Target:
                 parent = descriptor
                 descriptor = self._open_child(parent, name, create=create)
                 os.close(parent)
-            yield files.OWN_DESCRIPTORS / str(descriptor) if self._has_descriptor_paths else self.root / path
+            yield files.PROC_FD_FOLDER / str(descriptor) if self._has_descriptor_paths else self.root / path
         finally:
             os.close(descriptor)
 
@@ -105,7 +105,7 @@ class Target:
         with self.folder(parent, create=create) as folder:
             yield folder / name
 
-    def state_of(self, path: str) -> os.stat_result | None:
+    def stat_entry(self, path: str) -> os.stat_result | None:
         """Return an entry's lstat result, or None if it can't be accessed."""
         try:
             with self.entry(path) as entry:
@@ -114,32 +114,32 @@ class Target:
             return None
 
     def has_folder(self, path: str) -> bool:
-        state = self.state_of(path)
+        state = self.stat_entry(path)
         return state is not None and stat.S_ISDIR(state.st_mode)
 
-    def set_aside(self, path: str) -> None:
+    def archive(self, path: str) -> None:
         """Move a file or folder to the dated folder, if it exists."""
-        with self.entry(path) as present:
-            if not os.path.lexists(present):
+        with self.entry(path) as existing:
+            if not os.path.lexists(existing):
                 return
-            with self._dated_folder_lock, self.entry(f"{self.dated_folder}/{path}", create=True) as kept:
+            with self._dated_folder_lock, self.entry(f"{self.dated_folder}/{path}", create=True) as archived:
                 # The disk may treat two names as the same even though NameRules doesn't, and the rename would then
                 # overwrite the first file.
-                name = _unused(kept.name, lambda candidate: os.path.lexists(kept.parent / candidate))
-                present.rename(kept.parent / name)
-                flushing.flush_folder(kept.parent)
+                name = _find_unused_name(archived.name, lambda candidate: os.path.lexists(archived.parent / candidate))
+                existing.rename(archived.parent / name)
+                flushing.flush_folder(archived.parent)
 
-    def take_back(self, former_path: str, destination: Path) -> None:
+    def unarchive(self, former_path: str, destination: Path) -> None:
         """Move a file that this run archived to its new location, and remove any folders left empty."""
         path = f"{self.dated_folder}/{former_path}"
-        with self.entry(path) as kept:
-            kept.rename(destination)
+        with self.entry(path) as archived:
+            archived.rename(destination)
         with self._dated_folder_lock, suppress(OSError):
             while path := path.rpartition("/")[0]:
                 with self.entry(path) as folder:
                     folder.rmdir()
 
-    def adopt(self, descriptor: int) -> None:
+    def set_owner(self, descriptor: int) -> None:
         """Transfer a file or folder created by root to the export folder's owner, if the disk supports owners."""
         if self._new_owner:
             with suppress(OSError):
@@ -159,7 +159,7 @@ class Target:
         with suppress(FileExistsError):
             os.mkdir(name, mode=0o700, dir_fd=parent)
         descriptor = os.open(name, FOLDER_FLAGS, dir_fd=parent)
-        self.adopt(descriptor)
+        self.set_owner(descriptor)
         return descriptor
 
     def _lock(self) -> None:
@@ -174,15 +174,15 @@ class Target:
             except BlockingIOError as error:
                 raise FolderInUse(folder=self.root) from error
 
-    def _free_date(self) -> str:
+    def _choose_dated_name(self) -> str:
         """Return a name for the dated folder that no earlier run has used."""
 
         def is_taken(name: str) -> bool:
-            return self.state_of(f"{EARLIER}/{name}") is not None
+            return self.stat_entry(f"{EARLIER}/{name}") is not None
 
         today = clock.utc_now().astimezone().date().isoformat()
-        return _unused(today, is_taken)
+        return _find_unused_name(today, is_taken)
 
 
-def _unused(name: str, is_taken: Callable[[str], bool]) -> str:
-    return free_name(name, is_taken) if is_taken(name) else name
+def _find_unused_name(name: str, is_taken: Callable[[str], bool]) -> str:
+    return find_free_name(name, is_taken) if is_taken(name) else name

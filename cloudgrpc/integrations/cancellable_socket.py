@@ -12,7 +12,7 @@ import time
 
 
 class CancellableSocket:
-    """Opens one connection at a time, which `cut` can abort.
+    """Opens one connection at a time, which `abort` can abort.
 
     `timeout_s` applies to connecting, and then to each read and write.
     """
@@ -26,31 +26,33 @@ class CancellableSocket:
         self._duplicate: socket.socket | None = None
 
     def open(self, host: str, port: int) -> socket.socket:
-        """Connect like `socket.create_connection`, but let `cut` abort the attempt. Raises: OSError.
+        """Connect like `socket.create_connection`, but let `abort` abort the attempt. Raises: OSError.
 
-        A duplicate of each socket is kept, so that `cut` can shut it down from another thread. The addresses are tried
-        in turn, all within `timeout_s`. If none works, the last error is raised.
+        A duplicate of each socket is kept, so that `abort` can shut it down from another thread. The addresses are
+        tried in turn, all within `timeout_s`. If none works, the last error is raised.
         """
-        fault = OSError("the hostname didn't resolve to an IP address")
-        until = time.monotonic() + self.timeout_s
+        last_error = OSError("the hostname didn't resolve to an IP address")
+        deadline = time.monotonic() + self.timeout_s
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        for left, (family, kind, protocol, _, address) in zip(range(len(addresses), 0, -1), addresses, strict=True):
+        for remaining, (family, kind, protocol, _, address) in zip(
+            range(len(addresses), 0, -1), addresses, strict=True
+        ):
             connection = socket.socket(family, kind, protocol)
             try:
                 # Each address gets a share of the time, so that a dead one (often IPv6) leaves time for the next.
-                connection.settimeout(max(0.001, until - time.monotonic()) / left)
+                connection.settimeout(max(0.001, deadline - time.monotonic()) / remaining)
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._keep_duplicate(connection)
                 connection.connect(address)
             except OSError as error:
                 connection.close()
-                fault = error
+                last_error = error
             else:
                 connection.settimeout(self.timeout_s)
                 return connection
-        raise fault
+        raise last_error
 
-    def cut(self, reason: str) -> None:
+    def abort(self, reason: str) -> None:
         """Abort the connection and prevent new ones. `cut_for` keeps the first reason given."""
         with self._lock:
             self.cut_for = self.cut_for or reason
@@ -59,15 +61,15 @@ class CancellableSocket:
                 with contextlib.suppress(OSError):
                     self._duplicate.shutdown(socket.SHUT_RDWR)
 
-    def let_go(self) -> None:
-        """Close the duplicate socket. After this, `cut` can no longer abort the connection."""
+    def release(self) -> None:
+        """Close the duplicate socket. After this, `abort` can no longer abort the connection."""
         with self._lock:
             if self._duplicate is not None:
                 self._duplicate.close()
                 self._duplicate = None
 
     def _keep_duplicate(self, connection: socket.socket) -> None:
-        self.let_go()
+        self.release()
         with self._lock:
             if self.cut_for:
                 raise TimeoutError

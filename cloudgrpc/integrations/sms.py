@@ -16,28 +16,28 @@ from urllib.parse import parse_qsl, quote, urlsplit
 
 import msgspec
 
-from cloudgrpc.core.accounts import sms_answers
+from cloudgrpc.core.accounts import sms_responses
 from cloudgrpc.errors import AlertNotSent
 from cloudgrpc.system import clock
-from cloudgrpc.text.letters import loggable
+from cloudgrpc.text.invisible_characters import sanitise_for_log
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config.settings import Sms
-    from cloudgrpc.integrations.alert_hooks import Answer
+    from cloudgrpc.integrations.alert_hooks import HookResponse
 
 # How long before expiry a token is renewed, so that it doesn't expire while a request is in flight.
 TOKEN_MARGIN_S = 60
 
 # Shorter template values, such as "1", aren't secrets. Redacting them would garble the service's error message.
-MIN_SECRET_LETTERS = 4
+MIN_SECRET_LENGTH = 4
 
 # A service may echo a phone number in a different format, but the last digits stay the same.
 HIDDEN_PHONE_DIGITS = 7
 
 
-class _TokenAnswer(msgspec.Struct):
+class _TokenResponse(msgspec.Struct):
     """The fields we use from the OAuth token response. A token without a lifetime is only used for one SMS."""
 
     access_token: Annotated[str, msgspec.Meta(pattern=r"\A[!-~]+\Z")]
@@ -50,7 +50,7 @@ class SmsSender:
     `on_answer` is called with the service's final response for each SMS.
     """
 
-    def __init__(self, settings: Sms, on_answer: Callable[[Answer], object] = lambda _: None) -> None:
+    def __init__(self, settings: Sms, on_answer: Callable[[HookResponse], object] = lambda _: None) -> None:
         self._on_answer = on_answer
         self._settings = settings
         self._token = ""
@@ -68,19 +68,19 @@ class SmsSender:
         is_token_reused = bool(self._token) and clock.monotonic() < self._renew_at_s
         if settings.token_url and not is_token_reused:
             self._renew_token()
-        answer = self._request_sms(phone, text)
+        response = self._request_sms(phone, text)
 
         # The service may expire a token early. In that case nothing was sent, so retrying can't duplicate the SMS.
-        if answer.status == HTTPStatus.UNAUTHORIZED and is_token_reused:
+        if response.status == HTTPStatus.UNAUTHORIZED and is_token_reused:
             self._renew_token()
-            answer = self._request_sms(phone, text)
+            response = self._request_sms(phone, text)
 
-        self._on_answer(answer)
-        if not answer.is_success or not sms_answers.is_accepted(answer.text, settings.accepted):
+        self._on_answer(response)
+        if not response.is_success or not sms_responses.is_accepted(response.text, settings.accepted):
             secrets = [*self._secrets(), phone[-HIDDEN_PHONE_DIGITS:]]
-            raise AlertNotSent(setting="[sms] url", reason=_reason(answer, secrets))
+            raise AlertNotSent(setting="[sms] url", reason=_describe_error(response, secrets))
 
-    def _request_sms(self, phone: str, text: str) -> Answer:
+    def _request_sms(self, phone: str, text: str) -> HookResponse:
         """Fill in the request template and send the request.
 
         The template's body determines the request type. An empty body means GET, a body that starts with a brace or
@@ -92,7 +92,7 @@ class SmsSender:
         values = {"phone": phone, "text": text, "id": str(uuid.uuid4())}
         url = _fill_form(settings.url, values)
         body = _fill_json(settings.body, values) if _is_json(settings.body) else _fill_form(settings.body, values)
-        headers = _headers(body, settings.header)
+        headers = _build_headers(body, settings.header)
         if self._token:
             headers["Authorization"] = f"Bearer {self._token}"
         return _request("[sms] url", url, body, headers)
@@ -102,19 +102,19 @@ class SmsSender:
         settings = self._settings
         setting = "[sms] token_url"
         self._token = ""
-        asked_at_s = clock.monotonic()
-        headers = _headers(settings.token_body, settings.token_header)
-        answer = _request(setting, settings.token_url, settings.token_body, headers)
-        if not answer.is_success:
-            raise AlertNotSent(setting=setting, reason=_reason(answer, self._secrets()))
+        requested_at_s = clock.monotonic()
+        headers = _build_headers(settings.token_body, settings.token_header)
+        response = _request(setting, settings.token_url, settings.token_body, headers)
+        if not response.is_success:
+            raise AlertNotSent(setting=setting, reason=_describe_error(response, self._secrets()))
         try:
             # Non-strict decoding, because both Orange and MTN may send the lifetime as a string.
-            granted = msgspec.json.decode(answer.text, type=_TokenAnswer, strict=False)
+            granted = msgspec.json.decode(response.text, type=_TokenResponse, strict=False)
         except msgspec.DecodeError:
             # Don't include the response in the error, because it may contain a token under a different key.
             raise AlertNotSent(setting=setting, reason="the response has no access_token") from None
         self._token = granted.access_token
-        self._renew_at_s = asked_at_s + granted.expires_in - TOKEN_MARGIN_S
+        self._renew_at_s = requested_at_s + granted.expires_in - TOKEN_MARGIN_S
 
     def _secrets(self) -> list[str]:
         """Return the token and every value in the templates, because any of them may be a password."""
@@ -128,19 +128,19 @@ class SmsSender:
                 values += re.findall(r':\s*"([^"]*)"', template)
             else:
                 values += [value for _, value in parse_qsl(template)]
-        return [value for value in values if len(value) >= MIN_SECRET_LETTERS]
+        return [value for value in values if len(value) >= MIN_SECRET_LENGTH]
 
 
-def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> Answer:
+def _request(setting: str, url: str, body: str, headers: dict[str, str]) -> HookResponse:
     """Send a POST, or a GET if there's no body. Errors mention `setting` instead of the URL, which is secret."""
     # Imported lazily: it pulls in requests, which takes 0.1 s and which most gateways never need.
     from cloudgrpc.integrations import alert_hooks
 
     method = "POST" if body else "GET"
-    return alert_hooks.exchange(method, url, setting, data=body.encode(), headers=headers)
+    return alert_hooks.send_request(method, url, setting, data=body.encode(), headers=headers)
 
 
-def _headers(body: str, header_line: str) -> dict[str, str]:
+def _build_headers(body: str, header_line: str) -> dict[str, str]:
     """Return the Content-Type header and the admin's custom header, which is given as "Name: value" or ""."""
     headers = {}
     if body:
@@ -174,6 +174,6 @@ def _fill(template: str, escaped_values: dict[str, str]) -> str:
     return re.sub(r"\{(\w+)\}", lambda placeholder: escaped_values.get(placeholder[1], placeholder[0]), template)
 
 
-def _reason(answer: Answer, secrets: list[str]) -> str:
+def _describe_error(answer: HookResponse, secrets: list[str]) -> str:
     """Return the status and body of an error response, redacting any secrets that the service echoed back."""
-    return loggable(f"HTTP {answer.status} {answer.text}", secrets)
+    return sanitise_for_log(f"HTTP {answer.status} {answer.text}", secrets)

@@ -20,7 +20,7 @@ from cloudgrpc.errors import PasskeyRefused
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-MAX_RESPONSE_LETTERS = 16_000
+MAX_RESPONSE_LENGTH = 16_000
 
 # The standard's limit for a credential ID. PostgreSQL couldn't index a much longer one.
 MAX_ID_BYTES = 1023
@@ -29,7 +29,7 @@ MAX_ID_BYTES = 1023
 USER_VERIFICATION = webauthn.UserVerificationRequirement.REQUIRED
 
 
-def host_of(public_url: str) -> str:
+def get_passkey_host(public_url: str) -> str:
     """Return the hostname that passkeys are bound to, or "" if there isn't one.
 
     Browsers don't accept an IP address.
@@ -40,7 +40,7 @@ def host_of(public_url: str) -> str:
 
 
 @dataclass(frozen=True)
-class Response:
+class WebAuthnResponse:
     """A browser's response, parsed but not yet verified. `credential_id` is hexadecimal."""
 
     credential_id: str
@@ -48,16 +48,16 @@ class Response:
     fields: dict[str, Any]
 
     @classmethod
-    def parse(cls, text: str, *, is_new: bool) -> Response:
+    def parse(cls, text: str, *, is_new: bool) -> WebAuthnResponse:
         """Parse a registration response (if `is_new`) or a sign-in response. Raises: PasskeyRefused.
 
         This doesn't check any signature. The caller first needs the credential ID to look up the passkey, and the
         challenge to verify that we issued it.
         """
         response_type = webauthn.RegistrationResponse if is_new else webauthn.AuthenticationResponse
-        with _refusing_on_any_error():
+        with _reject_on_error():
             # A longer response is truncated, and then fails as invalid JSON.
-            fields = json.loads(text[:MAX_RESPONSE_LETTERS])
+            fields = json.loads(text[:MAX_RESPONSE_LENGTH])
             parsed = response_type.from_dict(fields)
             if len(parsed.raw_id) > MAX_ID_BYTES:
                 raise PasskeyRefused
@@ -81,7 +81,7 @@ class RelyingParty:
         Responses from any other origin, or from a cross-origin frame, are rejected. If there's no hostname, for example
         because the URL uses an IP address, every response is rejected.
         """
-        self.host = host_of(public_url)
+        self.host = get_passkey_host(public_url)
         # Browsers report the origin in lower case and without the default port.
         origin = public_url.lower().rstrip("/").removesuffix(":443")
         self._server = Fido2Server(
@@ -103,20 +103,20 @@ class RelyingParty:
         options, _ = self._begin_request(challenge)
         return json.dumps(dict(options.public_key))
 
-    def new_credential(self, response: Response) -> str:
+    def verify_registration(self, response: WebAuthnResponse) -> str:
         """Verify a new passkey, and return its credential. Raises: PasskeyRefused."""
-        with _refusing_on_any_error():
+        with _reject_on_error():
             _, state = self._begin_creation(response.challenge, account_id="", email="", credentials=[])
             created = self._server.register_complete(state, response.fields).credential_data
             if created is None or created.credential_id.hex() != response.credential_id:
                 raise PasskeyRefused
             return created.hex()
 
-    def verify(self, response: Response, credential: str) -> None:
+    def verify(self, response: WebAuthnResponse, credential: str) -> None:
         """Check that the passkey with this credential has signed the response. Raises: PasskeyRefused."""
-        with _refusing_on_any_error():
+        with _reject_on_error():
             _, state = self._begin_request(response.challenge)
-            self._server.authenticate_complete(state, [_unpacked(credential)], response.fields)
+            self._server.authenticate_complete(state, [_decode_credential(credential)], response.fields)
 
     def _begin_creation(self, challenge: str, account_id: str, email: str, credentials: Sequence[str]) -> Any:
         """Return fido2's options for a new passkey, and the state needed to verify the response.
@@ -125,7 +125,7 @@ class RelyingParty:
         """
         return self._server.register_begin(
             webauthn.PublicKeyCredentialUserEntity(id=account_id.encode(), name=email, display_name=email),
-            credentials=[_unpacked(credential) for credential in credentials],
+            credentials=[_decode_credential(credential) for credential in credentials],
             # A resident key identifies its account, so the user can sign in without typing an email address.
             resident_key_requirement=webauthn.ResidentKeyRequirement.REQUIRED,
             user_verification=USER_VERIFICATION,
@@ -136,12 +136,12 @@ class RelyingParty:
         return self._server.authenticate_begin(user_verification=USER_VERIFICATION, challenge=challenge.encode())
 
 
-def _unpacked(credential: str) -> webauthn.AttestedCredentialData:
+def _decode_credential(credential: str) -> webauthn.AttestedCredentialData:
     return webauthn.AttestedCredentialData(bytes.fromhex(credential))
 
 
 @contextmanager
-def _refusing_on_any_error() -> Iterator[None]:
+def _reject_on_error() -> Iterator[None]:
     """Convert any exception to PasskeyRefused. On malformed input, fido2 raises whatever its parsers raise."""
     try:
         yield

@@ -19,17 +19,17 @@ FOLDER = Path(__file__).parent
 ENGLISH = "en"
 
 # A language code may include a script and a region. Examples: "fr", "pt_BR", "es_419", "zh_Hant_TW".
-CODE = re.compile(r"[a-z]{2,3}(_[A-Z][a-z]{3})?(_[A-Z]{2}|_\d{3})?")
+CODE_PATTERN = re.compile(r"[a-z]{2,3}(_[A-Z][a-z]{3})?(_[A-Z]{2}|_\d{3})?")
 
 
 @functools.cache
-def available() -> tuple[str, ...]:
+def list_available() -> tuple[str, ...]:
     """Return the codes of all languages, English first."""
     names = {path.parent.name for path in FOLDER.glob("*/*.po")}
-    return ENGLISH, *sorted(filter(CODE.fullmatch, names - {ENGLISH}))
+    return ENGLISH, *sorted(filter(CODE_PATTERN.fullmatch, names - {ENGLISH}))
 
 
-def best(preferred: Iterable[str]) -> str:
+def best_match(preferred: Iterable[str]) -> str:
     """Return the first available language among tags such as "fr-CA" or "pt_BR.UTF-8", or "" if none is.
 
     If there's no folder for the user's region, fall back to the base language, and then to another region's variant.
@@ -37,10 +37,10 @@ def best(preferred: Iterable[str]) -> str:
     for tag in preferred:
         without_encoding = re.split(r"[.@]", tag)[0]
         wanted = re.split(r"[-_]", without_encoding.lower())
-        related = [code for code in available() if code.partition("_")[0] == wanted[0]]
-        fitting = [code for code in related if set(code.lower().split("_")) <= set(wanted)]
+        related = [code for code in list_available() if code.partition("_")[0] == wanted[0]]
+        matching = [code for code in related if set(code.lower().split("_")) <= set(wanted)]
         if related:
-            return max(fitting, key=len, default=related[0])
+            return max(matching, key=len, default=related[0])
     return ""
 
 
@@ -49,25 +49,25 @@ def load(code: str) -> Translations:
 
     An unknown code is treated as English, which has no translations.
     """
-    return _translations(code if code in available() else ENGLISH)
+    return _load_translations(code if code in list_available() else ENGLISH)
 
 
-def name_of(code: str) -> str:
+def native_name(code: str) -> str:
     """Return a language's native name, such as "Français", or its code if Babel doesn't know it."""
-    known = conventions(code)
-    if known.language != code.partition("_")[0]:
+    locale = get_babel_locale(code)
+    if locale.language != code.partition("_")[0]:
         return code
-    name = known.display_name or code
+    name = locale.display_name or code
     return name[0].upper() + name[1:]
 
 
-def tag_of(code: str) -> str:
+def to_tag(code: str) -> str:
     """Convert a language code to the tag used in HTML and HTTP, such as "pt-BR"."""
     return code.replace("_", "-")
 
 
 @functools.lru_cache
-def conventions(code: str) -> babel.Locale:
+def get_babel_locale(code: str) -> babel.Locale:
     """Return the Babel locale used to format dates and numbers in a language.
 
     Falls back to English for a language that isn't in the Unicode CLDR.
@@ -75,7 +75,7 @@ def conventions(code: str) -> babel.Locale:
     # Babel takes a while to import, and most commands do not need it.
     import babel
 
-    if code in available():
+    if code in list_available():
         for name in (code, code.partition("_")[0]):
             with suppress(babel.UnknownLocaleError):
                 return babel.Locale.parse(name)
@@ -83,7 +83,7 @@ def conventions(code: str) -> babel.Locale:
 
 
 @functools.cache
-def _translations(code: str) -> Translations:
+def _load_translations(code: str) -> Translations:
     from cloudgrpc.languages.translations import Translations
 
     # Load customers.po last so that its plural rule wins: a translator may never have opened the other file.

@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 
 # A placeholder is `{name}` or `{name:format}`. The two groups are the name and the format.
-PLACE = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
+PLACEHOLDER = re.compile(r"\{(\w+)(?::([^{}]+))?\}")
 
 # An optional part is enclosed in square brackets and contains at least one placeholder.
 OPTIONAL_PART = re.compile(r"\[([^\[\]]*\{[^\[\]]*)\]")
@@ -18,7 +18,7 @@ CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029]")
 
 def fill(text: str, facts: Mapping[str, object]) -> str:
     """Fill in the placeholders in a single pass. A placeholder with no value is left unchanged."""
-    return PLACE.sub(lambda place: str(facts.get(place[1], place[0])), text)
+    return PLACEHOLDER.sub(lambda place: str(facts.get(place[1], place[0])), text)
 
 
 def is_condition(format_name: str) -> bool:
@@ -29,11 +29,11 @@ def is_condition(format_name: str) -> bool:
     return format_name in {"if", "unless"} or format_name.startswith("=")
 
 
-def names_in(text: str) -> set[str]:
-    return {name for name, _ in PLACE.findall(text)}
+def find_names(text: str) -> set[str]:
+    return {name for name, _ in PLACEHOLDER.findall(text)}
 
 
-def fault_of(translation: str, english: str) -> str:
+def find_problem(translation: str, english: str) -> str:
     """Return why a translation cannot be used, or "" if it can."""
     if not translation.strip():
         return "isn't translated"
@@ -42,26 +42,26 @@ def fault_of(translation: str, english: str) -> str:
         if character not in english:
             return f"contains the control character {character!r}"
 
-    for place in PLACE.finditer(translation):
-        name, format_name = place.groups("")
-        is_known = name in names_in(english) if is_condition(format_name) else place[0] in english
+    for placeholder in PLACEHOLDER.finditer(translation):
+        name, format_name = placeholder.groups("")
+        is_known = name in find_names(english) if is_condition(format_name) else placeholder[0] in english
         if not is_known:
-            return f"contains the unknown placeholder {place[0]}"
+            return f"contains the unknown placeholder {placeholder[0]}"
 
-    if _count_outside("{}", PLACE, translation) > _count_outside("{}", PLACE, english):
+    if _count_outside("{}", PLACEHOLDER, translation) > _count_outside("{}", PLACEHOLDER, english):
         return "has a brace outside a placeholder"
-    return _fault_of_optional_parts(translation, english)
+    return _find_optional_part_problem(translation, english)
 
 
-def _fault_of_optional_parts(translation: str, english: str) -> str:
+def _find_optional_part_problem(translation: str, english: str) -> str:
     """Check for an optional part that has lost its brackets or its condition.
 
     Such a part would always appear, putting "Test" on every receipt, for example.
     """
     fixed_english = OPTIONAL_PART.sub("", english)
-    for place in PLACE.finditer(OPTIONAL_PART.sub("", translation)):
-        if place[0] not in fixed_english:
-            return f"has {place[0]} outside its square brackets"
+    for placeholder in PLACEHOLDER.finditer(OPTIONAL_PART.sub("", translation)):
+        if placeholder[0] not in fixed_english:
+            return f"has {placeholder[0]} outside its square brackets"
 
     if _count_outside("[]", OPTIONAL_PART, translation) > _count_outside("[]", OPTIONAL_PART, english):
         return "has square brackets with no placeholder inside"

@@ -55,8 +55,8 @@ class Translations:
         self.plural_index = gettext.c2py(catalog.plural_expr)
         self.plural_expression = catalog.plural_expr
         for message in catalog:
-            if message.id and not fault_of(message):
-                self._forms[key_of(message)] = forms_of(message.string)
+            if message.id and not find_problem(message):
+                self._forms[message_key(message)] = to_forms(message.string)
 
 
 def read(path: Path) -> Catalog:
@@ -74,22 +74,22 @@ def read(path: Path) -> Catalog:
     return catalog
 
 
-def key_of(message: Message) -> tuple[str, str]:
+def message_key(message: Message) -> tuple[str, str]:
     """Return a message's key: its context and its English text (the singular, if it has plural forms)."""
-    return message.context or "", forms_of(message.id)[0]
+    return message.context or "", to_forms(message.id)[0]
 
 
-def forms_of(text: str | Iterable[str] | None) -> tuple[str, ...]:
+def to_forms(text: str | Iterable[str] | None) -> tuple[str, ...]:
     """Return a message's ID or translation as a tuple. Babel only uses tuples for messages with plurals."""
     if text is None or isinstance(text, str):
         return (text or "",)
     return tuple(text)
 
 
-def fault_of(message: Message) -> str:
+def find_problem(message: Message) -> str:
     """Return why the translation of a message cannot be used, or "" if it can."""
     if message.fuzzy:
         return "is marked as fuzzy"
-    english = " ".join(forms_of(message.id))
-    faults = (placeholders.fault_of(form, english) for form in forms_of(message.string))
-    return next(filter(None, faults), "")
+    english = " ".join(to_forms(message.id))
+    problems = (placeholders.find_problem(form, english) for form in to_forms(message.string))
+    return next(filter(None, problems), "")

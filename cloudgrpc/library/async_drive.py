@@ -27,7 +27,7 @@ T = TypeVar("T")
 THREADS = 16
 
 
-def _awaited(
+def _async_method(
     method: Callable[Concatenate[Drive, P], T],
 ) -> Callable[Concatenate[AsyncDrive, P], Coroutine[Any, Any, T]]:
     async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> T:
@@ -37,7 +37,7 @@ def _awaited(
     return call
 
 
-def _iterated(
+def _async_iterator(
     method: Callable[Concatenate[Drive, P], Iterator[T]], step: int = 100
 ) -> Callable[Concatenate[AsyncDrive, P], AsyncIterator[T]]:
     """Wrap a Drive method that returns an iterator, so that it can be used with `async for`.
@@ -49,8 +49,8 @@ def _iterated(
     async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> AsyncIterator[T]:
         cancelled: Future[BaseException] = Future()
         items = await self._run(lambda: method(self._drive, *args, **kwargs), cancelled)
-        while some := await self._run(lambda: list(itertools.islice(items, step)), cancelled):
-            for item in some:
+        while batch := await self._run(lambda: list(itertools.islice(items, step)), cancelled):
+            for item in batch:
                 yield item
 
     functools.update_wrapper(call, method)
@@ -114,50 +114,50 @@ class AsyncDrive:
                     await asyncio.wrap_future(running)
             raise
 
-    stat = _awaited(Drive.stat)
-    exists = _awaited(Drive.exists)
-    storage = _awaited(Drive.storage)
-    set_favourite = _awaited(Drive.set_favourite)
-    set_auto_free = _awaited(Drive.set_auto_free)
-    upload = _awaited(Drive.upload)
-    drop_upload = _awaited(Drive.drop_upload)
-    download = _awaited(Drive.download)
-    upload_folder = _awaited(Drive.upload_folder)
-    download_folder = _awaited(Drive.download_folder)
-    read_bytes = _awaited(Drive.read_bytes)
-    write_bytes = _awaited(Drive.write_bytes)
-    mkdir = _awaited(Drive.mkdir)
-    move = _awaited(Drive.move)
-    copy = _awaited(Drive.copy)
-    remove = _awaited(Drive.remove)
-    restore_version = _awaited(Drive.restore_version)
-    remove_version = _awaited(Drive.remove_version)
-    restore = _awaited(Drive.restore)
-    remove_older_versions = _awaited(Drive.remove_older_versions)
-    restore_since = _awaited(Drive.restore_since)
-    rewind = _awaited(Drive.rewind)
-    undo_rewind = _awaited(Drive.undo_rewind)
-    preview_remove = _awaited(Drive.preview_remove)
-    preview_remove_older_versions = _awaited(Drive.preview_remove_older_versions)
-    preview_empty_trash = _awaited(Drive.preview_empty_trash)
-    empty_trash = _awaited(Drive.empty_trash)
-    share = _awaited(Drive.share)
-    join = _awaited(Drive.join)
-    unshare = _awaited(Drive.unshare)
-    answer_shares = _awaited(Drive.answer_shares)
-    blocked = _awaited(Drive.blocked)
-    remove_ended_share = _awaited(Drive.remove_ended_share)
-    link = _awaited(Drive.link)
-    end_link = _awaited(Drive.end_link)
-    ls = _iterated(Drive.ls)
-    find = _iterated(Drive.find)
-    favourites = _iterated(Drive.favourites)
-    history = _iterated(Drive.history)
-    uploads = _iterated(Drive.uploads)
-    versions = _iterated(Drive.versions)
-    trash = _iterated(Drive.trash)
-    shares = _iterated(Drive.shares)
-    waiting_shares = _iterated(Drive.waiting_shares)
-    ended_shares = _iterated(Drive.ended_shares)
-    links = _iterated(Drive.links)
-    iter_bytes = _iterated(Drive.iter_bytes, step=1)
+    stat = _async_method(Drive.stat)
+    exists = _async_method(Drive.exists)
+    storage = _async_method(Drive.storage)
+    set_favourite = _async_method(Drive.set_favourite)
+    set_auto_free = _async_method(Drive.set_auto_free)
+    upload = _async_method(Drive.upload)
+    drop_upload = _async_method(Drive.drop_upload)
+    download = _async_method(Drive.download)
+    upload_folder = _async_method(Drive.upload_folder)
+    download_folder = _async_method(Drive.download_folder)
+    read_bytes = _async_method(Drive.read_bytes)
+    write_bytes = _async_method(Drive.write_bytes)
+    mkdir = _async_method(Drive.mkdir)
+    move = _async_method(Drive.move)
+    copy = _async_method(Drive.copy)
+    remove = _async_method(Drive.remove)
+    restore_version = _async_method(Drive.restore_version)
+    remove_version = _async_method(Drive.remove_version)
+    restore = _async_method(Drive.restore)
+    remove_older_versions = _async_method(Drive.remove_older_versions)
+    restore_since = _async_method(Drive.restore_since)
+    rewind = _async_method(Drive.rewind)
+    undo_rewind = _async_method(Drive.undo_rewind)
+    preview_remove = _async_method(Drive.preview_remove)
+    preview_remove_older_versions = _async_method(Drive.preview_remove_older_versions)
+    preview_empty_trash = _async_method(Drive.preview_empty_trash)
+    empty_trash = _async_method(Drive.empty_trash)
+    share = _async_method(Drive.share)
+    join = _async_method(Drive.join)
+    unshare = _async_method(Drive.unshare)
+    answer_shares = _async_method(Drive.answer_shares)
+    blocked = _async_method(Drive.blocked)
+    remove_ended_share = _async_method(Drive.remove_ended_share)
+    link = _async_method(Drive.link)
+    end_link = _async_method(Drive.end_link)
+    ls = _async_iterator(Drive.ls)
+    find = _async_iterator(Drive.find)
+    favourites = _async_iterator(Drive.favourites)
+    history = _async_iterator(Drive.history)
+    uploads = _async_iterator(Drive.uploads)
+    versions = _async_iterator(Drive.versions)
+    trash = _async_iterator(Drive.trash)
+    shares = _async_iterator(Drive.shares)
+    waiting_shares = _async_iterator(Drive.waiting_shares)
+    ended_shares = _async_iterator(Drive.ended_shares)
+    links = _async_iterator(Drive.links)
+    iter_bytes = _async_iterator(Drive.iter_bytes, step=1)

@@ -38,8 +38,8 @@ class BatchDrive(Drive):
     def upload_pairs(self, pairs: Sequence[FilePair]) -> None:
         """Upload all the files. Raises: the first error, with any others attached as notes."""
         addresses = {pair: parsed(pair.remote) for pair in pairs}
-        folder_ids = self._target_folder_ids(addresses.values())
-        transfers = self._operation().transfers
+        folder_ids = self._resolve_parent_ids(addresses.values())
+        transfers = self._new_operation().transfers
 
         def suits_batch(pair: FilePair) -> bool:
             # A batch can only upload a file to an already resolved folder, and under its local name.
@@ -51,18 +51,18 @@ class BatchDrive(Drive):
             sent = transfers.upload_together([(pair.path, folder_ids[addresses[pair].parent]) for pair in suitable])
             outcomes = dict(zip(suitable, sent, strict=True))
             # Files that weren't in the batch get None, which leaves them to `upload_one`.
-            return [_result(outcomes.get(pair)) for pair in batch]
+            return [_to_batch_result(outcomes.get(pair)) for pair in batch]
 
         def upload_one(pair: FilePair) -> bool:
             return bool(self.upload(pair.path, pair.remote))
 
         _transfer_all(transfers, pairs, upload_one, upload_batch)
 
-    def _target_folder_ids(self, files: Iterable[Address]) -> dict[Address, str]:
+    def _resolve_parent_ids(self, files: Iterable[Address]) -> dict[Address, str]:
         """Resolve the files' parent folders concurrently, once each. The virtual list of shares is skipped."""
         one_file_by_folder = {file.parent: file for file in files if not file.parent.is_shared_list}
         with ThreadPoolExecutor(WORKERS) as pool:
-            folder_ids = pool.map(self._folder_id, one_file_by_folder.values())
+            folder_ids = pool.map(self._resolve_parent_id, one_file_by_folder.values())
             return dict(zip(one_file_by_folder, folder_ids, strict=True))
 
     def download_pairs(self, pairs: Sequence[FilePair]) -> None:
@@ -75,20 +75,22 @@ class BatchDrive(Drive):
 
         def download_batch(batch: Sequence[FilePair]) -> list[bool | CloudError | None]:
             files = [(pb.FileEntry(file_id=pair.file_id, file_size=pair.size), pair.path) for pair in batch]
-            return [_result(outcome) for outcome in transfers.download_together(files)]
+            return [_to_batch_result(outcome) for outcome in transfers.download_together(files)]
 
-        transfers = self._operation().transfers
+        transfers = self._new_operation().transfers
         _transfer_all(transfers, pairs, lambda pair: bool(self.download(pair.remote, pair.path)), download_batch)
 
-    def _folder_id(self, file: Address) -> str:
-        return self._paths.target(file).folder.entry_id
+    def _resolve_parent_id(self, file: Address) -> str:
+        return self._paths.prepare_target(file).folder.entry_id
 
 
-def _result(outcome: object) -> bool | CloudError | None:
+def _to_batch_result(outcome: object) -> bool | CloudError | None:
     return outcome if outcome is None or isinstance(outcome, CloudError) else True
 
 
-def _transfer_all(transfers: Transfers, items: Sequence[Item], one: Callable[[Item], bool], many: Many[Item]) -> None:
+def _transfer_all(
+    transfers: Transfers, items: Sequence[Item], transfer_one: Callable[[Item], bool], transfer_batch: Many[Item]
+) -> None:
     pool = WorkerPool(transfers)
-    pool.move(items, one, many)
+    pool.move(items, transfer_one, transfer_batch)
     raise_first(pool.outcome.failures)

@@ -20,8 +20,8 @@ from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, Versio
 from cloudgrpc.library import records
 from cloudgrpc.library.connecting import open_session
 from cloudgrpc.library.file_objects import FileReader, FileWriter, TextWriter
-from cloudgrpc.library.operation import Operation, Progress
-from cloudgrpc.library.paths import Paths, StrPath, parsed
+from cloudgrpc.library.operation import Progress, TransferOperation
+from cloudgrpc.library.paths import ExactPathResolver, StrPath, parsed
 from cloudgrpc.library.records import (
     Entry,
     Event,
@@ -125,13 +125,13 @@ class Drive:
 
         `name`: a pattern or part of a name to search for, ignoring accents.
         """
-        request = pb.SearchFilesRequest(name=name, newer_than=_time_text(newer_than))
+        request = pb.SearchFilesRequest(name=name, newer_than=_format_time(newer_than))
         pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
         return (records.entry_of(place) for page in pages for place in page)
 
     def favourites(self) -> Iterator[Entry]:
         """Yield your favourites sorted by path, including those shared with you."""
-        return map(records.entry_of, favourites.favourites(self._session))
+        return map(records.entry_of, favourites.list_favourites(self._session))
 
     def set_favourite(self, path: StrPath, *, enabled: bool) -> None:
         """Add a file or folder to your favourites, or remove it from your favourites."""
@@ -160,20 +160,22 @@ class Drive:
         """Upload a file, resuming the upload if it was interrupted. An existing file gets a new version."""
         from cloudgrpc.client.transfers.file_source import source_of
 
-        with source_of(_local(local)) as source:
+        with source_of(_local_path(local)) as source:
             address = parsed(target, source.name)
-            return self._store(source, address, self._paths.for_upload(address, if_version), if_version, progress)
+            return self._store(
+                source, address, self._paths.resolve_upload_target(address, if_version), if_version, progress
+            )
 
     def uploads(self) -> Iterator[Upload]:
         """Yield your unfinished uploads, and other people's unfinished uploads to your drive.
 
         Each upload reserves quota for its full size.
         """
-        return (records.upload_of(*found) for found in uploads.with_folders(self._session))
+        return (records.upload_of(*upload_and_folder) for upload_and_folder in uploads.list_with_folders(self._session))
 
     def drop_upload(self, upload: Upload) -> None:
         """Discard an unfinished upload, which frees its quota."""
-        uploads.drop(self._session, upload.id)
+        uploads.discard(self._session, upload.id)
 
     def download(
         self, path: StrPath, local: StrPath = ".", *, version: int = 0, progress: Progress | None = None
@@ -184,18 +186,18 @@ class Drive:
         """
         from cloudgrpc.client.transfers.local_files import local_fault
 
-        target = _local(local)
+        target = _local_path(local)
         file = self._paths.file(path)
         try:
             (target if os.fspath(local).endswith(SEPARATORS) else target.parent).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise local_fault(error, target) from error
-        with self._operation(progress) as operation:
+        with self._new_operation(progress) as operation:
             info = file.file if file.file and not version else operation.transfers.reader(file.entry_id, version).info()
-            done = operation.transfers.download_file(
+            result = operation.transfers.download_file(
                 file.entry_id, target, operation.begin(info.file_size), version=version
             )
-        return Transferred(str(done.path), done.size, done.version, done.checksum, done.kept_bytes)
+        return Transferred(str(result.path), result.size, result.version, result.checksum, result.kept_bytes)
 
     def upload_folder(
         self,
@@ -212,8 +214,10 @@ class Drive:
         """
         from cloudgrpc.library.folders import sync_folder
 
-        with self._operation(progress, may_grow=True) as operation:
-            return sync_folder(self._paths, operation, _local(local), parsed(path), exclude, is_up=True, delete=delete)
+        with self._new_operation(progress, may_grow=True) as operation:
+            return sync_folder(
+                self._paths, operation, _local_path(local), parsed(path), exclude, is_up=True, delete=delete
+            )
 
     def download_folder(
         self,
@@ -230,17 +234,19 @@ class Drive:
         """
         from cloudgrpc.library.folders import sync_folder
 
-        with self._operation(progress) as operation:
-            return sync_folder(self._paths, operation, _local(local), parsed(path), exclude, is_up=False, delete=delete)
+        with self._new_operation(progress) as operation:
+            return sync_folder(
+                self._paths, operation, _local_path(local), parsed(path), exclude, is_up=False, delete=delete
+            )
 
     def read_bytes(self, path: StrPath, *, version: int = 0) -> bytes:
         """Return the whole content of a file."""
-        with self._reader(path, version) as file:
+        with self._open_reader(path, version) as file:
             return file.read()
 
     def iter_bytes(self, path: StrPath, *, version: int = 0, progress: Progress | None = None) -> Iterator[bytes]:
         """Yield the content of a file in pieces of at most 1 MiB."""
-        with self._reader(path, version) as file:
+        with self._open_reader(path, version) as file:
             while piece := file.read(PIECE_BYTES):
                 if progress:
                     progress(file.tell(), file.size)
@@ -258,8 +264,8 @@ class Drive:
         from cloudgrpc.client.transfers.file_source import Spool
 
         address = parsed(path)
-        pieces = _pieces(data)
-        place = self._paths.for_upload(address, if_version)
+        pieces = _iter_pieces(data)
+        place = self._paths.resolve_upload_target(address, if_version)
         import tempfile
 
         with tempfile.TemporaryFile() as copy:
@@ -309,30 +315,30 @@ class Drive:
             raise InvalidField(field="mode", reason="must be r when version is set, and w or a when if_version is set")
         codecs.lookup(encoding)
         if "r" in mode:
-            reader = self._reader(path, version)
+            reader = self._open_reader(path, version)
             return reader if "b" in mode else io.TextIOWrapper(reader, encoding, errors, newline)
-        writer = self._writer(parsed(path), mode, if_version)
+        writer = self._open_writer(parsed(path), mode, if_version)
         return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
 
     def mkdir(self, path: StrPath, *, exist_ok: bool = True) -> None:
         """Create a folder and any missing parent folders. Raises: NameTaken, unless `exist_ok` is set."""
-        made: list[RemotePlace] = []
-        folder = changes.make_folders(self._paths.places, str(parsed(path)), made.append)
-        if not exist_ok and folder not in made:
+        created: list[RemotePlace] = []
+        folder = changes.make_folders(self._paths.places, str(parsed(path)), created.append)
+        if not exist_ok and folder not in created:
             raise NameTaken(name=folder.path)
 
     def move(self, path: StrPath, target: StrPath, *, if_version: int | None = None) -> None:
         """Move or rename a file or folder, keeping its versions and shares. Raises: NameTaken."""
-        source = self._changeable(path, if_version)
-        changes.move(self._session, source, self._paths.target(parsed(target, source.name)), if_version)
+        source = self._find_modifiable(path, if_version)
+        changes.move(self._session, source, self._paths.prepare_target(parsed(target, source.name)), if_version)
 
     def copy(self, path: StrPath, target: StrPath, *, replace: bool = False) -> None:
         """Copy a file or folder on the server, without transferring its content.
 
         `replace`: if the target file exists, save the copy as a new version of it. Raises: NameTaken.
         """
-        source = self._changeable(path, None)
-        changes.copy(self._session, source, self._paths.target(parsed(target, source.name)), replace)
+        source = self._find_modifiable(path, None)
+        changes.copy(self._session, source, self._paths.prepare_target(parsed(target, source.name)), replace)
 
     def remove(
         self,
@@ -347,7 +353,7 @@ class Drive:
 
         Raises: FolderNotEmpty, unless `recursive` is set.
         """
-        place = self._changeable(path, if_version)
+        place = self._find_modifiable(path, if_version)
         changes.remove(
             self._session,
             place,
@@ -360,14 +366,14 @@ class Drive:
     def preview_remove(self, path: StrPath) -> Loss:
         """Count what permanently deleting a file or folder would destroy."""
         place = self._paths.find(path)
-        counted = losses.preview_entries(self._session, [changes.changeable(place)])
+        counted = losses.preview_entries(self._session, [changes.require_editable_id(place)])
         if not counted:
             raise Missing(what=place.path) if place.permission == "own" else OwnerOnly(name=place.path)
         return records.loss_of(counted[0])
 
     def versions(self, path: StrPath) -> Iterator[Version]:
         """Yield the versions of a file, newest first."""
-        return map(records.version_of, history.versions(self._session, self._paths.file(path)))
+        return map(records.version_of, history.list_versions(self._session, self._paths.file(path)))
 
     def restore_version(self, path: StrPath, version: int, *, if_version: int | None = None) -> int:
         """Restore a previous version as the latest one, and return its new version number."""
@@ -382,7 +388,7 @@ class Drive:
 
         Returns the number of bytes freed.
         """
-        return history.delete_older_versions(self._session, self._paths.find(path), if_match).bytes
+        return history.delete_previous_versions(self._session, self._paths.find(path), if_match).bytes
 
     def preview_remove_older_versions(self, path: StrPath = "/") -> Loss:
         """Count what `remove_older_versions` would destroy."""
@@ -399,8 +405,8 @@ class Drive:
         """
         if target is None:
             return history.restore(self._session, item.id, None, "")
-        there = self._paths.target(parsed(target, parsed(item.path).name))
-        return history.restore(self._session, item.id, there.folder, there.name)
+        destination = self._paths.prepare_target(parsed(target, parsed(item.path).name))
+        return history.restore(self._session, item.id, destination.folder, destination.name)
 
     def restore_since(self, since: datetime) -> int:
         """Restore everything deleted since the given time, and return the number of items restored.
@@ -408,7 +414,7 @@ class Drive:
         If an item's name is already taken, a number is added to it. If its folder no longer exists, it's restored to
         the root folder. If its path would be too long, it stays in the trash.
         """
-        return history.restore_since(self._session, _time_text(since)).restored
+        return history.restore_since(self._session, _format_time(since)).restored
 
     def rewind(
         self,
@@ -427,7 +433,7 @@ class Drive:
         """
         folder = self._paths.find(path)
         preview = history.preview_rewind(
-            self._session, folder, _time_text(moment), reveal=reveal, trash_photos=trash_photos
+            self._session, folder, _format_time(moment), reveal=reveal, trash_photos=trash_photos
         )
         return records.rewind_of(preview, 0 if dry_run else history.rewind(self._session, preview, if_match=if_match))
 
@@ -449,7 +455,7 @@ class Drive:
     ) -> None:
         """Share a file or folder with someone. `notify`: send them an email about it."""
         permission = "write" if write else "read"
-        sharing.share(self._session, self._paths.find(path), email, permission, _time_text(until), notify=notify)
+        sharing.share(self._session, self._paths.find(path), email, permission, _format_time(until), notify=notify)
 
     def join(self, link: str) -> Entry:
         """Accept an invitation link, and return its folder. Raises: LinkEnded."""
@@ -473,24 +479,24 @@ class Drive:
 
         Every answer except "decline" also applies to their future shares. Raises: ShareUnknown.
         """
-        sharing.answer(self._session, email, answer)
+        sharing.respond_to_shares(self._session, email, answer)
 
     def blocked(self) -> list[str]:
         """Return the email addresses of the people whose shares you've blocked."""
-        return sharing.blocked(self._session)
+        return sharing.list_blocked(self._session)
 
     def ended_shares(self) -> Iterator[Share]:
         """Yield shares that have ended, but that synced computers keep a copy of until `expires_at`.
 
         `email` is the owner's email address.
         """
-        yield from map(records.ended_share_of, sharing.ended(self._session))
+        yield from map(records.ended_share_of, sharing.list_ended_shares(self._session))
 
     def remove_ended_share(self, share: Share) -> None:
         """Let synced computers delete their copy of an ended share, including any changes not yet uploaded."""
-        for one in sharing.ended(self._session):
-            if records.ended_share_of(one).path == share.path:
-                sharing.remove_ended(self._session, one)
+        for entry in sharing.list_ended_shares(self._session):
+            if records.ended_share_of(entry).path == share.path:
+                sharing.remove_ended_share(self._session, entry)
 
     def link(
         self,
@@ -506,28 +512,28 @@ class Drive:
         If `access` is "join_read" or "join_write", create an invitation link to a folder instead.
         """
         options = pb.LinkOptions(
-            access=access, until=_time_text(until) or None, password=password, max_downloads=max_downloads
+            access=access, until=_format_time(until) or None, password=password, max_downloads=max_downloads
         )
         return records.link_of(sharing.create_link(self._session, self._paths.find(path), options))
 
     def links(self) -> Iterator[Link]:
         """Yield this account's public links."""
-        return map(records.link_of, sharing.links(self._session))
+        return map(records.link_of, sharing.list_links(self._session))
 
     def end_link(self, link: Link) -> None:
         """Disable a public link."""
-        sharing.end_link(self._session, link.id)
+        sharing.disable_link(self._session, link.id)
 
     @property
-    def _paths(self) -> Paths:
-        return Paths(self._session)
+    def _paths(self) -> ExactPathResolver:
+        return ExactPathResolver(self._session)
 
-    def _changeable(self, path: StrPath, if_version: int | None) -> RemotePlace:
+    def _find_modifiable(self, path: StrPath, if_version: int | None) -> RemotePlace:
         place = self._paths.find(path) if if_version is None else self._paths.file(path)
-        changes.changeable(place)
+        changes.require_editable_id(place)
         return place
 
-    def _operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> Operation:
+    def _new_operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> TransferOperation:
         """Set up a single transfer, which reports to `progress` and can be cancelled independently.
 
         `may_grow`: if a file is appended to during the upload, store it as it was when opened instead of raising
@@ -539,7 +545,7 @@ class Drive:
         transfers = Transfers(
             self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False, flush=self._flush
         )
-        return Operation(transfers, progress)
+        return TransferOperation(transfers, progress)
 
     def _store(
         self, source: Source, address: Address, place: RemotePlace, if_version: int | None, progress: Progress | None
@@ -554,21 +560,21 @@ class Drive:
         source.name = address.name
         # Upload by folder ID, because a file ID would follow the file if it were moved during the upload. The file ID
         # is only needed when a file is shared without its folder.
-        into = place.file.parent_folder_id if place.file and not address.parent.is_shared_list else place.entry_id
-        with self._operation(progress) as operation:
+        target_id = place.file.parent_folder_id if place.file and not address.parent.is_shared_list else place.entry_id
+        with self._new_operation(progress) as operation:
             unfinished = operation.transfers.unfinished() if source.size > LONG_BYTES else None
-            done = operation.transfers.upload_source(
-                source, into, operation.begin(source.size), unfinished=unfinished, expected_version=if_version
+            result = operation.transfers.upload_source(
+                source, target_id, operation.begin(source.size), unfinished=unfinished, expected_version=if_version
             )
-        return Transferred(str(address), done.size, done.version, done.checksum, done.kept_bytes)
+        return Transferred(str(address), result.size, result.version, result.checksum, result.kept_bytes)
 
-    def _reader(self, path: StrPath, version: int) -> FileReader:
+    def _open_reader(self, path: StrPath, version: int) -> FileReader:
         from cloudgrpc.client.remote_file import RemoteFile
 
-        with self._operation() as operation:
+        with self._new_operation() as operation:
             return FileReader(RemoteFile(operation.transfers, self._paths.file(path), version))
 
-    def _writer(self, address: Address, mode: str, if_version: int | None) -> FileWriter:
+    def _open_writer(self, address: Address, mode: str, if_version: int | None) -> FileWriter:
         """Return a file object that buffers its content in a temporary file and uploads it on close.
 
         Modes "x" and "a" require the file to stay at its current version (0 if it doesn't exist), so that a concurrent
@@ -576,7 +582,7 @@ class Drive:
         """
         from cloudgrpc.client.transfers.file_source import Spool
 
-        place = self._paths.for_upload(address, if_version)
+        place = self._paths.resolve_upload_target(address, if_version)
         if "x" in mode and place.file:
             raise NameTaken(name=place.path)
         if "w" not in mode:
@@ -598,14 +604,14 @@ class Drive:
         return writer
 
 
-def _local(path: StrPath) -> Path:
+def _local_path(path: StrPath) -> Path:
     if not os.fspath(path):
         # `Path` would treat an empty string as the working directory.
         raise InvalidField(field="local", reason="must not be empty")
     return Path(path)
 
 
-def _pieces(data: bytes | BinaryIO | Iterable[bytes]) -> Iterable[bytes]:
+def _iter_pieces(data: bytes | BinaryIO | Iterable[bytes]) -> Iterable[bytes]:
     if isinstance(data, str | io.TextIOBase):
         raise TypeError("data must be bytes, not text")
     if isinstance(data, bytes | bytearray | memoryview):
@@ -614,5 +620,5 @@ def _pieces(data: bytes | BinaryIO | Iterable[bytes]) -> Iterable[bytes]:
     return iter(partial(data.read, PIECE_BYTES), b"") if hasattr(data, "read") else iter(data)
 
 
-def _time_text(moment: datetime | None) -> str:
+def _format_time(moment: datetime | None) -> str:
     return moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ") if moment else ""

@@ -25,7 +25,7 @@ from cloudgrpc.client.transfers.parallel import WORKERS
 from cloudgrpc.library.batch_drive import BatchDrive, FilePair
 from cloudgrpc.library.file_objects import FileReader, FileWriter
 from cloudgrpc.library.folders import raise_first
-from cloudgrpc.library.patterns import Pair, expand, pair_up, pattern_of
+from cloudgrpc.library.patterns import PathPair, expand, pair_up, to_pattern
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
@@ -102,7 +102,7 @@ class CompressingWriter(io.BufferedIOBase):
 
 
 @contextmanager
-def _os_errors() -> Iterator[None]:
+def _convert_errors() -> Iterator[None]:
     """Convert a CloudError to the OSError that fsspec users expect, such as FileNotFoundError."""
     try:
         yield
@@ -120,7 +120,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     protocol = "cloudgrpc"
     root_marker = "/"
 
-    @_os_errors()
+    @_convert_errors()
     def __init__(
         self,
         gateway: str | None = None,
@@ -141,7 +141,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:
         if isinstance(path, list):
-            return [cls._strip_protocol(each) for each in path]
+            return [cls._strip_protocol(item) for item in path]
         text = path.as_posix() if isinstance(path, PurePath) else stringify_path(path)
         if WITH_HOST.match(text):
             raise ValueError(f"{text}: the URL must contain only a path; pass HOST:PORT in the gateway option")
@@ -151,13 +151,13 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     def _parent(cls, path: str) -> str:
         return str(address_of(cls._strip_protocol(path)).parent)
 
-    @_os_errors()
+    @_convert_errors()
     def info(self, path: str, **_: Any) -> dict[str, Any]:
-        return _info(self.drive.stat(self._strip_protocol(path)))
+        return _entry_to_info(self.drive.stat(self._strip_protocol(path)))
 
-    @_os_errors()
+    @_convert_errors()
     def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
-        return [_info(entry) if detail else entry.path for entry in self.drive.ls(self._strip_protocol(path))]
+        return [_entry_to_info(entry) if detail else entry.path for entry in self.drive.ls(self._strip_protocol(path))]
 
     # fsspec's versions of the next four methods swallow errors, which would make an outage look like missing data.
 
@@ -178,18 +178,18 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     # In the next five methods, an existing name takes precedence over a glob pattern.
 
     def glob(self, path: str, maxdepth: int | None = None, **options: Any) -> Any:
-        plain = self._strip_protocol(path)
-        pattern = pattern_of(self, plain)
+        stripped = self._strip_protocol(path)
+        pattern = to_pattern(self, stripped)
         if pattern is None:
-            found = {plain: self.info(plain)} if self.exists(plain) else {}
-            return found if options.get("detail") else list(found)
+            matches = {stripped: self.info(stripped)} if self.exists(stripped) else {}
+            return matches if options.get("detail") else list(matches)
         if str(path).endswith("/"):
             pattern += "/"
         return super().glob(pattern, maxdepth, **options)
 
     def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> list[str]:
         paths = [path] if isinstance(path, str | os.PathLike) else path
-        return list(expand(self, [self._strip_protocol(each) for each in paths], recursive, maxdepth))
+        return list(expand(self, [self._strip_protocol(item) for item in paths], recursive, maxdepth))
 
     def copy(
         self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any
@@ -197,7 +197,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         pairs = pair_up(self, path1, self, path2, recursive=recursive, maxdepth=maxdepth)
         super().copy([pair.source for pair in pairs], [pair.target for pair in pairs], recursive, **options)
 
-    @_os_errors()
+    @_convert_errors()
     def put(
         self,
         lpath: Any,
@@ -217,7 +217,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
                     batchable[pair.target] = FilePair(source, pair.target, source.stat().st_size)
         _transfer(pairs, batchable, self.drive.upload_pairs, self.put_file, callback, **options)
 
-    @_os_errors()
+    @_convert_errors()
     def get(
         self,
         rpath: Any,
@@ -229,19 +229,21 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     ) -> None:
         # Errors for names that aren't valid on the local disk. They're raised after the other files have been
         # downloaded.
-        unfit: list[errors.CloudError] = []
-        pairs = pair_up(self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth, unfit=unfit)
+        name_errors: list[errors.CloudError] = []
+        pairs = pair_up(
+            self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth, unfit=name_errors
+        )
         # Batches need each file's size and ID. They don't support options, so if any are given, every file goes through
         # `get_file`.
         with ThreadPoolExecutor(WORKERS) as pool:
             infos = [] if options else list(pool.map(lambda pair: pair.info or self.info(pair.source), pairs))
-        sized = {
+        batchable = {
             pair.target: FilePair(Path(pair.target), pair.source, info["size"], info["id"])
             for pair, info in zip(pairs, infos, strict=False)
             if info["type"] == "file"
         }
-        _transfer(pairs, sized, self.drive.download_pairs, self.get_file, callback, **options)
-        raise_first(unfit)
+        _transfer(pairs, batchable, self.drive.download_pairs, self.get_file, callback, **options)
+        raise_first(name_errors)
 
     def created(self, path: str) -> Any:
         return self.info(path)["created"]
@@ -249,18 +251,18 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     def modified(self, path: str) -> Any:
         return self.info(path)["mtime"]
 
-    @_os_errors()
+    @_convert_errors()
     def mkdir(self, path: str, create_parents: bool = True, **_: Any) -> None:
         if not create_parents:
             self.info(self._parent(path))
         self.makedirs(path)
 
-    @_os_errors()
+    @_convert_errors()
     def makedirs(self, path: str, exist_ok: bool = False) -> None:
-        found = self._type(path)
-        if found is None:
+        entry_type = self._type(path)
+        if entry_type is None:
             self.drive.mkdir(self._strip_protocol(path), exist_ok=exist_ok)
-        elif found == "file" or not exist_ok:
+        elif entry_type == "file" or not exist_ok:
             raise errors.NameTaken(name=path)
 
     def rmdir(self, path: str) -> None:
@@ -268,27 +270,27 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), path)
         self.rm_file(path)
 
-    @_os_errors()
+    @_convert_errors()
     def rm_file(self, path: str) -> None:
         self.drive.remove(self._strip_protocol(path))
 
-    @_os_errors()
+    @_convert_errors()
     def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
         """Move files or folders to the trash. A folder becomes a single item, so it can be restored as a whole."""
         if maxdepth is not None:
             super().rm(path, recursive, maxdepth)
             return
-        for each in reversed(self.expand_path(path) if path != [] else []):
-            self.drive.remove(each, recursive=recursive)
+        for item_path in reversed(self.expand_path(path) if path != [] else []):
+            self.drive.remove(item_path, recursive=recursive)
 
-    @_os_errors()
+    @_convert_errors()
     def cp_file(self, path1: str, path2: str, **_: Any) -> None:
         if self.isdir(path1):
             self.makedirs(path2, exist_ok=True)
         else:
             self.drive.copy(self._strip_protocol(path1), self._strip_protocol(path2), replace=True)
 
-    @_os_errors()
+    @_convert_errors()
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:  # noqa: ARG002 - a folder always moves as a whole
         """Move files or folders on the server.
 
@@ -301,28 +303,28 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
                 self._move_or_replace(self._strip_protocol(source), self._strip_protocol(target))
             return
         target = self._strip_protocol(path2)
-        is_many = isinstance(path1, list) or pattern_of(self, self._strip_protocol(path1)) is not None
-        is_into = is_many or str(path2).endswith("/") or self.isdir(target)
+        is_many = isinstance(path1, list) or to_pattern(self, self._strip_protocol(path1)) is not None
+        into_folder = is_many or str(path2).endswith("/") or self.isdir(target)
         moved: set[PurePosixPath] = set()
         for source in self.expand_path(path1) if is_many else [self._strip_protocol(path1)]:
             # Skip items that have already been moved along with a parent folder.
             if source != target and moved.isdisjoint(PurePosixPath(source).parents):
-                self._move_or_replace(source, f"{target}/{PurePosixPath(source).name}" if is_into else target)
+                self._move_or_replace(source, f"{target}/{PurePosixPath(source).name}" if into_folder else target)
                 moved.add(PurePosixPath(source))
 
-    @_os_errors()
+    @_convert_errors()
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **options: Any) -> Any:
         with self.open(path, "rb", **options) as file:
             first, last, _ = slice(start, end).indices(file.size)
             file.seek(first)
             return file.read(max(0, last - first))
 
-    @_os_errors()
+    @_convert_errors()
     def pipe_file(self, path: str, value: bytes, mode: str = "overwrite", **options: Any) -> None:
         with self.open(path, "xb" if mode == "create" else "wb", **options) as file:
             file.write(value)
 
-    @_os_errors()
+    @_convert_errors()
     def put_file(
         self, lpath: str, rpath: str, callback: Callback = DEFAULT_CALLBACK, mode: str = "overwrite", **_: Any
     ) -> None:
@@ -331,11 +333,13 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             return
         if_version = 0 if mode == "create" else None
         try:
-            self.drive.upload(lpath, self._strip_protocol(rpath), if_version=if_version, progress=_progress(callback))
+            self.drive.upload(
+                lpath, self._strip_protocol(rpath), if_version=if_version, progress=_adapt_callback(callback)
+            )
         except errors.VersionMoved as error:
             raise errors.NameTaken(name=rpath) from error
 
-    @_os_errors()
+    @_convert_errors()
     def get_file(
         self, rpath: str, lpath: Any = None, callback: Callback = DEFAULT_CALLBACK, outfile: Any = None, **options: Any
     ) -> None:
@@ -343,7 +347,10 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             super().get_file(rpath, lpath, callback, outfile, **options)
         else:
             self.drive.download(
-                self._strip_protocol(rpath), lpath, version=options.get("version", 0), progress=_progress(callback)
+                self._strip_protocol(rpath),
+                lpath,
+                version=options.get("version", 0),
+                progress=_adapt_callback(callback),
             )
 
     def open(
@@ -363,7 +370,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         writer = super().open(path, mode, **options)
         return CompressingWriter(compr[codec](writer, mode="w"), writer)
 
-    @_os_errors()
+    @_convert_errors()
     def _open(self, path: str, mode: str = "rb", *, autocommit: bool = True, version: int = 0, **options: Any) -> Any:
         """Open a file for fsspec.
 
@@ -406,14 +413,14 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
 
 
 def _transfer(
-    pairs: list[Pair],
+    pairs: list[PathPair],
     files: dict[str, FilePair],
-    many: Callable[[list[FilePair]], None],
-    one: Callable[..., None],
+    transfer_batch: Callable[[list[FilePair]], None],
+    transfer_one: Callable[..., None],
     callback: Callback,
     **options: Any,
 ) -> None:
-    """Transfer the small files in batches with `many`, then each remaining pair with `one`.
+    """Transfer the small files in batches with `transfer_batch`, then each remaining pair with `transfer_one`.
 
     `files` contains the pairs that can be batched if they're small enough, keyed by target path.
     """
@@ -425,14 +432,14 @@ def _transfer(
         covered_by_batches.update(str(folder) for folder in PurePosixPath(target).parents)
     rest = [pair for pair in pairs if pair.target not in covered_by_batches]
     callback.set_size(len(pairs))
-    many(list(small.values()))
+    transfer_batch(list(small.values()))
     callback.relative_update(len(pairs) - len(rest))
     for source, target, _ in callback.wrap(rest):
         with callback.branched(source, target) as child:
-            one(source, target, callback=child, **options)
+            transfer_one(source, target, callback=child, **options)
 
 
-def _info(entry: Entry) -> dict[str, Any]:
+def _entry_to_info(entry: Entry) -> dict[str, Any]:
     return {
         "name": entry.path,
         "id": entry.id,
@@ -445,7 +452,7 @@ def _info(entry: Entry) -> dict[str, Any]:
     }
 
 
-def _progress(callback: Callback) -> Progress:
+def _adapt_callback(callback: Callback) -> Progress:
     def report(done_bytes: int, total_bytes: int) -> None:
         callback.set_size(total_bytes)
         callback.absolute_update(done_bytes)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers import sync
-from cloudgrpc.client.transfers.attributes import keeps_attributes
-from cloudgrpc.client.transfers.excludes import Excludes
+from cloudgrpc.client.transfers.attributes import supports_attributes
+from cloudgrpc.client.transfers.excludes import ExcludePatterns
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.client.transfers.transfer import UNWATCHED
-from cloudgrpc.core.files.sync import Action
+from cloudgrpc.core.files.sync import SyncAction
 from cloudgrpc.errors import InvalidField, LocalFile, Missing, SyncClash
 from cloudgrpc.library.records import Synced
 
@@ -19,13 +19,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.address import Address
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.library.operation import Operation
-    from cloudgrpc.library.paths import Paths
+    from cloudgrpc.library.operation import TransferOperation
+    from cloudgrpc.library.paths import ExactPathResolver
 
 
 def sync_folder(
-    paths: Paths,
-    operation: Operation,
+    paths: ExactPathResolver,
+    operation: TransferOperation,
     folder: Path,
     address: Address,
     exclude: Sequence[str],
@@ -41,23 +41,24 @@ def sync_folder(
         raise LocalFile(path=folder, reason="isn't a folder")
     session = paths.places.session
     transfers = operation.transfers
-    excludes = Excludes([exclude] if isinstance(exclude, str) else exclude).within(folder)
+    excludes = ExcludePatterns([exclude] if isinstance(exclude, str) else exclude).with_ignore_file(folder)
     if is_up:
         try:
             paths.places.at(address)
         except Missing:
             # Create the target's missing parent folders. The sync creates the target itself.
-            paths.target(address)
+            paths.prepare_target(address)
     drive = DriveSide(paths.places, str(address), excludes, is_target=is_up)
-    local = LocalSide(folder, excludes, with_links=keeps_attributes(session))
-    way = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
+    local = LocalSide(folder, excludes, with_links=supports_attributes(session))
+    direction = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
     # An empty source could be an unmounted disk, so don't let it wipe the target.
-    if delete and sync.would_empty(way):
+    if delete and sync.would_empty(direction):
         raise InvalidField(
-            field="delete", reason=f"{way.source.path} is empty, so everything in {way.target.path} would be deleted"
+            field="delete",
+            reason=f"{direction.source.path} is empty, so everything in {direction.target.path} would be deleted",
         )
     try:
-        return _run(way, operation, delete)
+        return _run(direction, operation, delete)
     finally:
         local.digests.save()
 
@@ -71,12 +72,14 @@ def raise_first(failures: Sequence[CloudError]) -> None:
         raise first
 
 
-def _run(way: sync.Up | sync.Down, operation: Operation, delete: bool) -> Synced:
+def _run(way: sync.Up | sync.Down, operation: TransferOperation, delete: bool) -> Synced:
     comparison = sync.compared(way, UNWATCHED, sync.doubts(way, is_trusting_times=True), is_deleting=delete)
     operation.check()
-    done = sync.carry_out(way, comparison, lambda _title, size, _files: operation.begin(size))
-    raise_first(done.failures)
+    result = sync.carry_out(way, comparison, lambda _title, size, _files: operation.begin(size))
+    raise_first(result.failures)
     if comparison.clashes:
         raise SyncClash(count=f"{comparison.clashes:,}")
-    skipped = tuple(sync.left_out_words(way, step) for step in comparison.steps if step.action is Action.LEAVE)
-    return Synced(done.outcome.files, done.outcome.size, done.reused.total(), comparison.same, done.deleted, skipped)
+    skipped = tuple(sync.left_out_words(way, step) for step in comparison.steps if step.action is SyncAction.LEAVE)
+    return Synced(
+        result.outcome.files, result.outcome.size, result.reused.total(), comparison.same, result.deleted, skipped
+    )

@@ -19,7 +19,7 @@ Progress = Callable[[int, int], object]
 CANCELLED: ContextVar[Future[BaseException]] = ContextVar("cancelled")
 
 
-class Operation:
+class TransferOperation:
     """The progress meter for one transfer. As a context manager, it raises the exception that stopped the transfer, if
     any.
     """

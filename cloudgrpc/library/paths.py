@@ -7,7 +7,7 @@ from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import Address, address_of
-from cloudgrpc.client.changes import Target, make_folders
+from cloudgrpc.client.changes import MoveOrCopyTarget, make_folders
 from cloudgrpc.client.places import Places, RemotePlace, WorkingFolder, check_word
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.errors import InvalidField, Missing, VersionMoved
@@ -23,12 +23,12 @@ def parsed(path: StrPath, name: str = "") -> Address:
     text = path.as_posix() if isinstance(path, PurePath) else os.fspath(path)
     check_word(text)
     address = address_of(text + name if text.endswith("/") else text)
-    for each in address.names:
-        check_name(each, "path")
+    for part in address.names:
+        check_name(part, "path")
     return address
 
 
-class Paths:
+class ExactPathResolver:
     """Resolves the paths for a single operation."""
 
     def __init__(self, session: Session) -> None:
@@ -38,27 +38,27 @@ class Paths:
         return self.places.at(parsed(path))
 
     def file(self, path: StrPath) -> RemotePlace:
-        found = self.find(path)
-        if found.is_folder:
-            raise InvalidField(field="path", reason=f"{found.path} is a folder, not a file")
-        return found
+        entry = self.find(path)
+        if entry.is_folder:
+            raise InvalidField(field="path", reason=f"{entry.path} is a folder, not a file")
+        return entry
 
-    def target(self, address: Address) -> Target:
+    def prepare_target(self, address: Address) -> MoveOrCopyTarget:
         """Return the parent folder and name for a new file or folder, creating any missing parent folders."""
         if not address.names:
             raise InvalidField(field="path", reason=f"{address} doesn't include a name for the new file or folder")
-        return Target(make_folders(self.places, str(address.parent)), address.name)
+        return MoveOrCopyTarget(make_folders(self.places, str(address.parent)), address.name)
 
-    def for_upload(self, address: Address, if_version: int | None) -> RemotePlace:
+    def resolve_upload_target(self, address: Address, if_version: int | None) -> RemotePlace:
         """Return the file that an upload will replace or, for a new file, its parent folder.
 
         Raises: VersionMoved, which the gateway would only report after the whole transfer.
         """
         try:
-            found = self.file(str(address))
+            existing = self.file(str(address))
         except Missing:
-            found = None
-        version = found.file.version if found and found.file else 0
+            existing = None
+        version = existing.file.version if existing and existing.file else 0
         if if_version not in {None, version}:
             raise VersionMoved(name=str(address), version=version, expected=if_version)
-        return found or self.target(address).folder
+        return existing or self.prepare_target(address).folder

@@ -14,9 +14,9 @@ from fsspec import AbstractFileSystem
 from fsspec.utils import check_contained, other_paths, stringify_path
 
 from cloudgrpc.client.address import is_pattern
-from cloudgrpc.client.transfers.disk_names import DiskFolder, names_in
+from cloudgrpc.client.transfers.disk_names import DiskFolder, list_names
 from cloudgrpc.errors import CloudError, NameUnfit
-from cloudgrpc.system.files import SEPARATORS, SHORT_NAME, is_short_name
+from cloudgrpc.system.files import SEPARATORS, SHORT_NAME_REASON, is_short_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -25,13 +25,13 @@ if TYPE_CHECKING:
 Info = dict[str, Any]
 
 
-class Pair(NamedTuple):
+class PathPair(NamedTuple):
     source: str
     target: str
     info: Info
 
 
-def pattern_of(fs: AbstractFileSystem, path: str) -> str | None:
+def to_pattern(fs: AbstractFileSystem, path: str) -> str | None:
     """Return `path` as a glob pattern, escaping any wildcards in the leading part that already exists.
 
     Returns None if the rest of the path has no wildcards.
@@ -47,23 +47,23 @@ def expand(fs: AbstractFileSystem, paths: list[str], recursive: bool, maxdepth: 
     """Return the files and folders that match `paths`, sorted. Raises: FileNotFoundError if there are none."""
     if maxdepth is not None and maxdepth < 1:
         raise ValueError("maxdepth must be at least 1")
-    found: dict[str, Info] = {}
+    entries: dict[str, Info] = {}
     for path in paths:
-        if pattern := pattern_of(fs, path):
+        if pattern := to_pattern(fs, path):
             matches = AbstractFileSystem.glob(fs, pattern, maxdepth, detail=True)
-            found |= matches
+            entries |= matches
             folders = [name for name, info in matches.items() if _is_folder(info)]
             # The matches of a pattern count as the first level. None means no limit.
             depth = maxdepth and maxdepth - 1
         else:
-            found |= {} if recursive else {path: {}}
+            entries |= {} if recursive else {path: {}}
             folders = [path]
             depth = maxdepth
         for folder in folders if recursive and depth != 0 else ():
-            found |= fs.find(folder, depth, withdirs=True, detail=True)
-    if not found:
+            entries |= fs.find(folder, depth, withdirs=True, detail=True)
+    if not entries:
         raise FileNotFoundError(paths)
-    return dict(sorted(found.items()))
+    return dict(sorted(entries.items()))
 
 
 def pair_up(
@@ -75,63 +75,69 @@ def pair_up(
     recursive: bool,
     maxdepth: int | None,
     unfit: list[CloudError] | None = None,
-) -> list[Pair]:
+) -> list[PathPair]:
     """Pair each file and folder in a copy with its target, following fsspec's rules (the same as `cp`).
 
     Pass `unfit` when the target is local. Items whose names aren't valid on that disk are then left out, and an error
     is appended to `unfit` for each.
     """
-    plain: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
-    plain_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
+    strip_source: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
+    strip_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
     if isinstance(source, list) and isinstance(target, list):
-        return [Pair(plain(one), plain_target(other), {}) for one, other in zip(source, target, strict=True)]
+        return [
+            PathPair(strip_source(path), strip_target(target_path), {})
+            for path, target_path in zip(source, target, strict=True)
+        ]
     is_list = isinstance(source, list | tuple | set)
-    found = expand(source_fs, [plain(one) for one in (source if is_list else [source])], recursive, maxdepth)
+    entries = expand(source_fs, [strip_source(path) for path in (source if is_list else [source])], recursive, maxdepth)
     if not is_list and (not recursive or maxdepth is not None):
-        found = {
-            name: info for name, info in found.items() if not (_is_folder(info) if info else source_fs.isdir(name))
+        entries = {
+            name: info for name, info in entries.items() if not (_is_folder(info) if info else source_fs.isdir(name))
         }
-    if not found:
+    if not entries:
         return []
     if isinstance(target, list):
-        return [Pair(name, plain_target(there), found[name]) for name, there in zip(found, target, strict=True)]
+        return [
+            PathPair(name, strip_target(destination), entries[name])
+            for name, destination in zip(entries, target, strict=True)
+        ]
     # `keeps_name`: the source goes into the target under its own name, instead of becoming the target.
     if is_list:
         keeps_name = False
-    elif pattern_of(source_fs, plain(source)):
-        keeps_name = len(found) == 1
+    elif to_pattern(source_fs, strip_source(source)):
+        keeps_name = len(entries) == 1
     else:
         keeps_name = not _ends_in_slash(source) and (_ends_in_slash(target) or target_fs.isdir(target))
-    targets = other_paths(list(found), plain_target(target), exists=keeps_name, flatten=is_list)
-    pairs = [Pair(name, there, found[name]) for name, there in zip(found, targets, strict=True)]
+    targets = other_paths(list(entries), strip_target(target), exists=keeps_name, flatten=is_list)
+    pairs = [PathPair(name, destination, entries[name]) for name, destination in zip(entries, targets, strict=True)]
     if unfit is not None:
-        pairs = _fitting(plain_target(target), pairs, unfit)
-    check_contained(plain_target(target), [pair.target for pair in pairs])
+        pairs = _filter_valid_pairs(strip_target(target), pairs, unfit)
+    check_contained(strip_target(target), [pair.target for pair in pairs])
     return pairs
 
 
-def _fitting(top: str, pairs: list[Pair], unfit: list[CloudError]) -> list[Pair]:
+def _filter_valid_pairs(top: str, pairs: list[PathPair], name_errors: list[CloudError]) -> list[PathPair]:
     """Return the pairs whose names, below the local path `top`, are valid on that disk.
 
-    Append an error to `unfit` for each of the others.
+    Append an error to `name_errors` for each of the others.
     """
-    paths = [_names_below(top, pair.target) for pair in pairs]
-    faults = _faults(top, paths)
-    fitting = []
+    paths = [_relative_parts(top, pair.target) for pair in pairs]
+    problems = _find_invalid_paths(top, paths)
+    valid_pairs = []
     for pair, names in zip(pairs, paths, strict=True):
-        if names in faults:
-            unfit.append(NameUnfit(path=pair.source, reason=faults[names]))
+        if names in problems:
+            name_errors.append(NameUnfit(path=pair.source, reason=problems[names]))
         else:
-            fitting.append(pair)
-    return fitting
+            valid_pairs.append(pair)
+    return valid_pairs
 
 
-def _names_below(top: str, path: str) -> tuple[str, ...]:
+def _relative_parts(top: str, path: str) -> tuple[str, ...]:
     relative = path.removeprefix(top.rstrip("/"))
     return tuple(name for name in relative.split("/") if name)
 
 
-def _faults(top: str, paths: list[tuple[str, ...]]) -> dict[tuple[str, ...], str]:
+def _find_invalid_paths(top: str, paths: list[tuple[str, ...]]) -> dict[tuple[str, ...], str]:
     """Return the paths below `top` that aren't valid on that disk, each with a reason.
 
     If a folder is invalid, so is everything in it.
@@ -145,23 +151,23 @@ def _faults(top: str, paths: list[tuple[str, ...]]) -> dict[tuple[str, ...], str
     # Windows gives each long name a short alias such as PROGRA~1, which a remote name could collide with.
     may_collide_with_short_name = sys.platform == "win32" and any("~" in name for names in paths for name in names)
 
-    faults: dict[tuple[str, ...], str] = {}
+    problems: dict[tuple[str, ...], str] = {}
     for names, children in children_by_folder.items():
         folder = Path(top, *names)
-        if may_collide_with_short_name and names and names not in faults:
+        if may_collide_with_short_name and names and names not in problems:
             # A folder gets its short name only when it is created.
             with suppress(OSError):
                 folder.mkdir(parents=True)
             if is_short_name(folder):
-                faults[names] = f"its folder {SHORT_NAME}"
+                problems[names] = f"its folder {SHORT_NAME_REASON}"
 
-        if names in faults:
-            child_faults = dict.fromkeys(children, faults[names])
+        if names in problems:
+            child_problems = dict.fromkeys(children, problems[names])
         else:
-            child_faults = DiskFolder(folder).faults(children, names_in(folder))
-        for name, reason in child_faults.items():
-            faults[(*names, name)] = reason
-    return faults
+            child_problems = DiskFolder(folder).find_name_errors(children, list_names(folder))
+        for name, reason in child_problems.items():
+            problems[(*names, name)] = reason
+    return problems
 
 
 def _is_folder(info: Info) -> bool:

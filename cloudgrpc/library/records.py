@@ -189,8 +189,8 @@ class Upload:
 
 def entry_of(place: RemotePlace) -> Entry:
     file = place.file or pb.FileEntry()
-    known = place.folder or file
-    attributes = known.attributes
+    metadata = place.folder or file
+    attributes = metadata.attributes
     changed_at = EPOCH + timedelta(microseconds=attributes.modified_ns // 1000)
     return Entry(
         path=place.path,
@@ -201,8 +201,8 @@ def entry_of(place: RemotePlace) -> Entry:
         version=file.version,
         checksum=file.checksum,
         mime_type=file.mime_type,
-        created_at=_time(known.created_at),
-        modified_at=changed_at if attributes.HasField("modified_ns") else _time(known.modified_at),
+        created_at=_parse_time(metadata.created_at),
+        modified_at=changed_at if attributes.HasField("modified_ns") else _parse_time(metadata.modified_at),
         mode=attributes.mode if attributes.HasField("mode") else None,
         link_target=attributes.link_target,
         permission=place.permission,
@@ -212,7 +212,12 @@ def entry_of(place: RemotePlace) -> Entry:
 
 def version_of(entry: pb.VersionEntry) -> Version:
     return Version(
-        entry.version, entry.file_size, entry.checksum, _time(entry.created_at), entry.made_by_email, entry.change_token
+        entry.version,
+        entry.file_size,
+        entry.checksum,
+        _parse_time(entry.created_at),
+        entry.made_by_email,
+        entry.change_token,
     )
 
 
@@ -221,43 +226,50 @@ def loss_of(loss: pb.Loss) -> Loss:
 
 
 def rewind_of(preview: pb.PreviewRewindResponse, failed: int) -> Rewind:
-    paths = {action: [one.path for one in preview.changes if one.action == action] for action in preview.counts}
+    paths = {
+        action: [change.path for change in preview.changes if change.action == action] for action in preview.counts
+    }
     return Rewind(dict(preview.counts), paths, failed, preview.change_token)
 
 
 def trash_item_of(entry: pb.TrashEntry) -> TrashItem:
     return TrashItem(
-        entry.path, entry.file_id, entry.is_folder, entry.file_size, _time(entry.deleted_at), _time(entry.ends_at)
+        entry.path,
+        entry.file_id,
+        entry.is_folder,
+        entry.file_size,
+        _parse_time(entry.deleted_at),
+        _parse_time(entry.ends_at),
     )
 
 
 def received_share_of(entry: pb.SharedFileEntry) -> Share:
     path = f"shared:{entry.shared_by_email}/{entry.share_name}"
-    return Share(path, entry.shared_by_email, entry.permission, _time(entry.until))
+    return Share(path, entry.shared_by_email, entry.permission, _parse_time(entry.until))
 
 
 def ended_share_of(entry: pb.EndedShare) -> Share:
-    return Share(f"shared:{entry.owner_email}/{entry.share_name}", entry.owner_email, "", _time(entry.kept_until))
+    return Share(f"shared:{entry.owner_email}/{entry.share_name}", entry.owner_email, "", _parse_time(entry.kept_until))
 
 
 def share_of(entry: pb.ShareEntry) -> Share:
-    return Share(entry.path, entry.shared_with_email, entry.permission, _time(entry.until))
+    return Share(entry.path, entry.shared_with_email, entry.permission, _parse_time(entry.until))
 
 
 def link_of(link: pb.LinkInfo) -> Link:
-    return Link(link.path, link.link_id, link.url, link.access, link.state, link.downloads, _time(link.until))
+    return Link(link.path, link.link_id, link.url, link.access, link.state, link.downloads, _parse_time(link.until))
 
 
 def event_of(entry: pb.HistoryEntry) -> Event:
     details = msgspec.json.decode(entry.details or "{}")
-    return Event(entry.event_type, entry.message, details, _time(entry.timestamp), entry.by_email)
+    return Event(entry.event_type, entry.message, details, _parse_time(entry.timestamp), entry.by_email)
 
 
 def upload_of(upload: pb.UploadStatus, folder: str | None) -> Upload:
-    times = _time(upload.created_at), _time(upload.ends_at)
+    times = _parse_time(upload.created_at), _parse_time(upload.ends_at)
     origin = upload.sender_email or None, upload.is_through_link
     return Upload(upload.filename, folder, upload.upload_id, upload.file_size, upload.stored_bytes, *times, *origin)
 
 
-def _time(text: str) -> datetime | None:
+def _parse_time(text: str) -> datetime | None:
     return datetime.fromisoformat(text) if text else None

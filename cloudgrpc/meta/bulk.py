@@ -13,14 +13,14 @@ from cloudgrpc.meta.models import DATABASE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-# No real value can look like this, because `ESCAPED` doubles every backslash.
+# No real value can look like this, because `ESCAPES` doubles every backslash.
 NULL = r"\N"
 
-ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
+ESCAPES = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 
 @contextmanager
-def keeping_stamps() -> Iterator[None]:
+def preserve_change_tokens() -> Iterator[None]:
     """Preserve the change tokens and sizes of rows inserted in the block, which triggers would count again.
 
     A change token is a value that changes whenever anything in or below a folder changes. On PostgreSQL, a setting
@@ -46,8 +46,8 @@ def _encode_column(values: Sequence[Any]) -> list[str]:
     """Return values in COPY's text format. Escaping is slow and rarely needed, so check the whole column first."""
     texts = list(map(str, values))
     joined = "".join(texts)
-    if any(chr(code) in joined for code in ESCAPED):
-        texts = [text.translate(ESCAPED) for text in texts]
+    if any(chr(code) in joined for code in ESCAPES):
+        texts = [text.translate(ESCAPES) for text in texts]
     if None in values:
         texts = [NULL if value is None else text for value, text in zip(values, texts, strict=True)]
     return texts

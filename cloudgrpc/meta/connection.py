@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING, Any
 
 import psycopg2.extensions
 
-from cloudgrpc.core.monitoring.concerns import Concern, DatabaseExposed
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, DatabaseExposed
 
 if TYPE_CHECKING:
     from cloudgrpc import config
 
-VERIFIED = "verify-full"
-PROTECTION = {
+VERIFY_FULL = "verify-full"
+SSLMODE_DESCRIPTIONS = {
     "disable": "not encrypted",
     "require": "encrypted, but the server isn't verified",
     "verify-ca": "encrypted, but the server's hostname isn't verified",
-    VERIFIED: "encrypted and verified",
+    VERIFY_FULL: "encrypted and verified",
 }
 # These make the server close the sessions of an unreachable machine after 30 s instead of two hours. They're set with
 # SQL because connection poolers reject libpq's `options`.
@@ -31,22 +31,24 @@ SERVER_KEEPALIVES = (
 )
 # Errors that won't go away by waiting. Connection failures have no error code, so we match the text. That works because
 # neither PgBouncer nor the libpq in psycopg2's wheel translates its messages.
-WRONG_SETTINGS = re.compile("no password|certificate|SSL was required|authentication failed|no such (database|user)")
+MISCONFIGURATION_ERRORS = re.compile(
+    "no password|certificate|SSL was required|authentication failed|no such (database|user)"
+)
 
 # libpq puts two spaces between a server error's severity and its text.
-SERVER_TEXT = re.compile(r"\S ?:  (.*)")
+SERVER_MESSAGE = re.compile(r"\S ?:  (.*)")
 
 # These errors also quote a name, but are temporary. If the server reports them in another language, startup fails with
 # the server's message.
-PASSING = re.compile("too many connections|not currently accepting")
+TRANSIENT_ERRORS = re.compile("too many connections|not currently accepting")
 
-UNREADABLE_REFUSAL = (
+UNREADABLE_REJECTION = (
     "the server rejected the connection with a message in an encoding that this Python installation can't read; check "
     "the user, password and database name, or find the reason in the PostgreSQL log"
 )
 
 
-class Connection(psycopg2.extensions.connection):
+class PostgresConnection(psycopg2.extensions.connection):
     """A connection that raises readable errors even if the server doesn't respond in UTF-8, as on Windows."""
 
     def __init__(self, *args: Any) -> None:
@@ -58,17 +60,17 @@ class Connection(psycopg2.extensions.connection):
             # Before 3.11.5, Python drops a message that it can't decode, leaving an error with no text.
             if error.args:
                 raise
-            raise psycopg2.OperationalError(UNREADABLE_REFUSAL) from None
+            raise psycopg2.OperationalError(UNREADABLE_REJECTION) from None
 
 
-def is_pooled(opened: psycopg2.extensions.connection) -> bool:
+def is_pooled(conn: psycopg2.extensions.connection) -> bool:
     """Return whether the connection goes through a pooler, which reports a made-up backend process ID."""
-    with opened.cursor() as asking:
-        asking.execute("SELECT pg_backend_pid()")
-        return asking.fetchone() != (opened.info.backend_pid,)
+    with conn.cursor() as cursor:
+        cursor.execute("SELECT pg_backend_pid()")
+        return cursor.fetchone() != (conn.info.backend_pid,)
 
 
-def parameters(settings: config.Database, program: str) -> dict[str, Any]:
+def build_parameters(settings: config.Database, program: str) -> dict[str, Any]:
     """Return the PostgreSQL connection parameters. `program` appears in the server's list of connections."""
     servers = settings.servers
     # For parameters that are None, libpq falls back to its own environment variables.
@@ -77,7 +79,7 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
         "user": settings.user,
         "password": settings.password or None,
         "sslmode": settings.sslmode or None,
-        "sslrootcert": _authorities(settings),
+        "sslrootcert": _find_ca_file(settings),
         "target_session_attrs": settings.target_session_attrs or ("read-write" if len(servers) > 1 else None),
         "connect_timeout": 5,
         # Without these settings, it would take a running query 15 minutes to notice that the server is gone, and an
@@ -87,7 +89,7 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
         "keepalives_count": 2,
         "tcp_user_timeout": 15_000,  # milliseconds
         "application_name": f"cloudgrpc {program}",
-        "connection_factory": Connection,
+        "connection_factory": PostgresConnection,
     }
 
 
@@ -101,57 +103,63 @@ def is_misconfigured(reason: str, settings: config.Database) -> bool:
     In every language, a server that rejects a user or database quotes its name. A server that's starting up or full
     doesn't.
     """
-    said = SERVER_TEXT.search(reason)
+    server_message = SERVER_MESSAGE.search(reason)
     quoted = rf"[^\w\s]\s?({re.escape(settings.user)}|{re.escape(settings.name)})\s?[^\w\s]"
-    is_refused = said and re.search(quoted, said[1]) and not PASSING.search(said[1])
-    return bool(is_refused or WRONG_SETTINGS.search(reason))
+    is_rejected = (
+        server_message and re.search(quoted, server_message[1]) and not TRANSIENT_ERRORS.search(server_message[1])
+    )
+    return bool(is_rejected or MISCONFIGURATION_ERRORS.search(reason))
 
 
-def addresses(settings: config.Database) -> str:
+def format_addresses(settings: config.Database) -> str:
     return ", ".join(f"{host}:{port}" for host, port in settings.servers)
 
 
-def protection(settings: config.Database) -> str:
+def describe_security(settings: config.Database) -> str:
     """Describe how the connection is protected."""
     if all(host.startswith("/") for host, _ in settings.servers):
         return "over a Unix socket"
     mode = _sslmode(settings)
-    return f"sslmode {mode}: {PROTECTION.get(mode, 'not verified, and perhaps not encrypted')}"
+    return f"sslmode {mode}: {SSLMODE_DESCRIPTIONS.get(mode, 'not verified, and perhaps not encrypted')}"
 
 
 def is_exposed(settings: config.Database) -> bool:
     """Return whether metadata goes to an unverified server on another machine."""
     return (
         bool(settings.host)
-        and _sslmode(settings) != VERIFIED
-        and not all(_is_here(host) for host, _ in settings.servers)
+        and _sslmode(settings) != VERIFY_FULL
+        and not all(_is_local(host) for host, _ in settings.servers)
     )
 
 
-def concerns(settings: config.Database) -> list[Concern]:
+def get_warnings(settings: config.Database) -> list[AdminWarning]:
     """Return a warning if the connection is exposed and the admin didn't explicitly choose that."""
-    return [DatabaseExposed(protection=protection(settings))] if not settings.sslmode and is_exposed(settings) else []
+    return (
+        [DatabaseExposed(protection=describe_security(settings))]
+        if not settings.sslmode and is_exposed(settings)
+        else []
+    )
 
 
 def _sslmode(settings: config.Database) -> str:
     return settings.sslmode or os.environ.get("PGSSLMODE") or "prefer"
 
 
-def _authorities(settings: config.Database) -> str | None:
+def _find_ca_file(settings: config.Database) -> str | None:
     """Return the CA file that libpq should trust, or None to let libpq choose.
 
     The system CAs are only used for "verify-full", and only if libpq has no CA file of its own.
     """
     if settings.ca_file:
         return str(Path(settings.ca_file).expanduser())
-    own = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home
-    if settings.sslmode != VERIFIED or "PGSSLROOTCERT" in os.environ or os.access(own, os.R_OK):
+    libpq_ca_file = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home
+    if settings.sslmode != VERIFY_FULL or "PGSSLROOTCERT" in os.environ or os.access(libpq_ca_file, os.R_OK):
         return None
     # Don't use libpq's "system" value, which looks in the path built into the OpenSSL in psycopg2's wheel.
     return ssl.get_default_verify_paths().cafile
 
 
-def _is_here(host: str) -> bool:
+def _is_local(host: str) -> bool:
     try:
         return host == "localhost" or host.startswith("/") or ipaddress.ip_address(host).is_loopback
     except ValueError:

@@ -28,11 +28,11 @@ from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
 from cloudgrpc.meta.lanes import Call, Lane
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
-from cloudgrpc.meta.postgres_session import UNLIMITED, Transaction
-from cloudgrpc.meta.postgres_statements import Statement
-from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
+from cloudgrpc.meta.postgres_session import UNLIMITED, PostgresTransaction
+from cloudgrpc.meta.postgres_statements import SqlStatement
+from cloudgrpc.meta.postgres_transactions import TransactionPostponed, TransactionRunner
 from cloudgrpc.system import clock
-from cloudgrpc.system.turns import Turns
+from cloudgrpc.system.fair_semaphore import FairSemaphore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -49,8 +49,8 @@ T = TypeVar("T")
 # A call with its result or its error.
 _Answer = tuple[Call, Any, BaseException | None]
 
-READERS = 4
-WRITES_PER_COMMIT = 256
+SQLITE_READER_THREADS = 4
+MAX_WRITES_PER_COMMIT = 256
 
 # A batch of writes is committed early once it has used this much CPU time, because everyone waits for the commit.
 COMMIT_AFTER_CPU_S = 0.1
@@ -60,30 +60,30 @@ COMMIT_AFTER_CPU_S = 0.1
 MAX_CHANGED_ROWS = 25_000
 
 # The number of compiled statements cached by each SQLite connection.
-STATEMENTS = 512
+STATEMENT_CACHE_SIZE = 512
 
-CONNECTIONS = 20
+POSTGRES_CONNECTIONS = 20
 
 # The maximum number of concurrent reads per account.
-READS_OF_ONE = 2
+MAX_READS_PER_ACCOUNT = 2
 
 # The maximum number of running or queued reads. With fewer, the reader threads would have to wait for each iteration of
 # a busy event loop.
-SQLITE_READS = 128
+MAX_SQLITE_READS = 128
 
 LOCK_WAIT_S = 10
 
 # A function that runs at the start of each of the current task's transactions and can reject it.
 PRECONDITION: ContextVar[Callable[[], None] | None] = ContextVar("precondition", default=None)
 
-# True while `Database.look` is running a function directly in the event loop.
+# True while `Database.quick_read` is running a function directly in the event loop.
 _IS_IN_LOOP: ContextVar[bool] = ContextVar("is_in_loop", default=False)
 
 # While a write runs in a savepoint: the value of SQLite's `total_changes` at which it has become too large for one.
 _SAVEPOINT_LIMIT: ContextVar[int | None] = ContextVar("savepoint_limit", default=None)
 
 _CLOCK_US = "(extract(epoch FROM clock_timestamp()) * 1000000)::bigint"
-_CLOCK = Statement(f"SELECT {_CLOCK_US}")
+_CLOCK = SqlStatement(f"SELECT {_CLOCK_US}")
 
 # An error that Python's sqlite3 module can raise after a bit flip in a text value. It has no error code.
 _NOT_UTF_8 = "Could not decode to UTF-8"
@@ -92,15 +92,15 @@ _DISK_FULL = "database or disk is full"
 SQLITE_FILE = "metadata.sqlite3"
 
 # Migrations 0017 and 0020 use DROP COLUMN, which was added in SQLite 3.35. Its early bugs were fixed in 3.35.5.
-OLDEST_SQLITE = (3, 35, 5)
+MIN_SQLITE_VERSION = (3, 35, 5)
 
 # Without "fullfsync", macOS leaves commits in the disk's cache. SQLite falls back to fsync if a volume rejects it.
-DURABLE = {"synchronous": "full", "fullfsync": 1}
+DURABILITY_PRAGMAS = {"synchronous": "full", "fullfsync": 1}
 
 # Every commit empties the page caches of all other connections, so only the writer gains much from a large one.
 READER_CACHE_KIB = 12_000
 WRITER_CACHE_KIB = 64_000
-PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -READER_CACHE_KIB}
+PRAGMAS = {**DURABILITY_PRAGMAS, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -READER_CACHE_KIB}
 
 # The value that `PRAGMA temp_store` returns for MEMORY.
 TEMP_STORE_MEMORY = 2
@@ -140,7 +140,9 @@ class Database:
         self._writers = writers
         self._readers = readers
         # When reads and writes share the same threads, reserve some of the threads for writes.
-        self.reads = Turns(readers.threads * 3 // 4 if readers is writers else SQLITE_READS, READS_OF_ONE)
+        self.reads = FairSemaphore(
+            readers.threads * 3 // 4 if readers is writers else MAX_SQLITE_READS, MAX_READS_PER_ACCOUNT
+        )
 
     @property
     def lanes(self) -> dict[str, Lane]:
@@ -170,7 +172,7 @@ class Database:
             return function(*args, **kwargs)
 
         try:
-            return await self._result_of(self._writers.submit(work))
+            return await self._await_result(self._writers.submit(work))
         except DatabaseUnavailable:
             self.failed_writes += 1
             raise
@@ -182,9 +184,9 @@ class Database:
         """
         with await self.reads.take():
             work = functools.partial(function, *args, **kwargs)
-            return await self._result_of(self._readers.submit(work, is_read=True))
+            return await self._await_result(self._readers.submit(work, is_read=True))
 
-    async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+    async def quick_read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run a small read like `read`. `function` must fetch only a few rows by index, or call `leave_loop_if`."""
         work = functools.partial(function, *args, **kwargs)
         engine = self.engine
@@ -192,24 +194,24 @@ class Database:
             # Run it in the event loop, because switching threads costs more than reading a few rows.
             token = _IS_IN_LOOP.set(True)
             try:
-                return _on_snapshot(engine, work)
+                return _run_on_snapshot(engine, work)
             except _TooManyRows:
                 pass
             except DatabaseDamaged as error:
-                self._note_damage(error)
+                self._record_damage(error)
                 raise
             finally:
                 _IS_IN_LOOP.reset(token)
         return await self.read(work)
 
-    async def _result_of(self, future: Future[T]) -> T:
+    async def _await_result(self, future: Future[T]) -> T:
         try:
             return await _wait_until_done(future)
         except DatabaseDamaged as error:
-            self._note_damage(error)
+            self._record_damage(error)
             raise
 
-    def _note_damage(self, error: DatabaseDamaged) -> None:
+    def _record_damage(self, error: DatabaseDamaged) -> None:
         self.damage = self.damage or str(error.reason)
 
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
@@ -232,11 +234,11 @@ class Database:
         self._writers.close()
         if self._readers is not self._writers:
             self._readers.close()
-            # Close the connection used by `look`.
+            # Close the connection used by `quick_read`.
             self.engine.close()
         self.notifier.close()
         if isinstance(self.engine, PostgresPool):
-            self.engine.leave_server()
+            self.engine.disconnect_server()
 
 
 def open_database(settings: config.Database, folder: Path) -> Database:
@@ -253,13 +255,13 @@ def open_database(settings: config.Database, folder: Path) -> Database:
 
 def check_sqlite() -> None:
     """Check that this Python's SQLite library has the features that our statements need. Raises: SqliteTooOld."""
-    if sqlite3.sqlite_version_info < OLDEST_SQLITE:
-        raise SqliteTooOld(version=sqlite3.sqlite_version, oldest=".".join(map(str, OLDEST_SQLITE)))
+    if sqlite3.sqlite_version_info < MIN_SQLITE_VERSION:
+        raise SqliteTooOld(version=sqlite3.sqlite_version, oldest=".".join(map(str, MIN_SQLITE_VERSION)))
 
 
 def describe(settings: config.Database, folder: Path) -> str:
     if settings.host:
-        return f"PostgreSQL {settings.name} on {connection.addresses(settings)}"
+        return f"PostgreSQL {settings.name} on {connection.format_addresses(settings)}"
     return f"SQLite in {folder / SQLITE_FILE}"
 
 
@@ -286,7 +288,7 @@ def clock_column() -> Any:
     return peewee.SQL(_CLOCK_US if is_postgres() else "NULL")
 
 
-def _postgres_transaction() -> Transaction | None:
+def _postgres_transaction() -> PostgresTransaction | None:
     engine = DATABASE.obj
     return engine.lent.transaction if isinstance(engine, PostgresPool) else None
 
@@ -296,7 +298,7 @@ def is_postgres() -> bool:
 
 
 def leave_loop_if(has_many_rows: Callable[[], bool]) -> None:
-    """Make `Database.look` rerun the current function in a thread if it's about to read many rows.
+    """Make `Database.quick_read` rerun the current function in a thread if it's about to read many rows.
 
     The condition is only evaluated in the event loop, so it costs nothing in a worker thread.
     """
@@ -322,7 +324,7 @@ def refresh_stamps() -> None:
         _apply_entry_changes(DATABASE.connection())
 
 
-def lift_timeouts() -> None:
+def disable_timeouts() -> None:
     """Let the current transaction run without timeouts and use table scans.
 
     Keepalives still end the transaction if this machine becomes unreachable.
@@ -387,16 +389,16 @@ def _open_sqlite(path: Path) -> Database:
         timeout=LOCK_WAIT_S,
         lock_type="IMMEDIATE",
         check_same_thread=False,
-        cached_statements=STATEMENTS,
+        cached_statements=STATEMENT_CACHE_SIZE,
     )
     DATABASE.initialize(engine)
     notifier = EventNotifier()
-    writers = Lane("sqlite-writer", 1, WRITES_PER_COMMIT, functools.partial(_commit_together, engine, notifier))
-    readers = Lane("sqlite-reader", READERS, 1, functools.partial(_read_snapshot, engine))
+    writers = Lane("sqlite-writer", 1, MAX_WRITES_PER_COMMIT, functools.partial(_commit_batch, engine, notifier))
+    readers = Lane("sqlite-reader", SQLITE_READER_THREADS, 1, functools.partial(_read_snapshot, engine))
     return Database(engine, writers, readers, notifier)
 
 
-def _commit_together(
+def _commit_batch(
     engine: peewee.SqliteDatabase, notifier: EventNotifier, calls: list[Call], temp_store: str = "MEMORY"
 ) -> list[Call]:
     """Run a batch of writes in one transaction (group commit), so that they share one flush to the disk.
@@ -404,25 +406,25 @@ def _commit_together(
     No caller gets its result before the commit has succeeded. The notifier then wakes the listeners for events.
     Return the calls that have to wait for the next commit.
     """
-    event_notifier.forget()
+    event_notifier.clear_mark()
     try:
         if engine.connect(reuse_if_open=True):
             # The default is MEMORY, because otherwise each savepoint would write its pages to a file.
             DATABASE.execute_sql(f"PRAGMA temp_store = {temp_store}")
             DATABASE.execute_sql(f"PRAGMA cache_size = -{WRITER_CACHE_KIB}")
         with engine.atomic() as transaction:
-            answers = _run_batch(engine, transaction, calls)
+            outcomes = _run_batch(engine, transaction, calls)
             _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]
     except Exception as error:  # noqa: BLE001 - the batch was rolled back: all its callers get the error
         unavailable = _translate_error(error)
-        answers = [(call, None, unavailable) for call in calls]
+        outcomes = [(call, None, unavailable) for call in calls]
         engine.close()
     else:
-        notifier.committed()
+        notifier.on_commit()
     if temp_store == "FILE":
-        answers = [(call, result, _mention_temp_folder(failure)) for call, result, failure in answers]
-    _deliver_answers(engine, notifier, answers)
-    return calls[len(answers) :]
+        outcomes = [(call, result, _mention_temp_folder(failure)) for call, result, failure in outcomes]
+    _deliver_results(engine, notifier, outcomes)
+    return calls[len(outcomes) :]
 
 
 def _run_batch(engine: peewee.SqliteDatabase, transaction: Any, calls: list[Call]) -> list[_Answer]:
@@ -497,10 +499,10 @@ def _mention_temp_folder(failure: BaseException | None) -> BaseException | None:
     )
 
 
-def _deliver_answers(engine: peewee.SqliteDatabase, notifier: EventNotifier, answers: list[_Answer]) -> None:
+def _deliver_results(engine: peewee.SqliteDatabase, notifier: EventNotifier, outcomes: list[_Answer]) -> None:
     """Deliver the results to the callers, then separately rerun each call that asked for temporary files."""
     large_calls = []
-    for call, result, failure in answers:
+    for call, result, failure in outcomes:
         if isinstance(failure, _NeedsTempFiles):
             large_calls.append(call)
         else:
@@ -508,16 +510,16 @@ def _deliver_answers(engine: peewee.SqliteDatabase, notifier: EventNotifier, ans
     for call in large_calls:
         # Reconnect before and after this call, so that no setting or temporary file is left behind.
         engine.close()
-        _commit_together(engine, notifier, [call], temp_store="FILE")
+        _commit_batch(engine, notifier, [call], temp_store="FILE")
         engine.close()
 
 
-def _apply_entry_changes(opened: sqlite3.Connection) -> None:
+def _apply_entry_changes(conn: sqlite3.Connection) -> None:
     """Fire the trigger that updates folder change tokens and sizes. PostgreSQL does this itself on commit."""
     try:
-        if opened.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
+        if conn.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
             # Other triggers have queued changes in this table. Inserting a row with an empty entry ID applies them all.
-            opened.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
+            conn.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
     except sqlite3.OperationalError as error:
         # The table is missing until its migration has run.
         if "no such table" not in str(error):
@@ -527,23 +529,23 @@ def _apply_entry_changes(opened: sqlite3.Connection) -> None:
 def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
     for call in calls:
         try:
-            result = _on_snapshot(engine, call.work)
+            result = _run_on_snapshot(engine, call.work)
         except Exception as error:  # noqa: BLE001 - the caller gets it
             _set_result(call, None, error)
         else:
             _set_result(call, result, None)
 
 
-def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
+def _run_on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
     """Run a read-only function in its own transaction, so that all its queries see the same state."""
     try:
-        opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
+        conn: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
         # Begin the transaction directly, because peewee's `atomic` would cost as much as a query.
-        opened.execute("BEGIN")
+        conn.execute("BEGIN")
         try:
             return work()
         finally:
-            opened.rollback()
+            conn.rollback()
     except (peewee.PeeweeException, sqlite3.Error) as error:
         raise _translate_error(error)  # noqa: B904 - a translated error has its cause
 
@@ -553,35 +555,35 @@ def _open_postgres(settings: config.Database) -> Database:
     engine = PostgresPool(settings)
     DATABASE.initialize(engine)
     notifier = PostgresNotifier(engine.new_connection)
-    transactions = Transactions(engine, settings)
+    transactions = TransactionRunner(engine, settings)
 
     def serve(calls: list[Call]) -> None:
         (call,) = calls
         try:
             result = transactions.read(call.work) if call.is_read else transactions.write(call.work, call.waited_s)
-        except Postponed:
+        except TransactionPostponed:
             # The call was blocked by a lock and rolled back. Requeue it so that it doesn't hold a connection while
             # waiting.
             lane.postpone(call)
         except Exception as error:  # noqa: BLE001 - the caller gets it
             _set_result(call, None, _translate_error(error))
         else:
-            notifier.committed()
+            notifier.on_commit()
             _set_result(call, result, None)
 
-    lane = Lane("postgres", CONNECTIONS, 1, serve)
+    lane = Lane("postgres", POSTGRES_CONNECTIONS, 1, serve)
     return Database(engine, lane, lane, notifier)
 
 
 def _translate_error(error: Exception) -> Exception:
     """Convert an error that means the database isn't working to DatabaseUnavailable. Return others as is."""
-    is_foreign = isinstance(
+    is_operational = isinstance(
         error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
     )
     is_damage = _is_damage(error)
     # The other DatabaseError subclasses indicate bugs in our own code.
-    if is_foreign or is_damage or type(error) is peewee.DatabaseError:
-        reason = _first_reason(error)
+    if is_operational or is_damage or type(error) is peewee.DatabaseError:
+        reason = _root_cause_message(error)
         log.warning("database: %s", reason)
         unavailable = (DatabaseDamaged if is_damage else DatabaseUnavailable)(reason=reason)
         unavailable.__cause__ = error
@@ -601,7 +603,7 @@ def _is_damage(error: BaseException) -> bool:
     return error.__context__ is not None and _is_damage(error.__context__)
 
 
-def _first_reason(error: BaseException) -> str:
+def _root_cause_message(error: BaseException) -> str:
     """Return the first error message in a chain. Later errors, such as a failed rollback, hide the cause."""
     while isinstance(error.__context__, peewee.PeeweeException | sqlite3.Error | psycopg2.Error):
         error = error.__context__

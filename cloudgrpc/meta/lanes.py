@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.system.turns import ACCOUNT, PATIENCE, Patience
+from cloudgrpc.system.fair_semaphore import ACCOUNT, PATIENCE, QueueDelay
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -140,7 +140,7 @@ class Lane:
             calls = [self._calls.get()[-1]]
             while calls[-1] is not None and len(calls) < self._batch and not self._calls.empty():
                 # All other calls have to wait for the commit, so a large upload cuts the batch short.
-                if calls[-1].patience is Patience.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
+                if calls[-1].patience is QueueDelay.LARGE_UPLOAD and len(calls) >= LARGE_UPLOADS_PER_COMMIT:
                     break
                 calls.append(self._calls.get()[-1])
             is_open = calls[-1] is not None

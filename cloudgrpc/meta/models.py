@@ -48,7 +48,7 @@ class Table(Model):
         legacy_table_names = False
 
 
-def fields_of(table: type[Table]) -> list[Any]:
+def get_fields(table: type[Table]) -> list[Any]:
     """Return a table's fields in the order that a query selects them."""
     return list(table._meta.sorted_fields)  # noqa: SLF001 - peewee has no public attribute for it
 

@@ -19,13 +19,13 @@ import peewee
 import psycopg2
 
 from cloudgrpc.meta import connection
-from cloudgrpc.meta.postgres_session import SNAPSHOT, STANDBY, UNLIMITED, Session, Timeouts
+from cloudgrpc.meta.postgres_session import SNAPSHOT, STANDBY_MESSAGE, UNLIMITED, Session, TransactionTimeouts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc import config
-    from cloudgrpc.meta.postgres_statements import Statement
+    from cloudgrpc.meta.postgres_statements import SqlStatement
 
 # How often the hostname is resolved again. A connection is only closed if the hostname now points elsewhere, because a
 # new connection has to prepare all its statements again.
@@ -41,7 +41,9 @@ class PostgresPool(peewee.PostgresqlDatabase):
     """Lends each thread a connection from `connect` until `close`. The thread count limits the pool size."""
 
     def __init__(self, settings: config.Database) -> None:
-        super().__init__(settings.name, **connection.parameters(settings, "gateway") | {"connection_factory": Session})
+        super().__init__(
+            settings.name, **connection.build_parameters(settings, "gateway") | {"connection_factory": Session}
+        )
         self._settings = settings
         # The threads share only the queue, which has its own lock.
         self._lock = contextlib.nullcontext()
@@ -50,9 +52,11 @@ class PostgresPool(peewee.PostgresqlDatabase):
         self._idle = queue.PriorityQueue[tuple[int, Session]]()
         self._numbers = itertools.count()
         self._servers = settings.servers
-        self.read_timeouts = Timeouts(settings.lock_timeout_s, settings.scan_timeout_s, settings.scan_timeout_s)
+        self.read_timeouts = TransactionTimeouts(
+            settings.lock_timeout_s, settings.scan_timeout_s, settings.scan_timeout_s
+        )
 
-    def begin(self, isolation_level: str | None = None, timeouts: Timeouts = UNLIMITED) -> None:
+    def begin(self, isolation_level: str | None = None, timeouts: TransactionTimeouts = UNLIMITED) -> None:
         with _PEEWEE_ERRORS:
             self.lent.begin(timeouts, is_snapshot=isolation_level == SNAPSHOT)
 
@@ -70,9 +74,9 @@ class PostgresPool(peewee.PostgresqlDatabase):
     def execute_sql(self, sql: str, params: Any = None) -> Any:
         _QUERY_LOG.debug((sql, params))
         with _PEEWEE_ERRORS:
-            return self.lent.run_text(sql, params or ())
+            return self.lent.run_unprepared(sql, params or ())
 
-    def execute_prepared(self, statement: Statement, arguments: Sequence[object]) -> Any:
+    def execute_prepared(self, statement: SqlStatement, arguments: Sequence[object]) -> Any:
         if _QUERY_LOG.isEnabledFor(logging.DEBUG):
             _QUERY_LOG.debug((statement.sql, statement.parameters(arguments)))
         with _PEEWEE_ERRORS:
@@ -83,14 +87,14 @@ class PostgresPool(peewee.PostgresqlDatabase):
         errors = []
         for server in self._servers:
             try:
-                opened = self._connect_to(server)
+                session = self._connect_to(server)
             except psycopg2.Error as error:
                 errors.append(error)
             else:
                 # Try this server first from now on. An unreachable server ahead of it would cost every new connection a
                 # timeout.
                 self._servers = sorted(self._servers, key=server.__ne__)
-                return opened
+                return session
         # Prefer an error about an incorrect password, name or certificate, because waiting won't fix it.
         raise max(errors, key=lambda error: connection.is_misconfigured(str(error), self._settings))
 
@@ -104,16 +108,16 @@ class PostgresPool(peewee.PostgresqlDatabase):
         # The second attempt makes libpq try the hostname's other addresses.
         for attrs in ("any", wanted) if wanted else (None,):
             parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
-            opened: Session = psycopg2.connect(dbname=self.database, **parameters)
-            opened.autocommit = True
-            opened.server = server
-            opened.resolved_s = time.monotonic()
-            cursor = opened.cursor()
+            session: Session = psycopg2.connect(dbname=self.database, **parameters)
+            session.autocommit = True
+            session.server = server
+            session.resolved_s = time.monotonic()
+            cursor = session.cursor()
             cursor.execute(f"{connection.SERVER_KEEPALIVES}; SHOW transaction_read_only")
             if wanted in {None, "any"} or cursor.fetchone() == ("off",):
-                return opened
-            opened.close()
-        raise psycopg2.OperationalError(STANDBY)
+                return session
+            session.close()
+        raise psycopg2.OperationalError(STANDBY_MESSAGE)
 
     @property
     def lent(self) -> Session:
@@ -121,7 +125,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
         lent: Session = self.connection()  # type: ignore[no-untyped-call]
         return lent
 
-    def leave_server(self) -> None:
+    def disconnect_server(self) -> None:
         """Close this thread's connection and the idle ones, which go to the same server, and try that server last."""
         if not self.is_closed():
             self._servers = sorted(self._servers, key=self.lent.server.__eq__)
@@ -139,13 +143,13 @@ class PostgresPool(peewee.PostgresqlDatabase):
 
     def _connect(self) -> Session:
         while idle := self._take_idle():
-            if not _has_moved(idle):
+            if not _has_address_changed(idle):
                 return idle
             idle.close()
-        opened = self.new_connection()
-        opened.number = next(self._numbers)
-        opened.set_up(self.read_timeouts)
-        return opened
+        session = self.new_connection()
+        session.number = next(self._numbers)
+        session.set_up(self.read_timeouts)
+        return session
 
     def _close(self, conn: Any) -> None:
         if conn.is_idle:
@@ -154,16 +158,16 @@ class PostgresPool(peewee.PostgresqlDatabase):
             conn.close()
 
 
-def _has_moved(session: Session) -> bool:
+def _has_address_changed(session: Session) -> bool:
     """Return whether the hostname no longer resolves to this connection's address."""
     host, port = session.server
     if host.startswith("/") or time.monotonic() < session.resolved_s + RESOLVE_S:
         return False
     session.resolved_s = time.monotonic()
     try:
-        addresses = {found[4][0] for found in socket.getaddrinfo(host, port)}
-        with socket.socket(fileno=os.dup(session.fileno())) as line:
-            return line.getpeername()[0] not in addresses
+        addresses = {info[4][0] for info in socket.getaddrinfo(host, port)}
+        with socket.socket(fileno=os.dup(session.fileno())) as sock:
+            return sock.getpeername()[0] not in addresses
     except OSError:
         # Keep a working connection through a DNS failure. A broken one is replaced on its next statement.
         return False

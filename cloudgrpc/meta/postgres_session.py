@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Literal
 import psycopg2.extensions
 
 from cloudgrpc.meta import connection
-from cloudgrpc.meta.postgres_statements import Statement
+from cloudgrpc.meta.postgres_statements import SqlStatement
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 Settings = dict[str, str]
 Planning = Literal["free", "by_index", "in_order"]
 
-STANDBY = "the server is a read-only standby"
+STANDBY_MESSAGE = "the server is a read-only standby"
 
 # The transaction mode in which all statements see the same state.
 SNAPSHOT = "REPEATABLE READ READ ONLY"
@@ -54,11 +54,11 @@ PLANNER_SETTINGS: dict[Planning, Settings] = {
 # plan is, the sooner it's replaced.
 REPLAN_S = 15.0
 
-_SET = Statement("SELECT set_config(name, value, %s) FROM unnest(%s, %s) AS setting (name, value)", order=range(3))
+_SET = SqlStatement("SELECT set_config(name, value, %s) FROM unnest(%s, %s) AS setting (name, value)", order=range(3))
 
 
 @dataclass(frozen=True)
-class Timeouts:
+class TransactionTimeouts:
     """How long a transaction may wait for a lock, run a statement, and idle between statements (0: no limit)."""
 
     lock_s: float
@@ -71,15 +71,15 @@ class Timeouts:
         return {f"{name}_timeout": str(math.ceil(limit * 1000)) for name, limit in limits.items()}
 
 
-UNLIMITED = Timeouts(0, 0, 0)
+UNLIMITED = TransactionTimeouts(0, 0, 0)
 
 
 @dataclass
-class Transaction:
+class PostgresTransaction:
     """A transaction that only begins on the server when its first query is sent."""
 
     is_snapshot: bool
-    timeouts: Timeouts
+    timeouts: TransactionTimeouts
     # The planning mode for all further statements. If None, it depends on the kind of statement.
     planning: Planning | None = None
     # The settings known to be in effect on the server.
@@ -88,7 +88,7 @@ class Transaction:
     clock_at: int | None = None
 
 
-class Session(connection.Connection):
+class Session(connection.PostgresConnection):
     """A connection that tracks the settings and prepared statements of its server session."""
 
     server: tuple[str, int]
@@ -96,13 +96,13 @@ class Session(connection.Connection):
     number: int
     # The monotonic time at which the hostname was last resolved.
     resolved_s: float
-    transaction: Transaction | None = None
+    transaction: PostgresTransaction | None = None
 
-    def set_up(self, usual_timeouts: Timeouts) -> None:
+    def set_up(self, default_timeouts: TransactionTimeouts) -> None:
         """Make a new connection ready for transactions. Raises: psycopg2.Error."""
-        asking = self.cursor()
-        asking.execute("SELECT source FROM pg_settings WHERE name = 'random_page_cost'")
-        ((cost_source,),) = asking.fetchall()
+        cur = self.cursor()
+        cur.execute("SELECT source FROM pg_settings WHERE name = 'random_page_cost'")
+        ((cost_source,),) = cur.fetchall()
         self._is_pooled = connection.is_pooled(self)
         self._general = GENERAL_SETTINGS | (SSD_COSTS if cost_source == "default" else {})
         self._prepared = set[str]()
@@ -113,21 +113,21 @@ class Session(connection.Connection):
         # A primary can only become a standby by restarting, which closes its sessions, so one check is enough.
         self._is_known_primary = False
         if not self._is_pooled:
-            self._lasting = self._general | usual_timeouts.settings | PLANNER_SETTINGS["by_index"]
-            asking.execute(_SET.sql, (False, list(self._lasting), list(self._lasting.values())))
+            self._lasting = self._general | default_timeouts.settings | PLANNER_SETTINGS["by_index"]
+            cur.execute(_SET.sql, (False, list(self._lasting), list(self._lasting.values())))
 
-    def begin(self, timeouts: Timeouts, *, is_snapshot: bool) -> None:
+    def begin(self, timeouts: TransactionTimeouts, *, is_snapshot: bool) -> None:
         """Begin a transaction. Reject a standby, because it may not reflect recent revocations."""
-        self.transaction = Transaction(is_snapshot, timeouts, settings=self._lasting)
+        self.transaction = PostgresTransaction(is_snapshot, timeouts, settings=self._lasting)
         if self._is_known_primary:
             return
-        asking = self.cursor()
-        asking.execute(f"{self._opening(self.transaction)}SELECT pg_is_in_recovery(), pg_backend_pid()")
-        ((is_standby, backend_pid),) = asking.fetchall()
+        cur = self.cursor()
+        cur.execute(f"{self._begin_sql(self.transaction)}SELECT pg_is_in_recovery(), pg_backend_pid()")
+        ((is_standby, backend_pid),) = cur.fetchall()
         if is_standby:
-            raise psycopg2.OperationalError(STANDBY)
+            raise psycopg2.OperationalError(STANDBY_MESSAGE)
         if self._is_pooled:
-            self._prepared = _prepared_in(self.server, backend_pid)
+            self._prepared = _get_prepared_names(self.server, backend_pid)
         else:
             self._is_known_primary = True
 
@@ -142,40 +142,40 @@ class Session(connection.Connection):
         finally:
             self.transaction = None
 
-    def run_text(self, sql: str, parameters: Sequence[object]) -> cursor:
+    def run_unprepared(self, sql: str, parameters: Sequence[object]) -> cursor:
         """Run an unprepared statement, which the server plans for a single use."""
         transaction = self.transaction
-        running = self.cursor()
+        cur = self.cursor()
         if transaction is None:
-            running.execute(sql, parameters)
+            cur.execute(sql, parameters)
         elif sql.startswith("ROLLBACK TO"):
             # Rolling back also undoes any settings changed since the savepoint.
             transaction.settings = {}
-            running.execute(sql)
+            cur.execute(sql)
         else:
             # Statements other than queries may fire triggers, whose plans are cached. Migrations and restores need
             # scans regardless.
             may_scan = sql.startswith(("SELECT", "WITH", "(")) or transaction.timeouts == UNLIMITED
             planning = transaction.planning or ("free" if may_scan else "by_index")
-            running.execute(self._preamble(planning) + sql, parameters)
-        return running
+            cur.execute(self._preamble(planning) + sql, parameters)
+        return cur
 
-    def run_prepared(self, statement: Statement, arguments: Sequence[object]) -> cursor:
+    def run_prepared(self, statement: SqlStatement, arguments: Sequence[object]) -> cursor:
         """Run a prepared statement, whose plan the server caches."""
         if self.transaction is None:
-            return self.run_text(statement.sql, statement.parameters(arguments))
+            return self.run_unprepared(statement.sql, statement.parameters(arguments))
         planning = self.transaction.planning or "by_index"
         execute_sql = self._execute_sql(statement, arguments, planning)
-        running = self.cursor()
+        cur = self.cursor()
         if self._spent_s >= REPLAN_S:
             execute_sql = f"DISCARD PLANS; {execute_sql}"
             self._spent_s = 0
         began_s = time.monotonic()
         try:
-            running.execute(self._preamble(planning) + execute_sql, arguments)
+            cur.execute(self._preamble(planning) + execute_sql, arguments)
         finally:
             self._spent_s += time.monotonic() - began_s
-        return running
+        return cur
 
     def plain_cursor(self) -> cursor:
         """Start the transaction on the server if necessary, and return a raw driver cursor, which COPY needs."""
@@ -184,10 +184,10 @@ class Session(connection.Connection):
             plain.execute(preamble)
         return plain
 
-    def forget_statements(self) -> None:
+    def reset_statements(self) -> None:
         """Reset all prepared statements after the server rejects one. Call this between transactions."""
         self._prepared.clear()
-        _prepared_in.cache_clear()
+        _get_prepared_names.cache_clear()
         self.cursor().execute("DEALLOCATE ALL")
 
     @property
@@ -201,36 +201,36 @@ class Session(connection.Connection):
             return ""
         wanted = self._general | transaction.timeouts.settings | PLANNER_SETTINGS[planning]
         if wanted == transaction.settings:
-            return self._opening(transaction)
+            return self._begin_sql(transaction)
         changed = {name: value for name, value in wanted.items() if transaction.settings.get(name) != value}
         arguments = (True, list(changed), list(changed.values()))
         transaction.settings = wanted
         setting = self.cursor().mogrify(self._execute_sql(_SET, arguments, "by_index"), arguments).decode()
-        return f"{self._opening(transaction)}{setting}; "
+        return f"{self._begin_sql(transaction)}{setting}; "
 
-    def _opening(self, transaction: Transaction) -> str:
+    def _begin_sql(self, transaction: PostgresTransaction) -> str:
         if not self.is_idle:
             return ""
         return f"BEGIN ISOLATION LEVEL {SNAPSHOT}; " if transaction.is_snapshot else "BEGIN; "
 
-    def _execute_sql(self, statement: Statement, arguments: Sequence[object], planning: Planning) -> str:
+    def _execute_sql(self, statement: SqlStatement, arguments: Sequence[object], planning: Planning) -> str:
         """Return the SQL that executes a statement, preparing it first if the session doesn't have it yet."""
-        asking = self.cursor()
-        variant = statement.for_server(arguments, asking, planning)
+        cur = self.cursor()
+        variant = statement.for_server(arguments, cur, planning)
         if variant.name not in self._prepared and self._is_pooled:
             # Another gateway may have prepared it in this session.
-            asking.execute("SELECT name FROM pg_prepared_statements")
-            self._prepared.update(name for (name,) in asking)
+            cur.execute("SELECT name FROM pg_prepared_statements")
+            self._prepared.update(name for (name,) in cur)
         if variant.name not in self._prepared:
             # PREPARE can block on a migration's locks, so it needs the timeouts. A rollback doesn't undo it.
             preamble = "" if statement is _SET else self._preamble(planning)
-            asking.execute(preamble + variant.prepare_sql)
+            cur.execute(preamble + variant.prepare_sql)
             self._prepared.add(variant.name)
         return variant.execute_sql
 
 
 @functools.lru_cache(maxsize=256)
-def _prepared_in(_server: tuple[str, int], _backend_pid: int) -> set[str]:
+def _get_prepared_names(_server: tuple[str, int], _backend_pid: int) -> set[str]:
     """Return the statement names believed to be prepared in a pooler's session.
 
     The set may be wrong, because a later session can get the same process ID.

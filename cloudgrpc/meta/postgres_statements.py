@@ -37,7 +37,7 @@ class ServerStatement(NamedTuple):
 
 
 @dataclass
-class Statement:
+class SqlStatement:
     """A compiled query. `order` maps each placeholder to an index into the arguments followed by the constants."""
 
     sql: str
@@ -48,16 +48,16 @@ class Statement:
     def parameters(self, arguments: Sequence[object]) -> list[object]:
         """Return the value of each placeholder."""
         values = (*arguments, *self.constants)
-        return [values[at] for at in self.order]
+        return [values[index] for index in self.order]
 
     def for_server(self, arguments: Sequence[object], quoting: cursor, planning: str) -> ServerStatement:
         """Return the variant for these argument types. Each `planning` mode gets a separate plan."""
         key = (planning, *map(type, arguments))
         if key not in self._variants:
-            self._variants[key] = self._variant(arguments, quoting, planning)
+            self._variants[key] = self._build_variant(arguments, quoting, planning)
         return self._variants[key]
 
-    def _variant(self, arguments: Sequence[object], quoting: cursor, planning: str) -> ServerStatement:
+    def _build_variant(self, arguments: Sequence[object], quoting: cursor, planning: str) -> ServerStatement:
         # Constants are inlined so that a generic plan can use partial indexes. None is also inlined, because it has no
         # type.
         numbered = [None if value is None else AsIs(f"${number}") for number, value in enumerate(arguments, start=1)]

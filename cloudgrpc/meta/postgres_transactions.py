@@ -12,7 +12,7 @@ import peewee
 import psycopg2.errors
 
 from cloudgrpc.meta.events import event_notifier
-from cloudgrpc.meta.postgres_session import SNAPSHOT, Timeouts
+from cloudgrpc.meta.postgres_session import SNAPSHOT, TransactionTimeouts
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     from cloudgrpc import config
     from cloudgrpc.meta.postgres_pool import PostgresPool
 
-TRIES = 4
+MAX_ATTEMPTS = 4
 
 # The maximum number of transactions that can hold a connection while waiting for a lock. Previously postponed
 # transactions have a higher limit, so that new ones can't starve them.
-WAITERS = 10
-WAITERS_WITH_POSTPONED = 14
+MAX_WAITERS = 10
+MAX_WAITERS_WITH_POSTPONED = 14
 
 # The lock timeout for all other transactions.
 BRIEF_WAIT_S = 0.02
@@ -33,10 +33,10 @@ BRIEF_WAIT_S = 0.02
 # The longest a transaction stays in the server's lock queue before its gateway retries it. Without this limit, each
 # waiting transaction from an unreachable gateway would get the lock in turn and hold it for `idle_timeout_s`. Acquiring
 # a row lock can involve two such waits.
-LONGEST_WAIT_S = 1.5
+MAX_LOCK_WAIT_S = 1.5
 
 # A deadlock, or a row that another transaction inserted or deleted after this one had looked for it.
-LOST_RACE = (
+CONFLICT_ERRORS = (
     psycopg2.errors.DeadlockDetected,
     psycopg2.errors.SerializationFailure,
     psycopg2.errors.UniqueViolation,
@@ -44,27 +44,29 @@ LOST_RACE = (
 )
 
 # A pooler's session is missing a prepared statement, or a migration changed the type of a statement's result column.
-STALE_STATEMENT = (psycopg2.errors.InvalidSqlStatementName, psycopg2.errors.FeatureNotSupported)
+STALE_STATEMENT_ERRORS = (psycopg2.errors.InvalidSqlStatementName, psycopg2.errors.FeatureNotSupported)
 
-TIMED_OUT = (psycopg2.errors.LockNotAvailable, psycopg2.errors.QueryCanceled)
-BROKEN = (peewee.OperationalError, psycopg2.OperationalError, psycopg2.InterfaceError)
+TIMEOUT_ERRORS = (psycopg2.errors.LockNotAvailable, psycopg2.errors.QueryCanceled)
+CONNECTION_ERRORS = (peewee.OperationalError, psycopg2.OperationalError, psycopg2.InterfaceError)
 
 
-class Postponed(Exception):
+class TransactionPostponed(Exception):
     """The transaction was blocked by a lock and rolled back to free its connection. Retry it later."""
 
 
-class Transactions:
+class TransactionRunner:
     """Runs functions as transactions in the calling thread."""
 
     def __init__(self, pool: PostgresPool, settings: config.Database) -> None:
         self._pool = pool
-        self._writing = Timeouts(settings.lock_timeout_s, settings.statement_timeout_s, settings.idle_timeout_s)
+        self._writing = TransactionTimeouts(
+            settings.lock_timeout_s, settings.statement_timeout_s, settings.idle_timeout_s
+        )
         self._waiters = 0
         self._lock = threading.Lock()
 
     def read(self, work: Callable[[], object]) -> object:
-        return self._with_retries(work, SNAPSHOT, self._pool.read_timeouts)
+        return self._run_with_retries(work, SNAPSHOT, self._pool.read_timeouts)
 
     def write(self, work: Callable[[], object], waited_s: float) -> object:
         """Run a transaction that may lock rows. `waited_s` is the time since it was first postponed, or 0.
@@ -75,45 +77,47 @@ class Transactions:
 
         Raises: Postponed.
         """
-        left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
-        with self._place_among(WAITERS_WITH_POSTPONED if waited_s else WAITERS) as may_wait:
-            lock_s = min(left_s, LONGEST_WAIT_S) if may_wait else BRIEF_WAIT_S
+        remaining_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
+        with self._take_waiter_slot(MAX_WAITERS_WITH_POSTPONED if waited_s else MAX_WAITERS) as may_wait:
+            lock_s = min(remaining_s, MAX_LOCK_WAIT_S) if may_wait else BRIEF_WAIT_S
             began_s = time.monotonic()
             try:
-                return self._with_retries(work, None, replace(self._writing, lock_s=lock_s))
-            except BROKEN as error:
+                return self._run_with_retries(work, None, replace(self._writing, lock_s=lock_s))
+            except CONNECTION_ERRORS as error:
                 # PostgreSQL may report a lock timeout as a cancellation if the lock is granted at the same moment.
                 is_early = time.monotonic() - began_s < self._writing.statement_s
-                is_lock = isinstance(_original(error), TIMED_OUT if is_early else psycopg2.errors.LockNotAvailable)
-                if lock_s < left_s and is_lock:
-                    raise Postponed from error
+                is_lock = isinstance(_unwrap(error), TIMEOUT_ERRORS if is_early else psycopg2.errors.LockNotAvailable)
+                if lock_s < remaining_s and is_lock:
+                    raise TransactionPostponed from error
                 raise
 
     @contextlib.contextmanager
-    def _place_among(self, limit: int) -> Iterator[bool]:
+    def _take_waiter_slot(self, limit: int) -> Iterator[bool]:
         """Try to take one of `limit` lock waiter slots for the duration of the block.
 
         Yield whether a slot was available. This never waits for a slot.
         """
         with self._lock:
-            has_place = self._waiters < limit
-            if has_place:
+            has_slot = self._waiters < limit
+            if has_slot:
                 self._waiters += 1
         try:
-            yield has_place
+            yield has_slot
         finally:
-            if has_place:
+            if has_slot:
                 with self._lock:
                     self._waiters -= 1
 
-    def _with_retries(self, work: Callable[[], object], isolation: str | None, timeouts: Timeouts) -> object:
+    def _run_with_retries(
+        self, work: Callable[[], object], isolation: str | None, timeouts: TransactionTimeouts
+    ) -> object:
         """Run a transaction, retrying after a conflict, a broken connection or a failover.
 
         If the connection broke during the commit, the transaction isn't retried, because it may have been committed.
         """
-        for tries_left in reversed(range(TRIES)):
+        for tries_left in reversed(range(MAX_ATTEMPTS)):
             # Listeners must not be notified of events from an attempt that was rolled back.
-            event_notifier.forget()
+            event_notifier.clear_mark()
             self._pool.connect(reuse_if_open=True)
             is_committing = False
             began_s = time.monotonic()
@@ -122,13 +126,13 @@ class Transactions:
                     result = work()
                     is_committing = True
             except (peewee.PeeweeException, psycopg2.Error) as error:
-                if tries_left and isinstance(_original(error), STALE_STATEMENT):
-                    self._pool.lent.forget_statements()
-                elif self._is_server_lost(_original(error), is_read=isolation == SNAPSHOT):
-                    self._pool.leave_server()
+                if tries_left and isinstance(_unwrap(error), STALE_STATEMENT_ERRORS):
+                    self._pool.lent.reset_statements()
+                elif self._is_server_lost(_unwrap(error), is_read=isolation == SNAPSHOT):
+                    self._pool.disconnect_server()
                     if is_committing or not tries_left:
                         raise peewee.OperationalError from error
-                elif not tries_left or not isinstance(_original(error), LOST_RACE):
+                elif not tries_left or not isinstance(_unwrap(error), CONFLICT_ERRORS):
                     raise
             else:
                 return result
@@ -145,11 +149,11 @@ class Transactions:
         if isinstance(error, psycopg2.errors.ReadOnlySqlTransaction):
             # A write in a read-only snapshot is a bug in our code, and says nothing about the server.
             return not is_read
-        is_broken = isinstance(error, BROKEN) or bool(self._pool.lent.closed)
-        return is_broken and not isinstance(error, LOST_RACE + TIMED_OUT)
+        is_broken = isinstance(error, CONNECTION_ERRORS) or bool(self._pool.lent.closed)
+        return is_broken and not isinstance(error, CONFLICT_ERRORS + TIMEOUT_ERRORS)
 
 
-def _original(error: Exception) -> Exception:
+def _unwrap(error: Exception) -> Exception:
     """Return the driver's error, which peewee may have wrapped more than once."""
     while isinstance(inner := getattr(error, "orig", None), Exception):
         error = inner

@@ -9,7 +9,7 @@ file, chunk, sign-in or maintenance run are therefore prepared:
 
 The function body runs once per database engine, with placeholders as its arguments, so it must not read the clock or
 the database. Arguments are passed to the database without conversion. A `Sequence[str]` parameter accepts any number of
-IDs for `column.in_(...)`, and the query runs once for each batch of `SOME` IDs.
+IDs for `column.in_(...)`, and the query runs once for each batch of `BATCH_SIZE` IDs.
 
 PostgreSQL plans a prepared query once per connection, without knowing the arguments, so a condition that selects a
 partial index must be a constant.
@@ -35,7 +35,7 @@ import peewee
 
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool
-from cloudgrpc.meta.postgres_statements import Statement
+from cloudgrpc.meta.postgres_statements import SqlStatement
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -50,70 +50,70 @@ Result = TypeVar("Result")
 Sum = int | Decimal | None
 
 # The maximum number of IDs, or rows to insert, in one statement.
-SOME = 128
+BATCH_SIZE = 128
 
 _WORD = re.compile(r"[a-z]*")
 
 # On SQLite, a stand-in for a list of placeholders until the length of the list is known.
-_MARK = "\0"
+_ID_LIST_MARKER = "\0"
 
 # Larger INSERTs aren't prepared, because each row count needs a separate statement.
-FEW_ROWS = 4
+MAX_PREPARED_ROWS = 4
 
 _INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
 
 
-def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], Query[P, list[Row]]]:
+def rows(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], PreparedQuery[P, list[Row]]]:
     """Prepare a query that returns all its rows."""
-    if (convert := _converter(kind)) is None:
-        return lambda build: Query(build, methodcaller("fetchall"), list, kind)
-    return lambda build: Query(build, lambda cursor: convert(cursor, cursor.fetchall()), list, kind)
+    if (convert := _make_converter(kind)) is None:
+        return lambda build: PreparedQuery(build, methodcaller("fetchall"), list, kind)
+    return lambda build: PreparedQuery(build, lambda cursor: convert(cursor, cursor.fetchall()), list, kind)
 
 
-def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], Query[P, Row | None]]:
+def row(kind: TypeForm[Row]) -> Callable[[Callable[P, Any]], PreparedQuery[P, Row | None]]:
     """Prepare a query that returns its first row, or None if there is none."""
-    if (convert := _converter(kind)) is None:
-        return lambda build: Query(build, methodcaller("fetchone"), kind=kind)
+    if (convert := _make_converter(kind)) is None:
+        return lambda build: PreparedQuery(build, methodcaller("fetchone"), kind=kind)
 
     def fetch(cursor: Any) -> Any:
-        one = cursor.fetchone()
-        return one and convert(cursor, [one])[0]
+        first_row = cursor.fetchone()
+        return first_row and convert(cursor, [first_row])[0]
 
-    return lambda build: Query(build, fetch, kind=kind)
+    return lambda build: PreparedQuery(build, fetch, kind=kind)
 
 
-def number(build: Callable[P, Any]) -> Query[P, int]:
+def number(build: Callable[P, Any]) -> PreparedQuery[P, int]:
     """Prepare a query that always returns a single number. NULL (the sum of no rows) becomes 0."""
-    return Query(build, lambda cursor: int(cursor.fetchone()[0] or 0), int, int)
+    return PreparedQuery(build, lambda cursor: int(cursor.fetchone()[0] or 0), int, int)
 
 
-def exists(build: Callable[P, Any]) -> Query[P, bool]:
+def exists(build: Callable[P, Any]) -> PreparedQuery[P, bool]:
     """Prepare a query that returns whether it found a row."""
-    return Query(build, lambda cursor: cursor.fetchone() is not None)
+    return PreparedQuery(build, lambda cursor: cursor.fetchone() is not None)
 
 
-def change(build: Callable[P, Any]) -> Query[P, int]:
+def change(build: Callable[P, Any]) -> PreparedQuery[P, int]:
     """Prepare an INSERT, UPDATE or DELETE that returns the number of changed rows."""
-    return Query(build, lambda cursor: cursor.rowcount, int)
+    return PreparedQuery(build, lambda cursor: cursor.rowcount, int)
 
 
 def insert_row(table: type[peewee.Model], **values: object) -> None:
     """Insert a row as `table.create` does. The table's defaults must be constants."""
-    _inserting(table, *values)(*values.values())
+    _insert_query(table, *values)(*values.values())
 
 
 def update_row(key: peewee.Field[Any], which: str, /, **values: object) -> None:
     """Update the row whose `key` column equals the given ID."""
-    _updating(key.model, key.name, *values)(which, *values.values())
+    _update_query(key.model, key.name, *values)(which, *values.values())
 
 
 def records(kind: Callable[..., Row], query: Any) -> list[Row]:
     """Run an unprepared query and return its rows as `kind` instances, matching fields to column names."""
     cursor = DATABASE.execute(query)
-    return _by_name(kind)(cursor, cursor.fetchall())
+    return _make_named_converter(kind)(cursor, cursor.fetchall())
 
 
-def execute(statement: Statement, arguments: Sequence[object]) -> Any:
+def execute(statement: SqlStatement, arguments: Sequence[object]) -> Any:
     """Run a compiled query and return its cursor. SQLite's driver caches the plans itself."""
     database = DATABASE.obj
     if isinstance(database, PostgresPool):
@@ -122,7 +122,7 @@ def execute(statement: Statement, arguments: Sequence[object]) -> Any:
 
 
 @contextmanager
-def inserted_together(*inserts: Query[..., int]) -> Iterator[None]:
+def batch_inserts(*inserts: PreparedQuery[..., int]) -> Iterator[None]:
     """Buffer the rows passed to these plain INSERTs within the block, and insert them in batches.
 
     The INSERTs run in the order given. Queries inside the block may not see the buffered rows.
@@ -130,12 +130,12 @@ def inserted_together(*inserts: Query[..., int]) -> Iterator[None]:
     _held.rows = {insert: [] for insert in inserts}
     try:
         yield
-        _insert_held()
+        _flush_inserts()
     finally:
         _held.rows = {}
 
 
-class Query(Generic[P, Result]):
+class PreparedQuery(Generic[P, Result]):
     """A query that's compiled the first time it's called.
 
     `read` extracts the result from the cursor. `nothing` returns the result for an empty ID list, and the result of
@@ -157,12 +157,12 @@ class Query(Generic[P, Result]):
         types = [build.__annotations__.get(name) for name in self._names]
         self._ids_at = types.index("Sequence[str]") if "Sequence[str]" in types else None
         # Keyed by the engine's placeholder and the number of arguments.
-        self._compiled: dict[tuple[str, int], Statement] = {}
+        self._compiled: dict[tuple[str, int], SqlStatement] = {}
 
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> Result:
         """Run the query with these arguments, compiling it on the first call.
 
-        Inside `inserted_together`, an INSERT only buffers its row. A list of IDs is split into batches, and their
+        Inside `batch_inserts`, an INSERT only buffers its row. A list of IDs is split into batches, and their
         results are combined.
         """
         values: Any = args
@@ -170,49 +170,52 @@ class Query(Generic[P, Result]):
             values += (kwargs[name],)
         if self in _held.rows:
             _held.rows[self].append(values)
-            if len(_held.rows[self]) == SOME:
-                _insert_held()
+            if len(_held.rows[self]) == BATCH_SIZE:
+                _flush_inserts()
             return 1  # type: ignore[return-value]
         statement = self.statement(len(values))
         if self._ids_at is None:
             return self._read(execute(statement, values))
         result: Any = self._nothing()  # type: ignore[misc]
         ids = values[self._ids_at]
-        for start in range(0, len(ids), SOME):
+        for start in range(0, len(ids), BATCH_SIZE):
             batch = list(values)
-            batch[self._ids_at] = list(ids[start : start + SOME])
+            batch[self._ids_at] = list(ids[start : start + BATCH_SIZE])
             result += self._read(_execute_with_ids(statement, batch, self._ids_at))
         return result  # type: ignore[no-any-return]
 
-    def built(self, count: int) -> Any:
+    def build_query(self, count: int) -> Any:
         """Build the peewee query with placeholders for `count` arguments."""
-        blanks = [_Placeholder(_Slot(at), converter=False) for at in range(count)]
-        given = [[one] if at == self._ids_at else one for at, one in enumerate(blanks)]
-        named = count - self._build.__code__.co_kwonlyargcount
-        return self._build(*given[:named], **dict(zip(self._names[named:], given[named:], strict=False)))
+        placeholders = [_Placeholder(_Slot(index), converter=False) for index in range(count)]
+        arguments = [[value] if index == self._ids_at else value for index, value in enumerate(placeholders)]
+        positional_count = count - self._build.__code__.co_kwonlyargcount
+        return self._build(
+            *arguments[:positional_count],
+            **dict(zip(self._names[positional_count:], arguments[positional_count:], strict=False)),
+        )
 
-    def insert_all(self, many: Sequence[tuple[object, ...]]) -> None:
+    def insert_all(self, new_rows: Sequence[tuple[object, ...]]) -> None:
         """Run a plain INSERT for several rows as one statement."""
-        single = self.statement(len(many[0]))
-        statement = _with_rows(single.sql, len(many), len(single.order))
-        given = [value for one in many for value in single.parameters(one)]
-        if len(many) <= FEW_ROWS:
-            execute(statement, given)
+        single = self.statement(len(new_rows[0]))
+        statement = _expand_insert(single.sql, len(new_rows), len(single.order))
+        parameters = [value for row_values in new_rows for value in single.parameters(row_values)]
+        if len(new_rows) <= MAX_PREPARED_ROWS:
+            execute(statement, parameters)
         else:
-            DATABASE.execute_sql(statement.sql, given)
+            DATABASE.execute_sql(statement.sql, parameters)
 
-    def statement(self, count: int) -> Statement:
+    def statement(self, count: int) -> SqlStatement:
         """Return the compiled statement for the current engine and `count` arguments."""
         key = DATABASE.obj.param, count
         return self._compiled.get(key) or self._compile(*key)
 
-    def _compile(self, placeholder: str, count: int) -> Statement:
+    def _compile(self, placeholder: str, count: int) -> SqlStatement:
         """Compile the query for one engine.
 
         Constant words such as 'doomed' are inlined in the SQL, because SQLite replans a query on every run if a
         parameter could select a partial index.
         """
-        compiled, parameters = self.built(count).sql()
+        compiled, parameters = self.build_query(count).sql()
         (sql, *parts) = compiled.split(placeholder)
         constants = list[object]()
         order = []
@@ -225,10 +228,10 @@ class Query(Generic[P, Result]):
             else:
                 order.append(count + len(constants))
                 constants.append(parameter)
-            sql += (_MARK if order[-1] == self._ids_at else placeholder) + part
+            sql += (_ID_LIST_MARKER if order[-1] == self._ids_at else placeholder) + part
         if isinstance(DATABASE.obj, peewee.PostgresqlDatabase):
-            sql = sql.replace(f" IN ({_MARK})", f" = ANY({placeholder})")
-        return self._compiled.setdefault((placeholder, count), Statement(sql, order, tuple(constants)))
+            sql = sql.replace(f" IN ({_ID_LIST_MARKER})", f" = ANY({placeholder})")
+        return self._compiled.setdefault((placeholder, count), SqlStatement(sql, order, tuple(constants)))
 
 
 class _Slot:
@@ -243,82 +246,82 @@ class _Placeholder(peewee.Value):
         raise AssertionError("a prepared query can't branch on an argument")
 
 
-class _Held(threading.local):
+class _PendingInserts(threading.local):
     def __init__(self) -> None:
-        self.rows: dict[Query[..., Any], list[Any]] = {}
+        self.rows: dict[PreparedQuery[..., Any], list[Any]] = {}
 
 
-_held = _Held()
+_held = _PendingInserts()
 
 
-def _insert_held() -> None:
-    for insert, many in _held.rows.items():
-        if many:
-            insert.insert_all(many)
-            many.clear()
-
-
-@functools.cache
-def _inserting(table: type[peewee.Model], *columns: str) -> Query[..., None]:
-    return Query(lambda *values: table.insert(dict(zip(columns, values, strict=True))), lambda _: None)
+def _flush_inserts() -> None:
+    for insert, pending_rows in _held.rows.items():
+        if pending_rows:
+            insert.insert_all(pending_rows)
+            pending_rows.clear()
 
 
 @functools.cache
-def _updating(table: type[peewee.Model], key: str, *columns: str) -> Query[..., None]:
+def _insert_query(table: type[peewee.Model], *columns: str) -> PreparedQuery[..., None]:
+    return PreparedQuery(lambda *values: table.insert(dict(zip(columns, values, strict=True))), lambda _: None)
+
+
+@functools.cache
+def _update_query(table: type[peewee.Model], key: str, *columns: str) -> PreparedQuery[..., None]:
     def build(which: str, *values: object) -> Any:
         return table.update(dict(zip(columns, values, strict=True))).where(getattr(table, key) == which)
 
-    return Query(build, lambda _: None)
+    return PreparedQuery(build, lambda _: None)
 
 
-def _converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]] | None:
+def _make_converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]] | None:
     if get_origin(kind) is tuple:
         return None
     if kind in (str, int, bytes) or isinstance(kind, UnionType):
-        return lambda _, found: [one[0] for one in found]
-    return _by_name(kind)
+        return lambda _, found: [raw_row[0] for raw_row in found]
+    return _make_named_converter(kind)
 
 
-def _by_name(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
+def _make_named_converter(kind: Any) -> Callable[[Any, list[Any]], list[Any]]:
     """Return a function that converts a cursor's rows to `kind` instances, matching fields to column names."""
-    flags = [field.name for field in fields(kind) if field.type == "bool"] if is_dataclass(kind) else []
+    bool_fields = [field.name for field in fields(kind) if field.type == "bool"] if is_dataclass(kind) else []
     is_dict = is_typeddict(kind)
 
-    def convert(cursor: Any, found: list[Any]) -> list[Any]:
+    def convert(cursor: Any, raw_rows: list[Any]) -> list[Any]:
         names = [column[0] for column in cursor.description]
-        made = []
-        for one in found:
-            named = dict(zip(names, one))  # noqa: B905 - the lengths agree, and the keyword takes time
+        converted = []
+        for raw_row in raw_rows:
+            named = dict(zip(names, raw_row))  # noqa: B905 - the lengths agree, and the keyword takes time
             # SQLite returns booleans as numbers.
-            for flag in flags:
+            for flag in bool_fields:
                 if flag in named:
                     named[flag] = bool(named[flag])
-            made.append(named if is_dict else kind(**named))
-        return made
+            converted.append(named if is_dict else kind(**named))
+        return converted
 
     return convert
 
 
-def _execute_with_ids(statement: Statement, arguments: Sequence[Any], ids_at: int) -> Any:
+def _execute_with_ids(statement: SqlStatement, arguments: Sequence[Any], ids_at: int) -> Any:
     """Run a query with an ID list at `ids_at`. PostgreSQL takes an array; SQLite needs a parameter per ID."""
-    if _MARK not in statement.sql:
+    if _ID_LIST_MARKER not in statement.sql:
         return execute(statement, arguments)
-    ids = _padded(arguments[ids_at])
-    given: list[object] = []
+    ids = _pad_ids(arguments[ids_at])
+    parameters: list[object] = []
     for at, value in zip(statement.order, statement.parameters(arguments), strict=True):
-        given += ids if at == ids_at else [value]
-    return DATABASE.execute_sql(statement.sql.replace(_MARK, ", ".join("?" * len(ids))), given)
+        parameters += ids if at == ids_at else [value]
+    return DATABASE.execute_sql(statement.sql.replace(_ID_LIST_MARKER, ", ".join("?" * len(ids))), parameters)
 
 
 @functools.lru_cache(maxsize=256)
-def _with_rows(insert_sql: str, count: int, values_of_a_row: int) -> Statement:
+def _expand_insert(insert_sql: str, count: int, values_per_row: int) -> SqlStatement:
     """Expand a plain single-row INSERT to `count` rows."""
     if (parts := _INSERT.fullmatch(insert_sql)) is None:
         raise AssertionError(f"not a plain INSERT: {insert_sql}")
-    return Statement(parts[1] + ", ".join([parts[2]] * count), order=range(count * values_of_a_row))
+    return SqlStatement(parts[1] + ", ".join([parts[2]] * count), order=range(count * values_per_row))
 
 
-def _padded(ids: Sequence[str]) -> list[str]:
+def _pad_ids(ids: Sequence[str]) -> list[str]:
     """Pad a list with "" (never a valid ID), so that SQLite only caches statements for a few list lengths."""
-    length = next(length for length in (8, 64, SOME) if length >= len(ids))
+    length = next(length for length in (8, 64, BATCH_SIZE) if length >= len(ids))
     return [*ids, *[""] * (length - len(ids))]

@@ -9,12 +9,12 @@ from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.accounts import mailboxes, notices, quota
-from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
+from cloudgrpc.meta.accounts import mailboxes, notifications, quota
+from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
 from cloudgrpc.meta.files import invalid_names, missing_types, names, totals
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 from cloudgrpc.meta.photos import media
-from cloudgrpc.meta.sharing import ended_shares, share_names
+from cloudgrpc.meta.sharing import share_names, share_tombstones
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -22,13 +22,13 @@ if TYPE_CHECKING:
     import peewee
 
 # An arbitrary PostgreSQL advisory lock ID, shared by all gateways.
-LOCK = 0x636C6F7564
+SCHEMA_LOCK_ID = 0x636C6F7564
 
 # A table that exists in the target database during a copy from SQLite to PostgreSQL. See meta.database.copy_target.
-COPYING = "database_copy"
+COPY_MARKER_TABLE = "database_copy"
 
 # The name prefix of the triggers in `meta.database.change_triggers`. They aren't created by migrations.
-MARKING_PREFIX = "change_log_"
+CHANGE_TRIGGER_PREFIX = "change_log_"
 
 SQLITE_TRIGGERS = "SELECT name, tbl_name FROM sqlite_master WHERE type = 'trigger'"
 POSTGRES_TRIGGERS = """SELECT tgname, relname FROM pg_trigger JOIN pg_class ON pg_class.oid = tgrelid
@@ -54,21 +54,21 @@ def migrate(last: str | None = None) -> list[str]:
         raise SchemaNewer(steps=", ".join(unknown))
     if any(not step.applied for step in runner.status()):
         # The triggers refer to columns that a migration may drop. The gateway recreates them afterwards.
-        drop_marking_triggers()
+        drop_change_triggers()
     applied: list[str] = runner.up(last)
-    if applied and applied[-1] == schema_steps.known()[-1]:
+    if applied and applied[-1] == schema_steps.list_names()[-1]:
         fill_derived()
     return applied
 
 
-def marking_triggers() -> dict[str, str]:
+def list_change_triggers() -> dict[str, str]:
     """Return the triggers that record changes for the change log, as a map from trigger name to table name."""
-    found = DATABASE.execute_sql(POSTGRES_TRIGGERS if is_postgres() else SQLITE_TRIGGERS).fetchall()
-    return {name: table for name, table in found if name.startswith(MARKING_PREFIX)}
+    triggers = DATABASE.execute_sql(POSTGRES_TRIGGERS if is_postgres() else SQLITE_TRIGGERS).fetchall()
+    return {name: table for name, table in triggers if name.startswith(CHANGE_TRIGGER_PREFIX)}
 
 
-def drop_marking_triggers() -> None:
-    for name, table in marking_triggers().items():
+def drop_change_triggers() -> None:
+    for name, table in list_change_triggers().items():
         DATABASE.execute_sql(f"DROP TRIGGER {name} ON {table}" if is_postgres() else f"DROP TRIGGER {name}")
 
 
@@ -78,22 +78,22 @@ def fill_derived() -> None:
     This uses the current code, which needs the current schema, so it runs after the last migration and never inside
     one.
     """
-    invalid_names.replace_controls()
+    invalid_names.replace_control_characters()
     names.add_sort_keys()
-    share_names.name_older_shares()
+    share_names.name_legacy_shares()
     share_names.replace_controls()
-    ended_shares.watch_older()
+    share_tombstones.watch_legacy()
     quota.recount_items()
-    mailboxes.record_existing()
+    mailboxes.backfill()
     missing_types.fill()
     media.add_missing()
-    notices.add_missing_jobs()
+    notifications.add_missing_jobs()
     totals.recount()
 
 
-def fill_restored(steps_of_backup: Collection[str]) -> None:
+def fill_restored(backup_migrations: Collection[str]) -> None:
     """Call `fill` in each migration that a restored backup lacks, for when column defaults aren't enough."""
-    for name in sorted(set(steps()) - set(steps_of_backup)):
+    for name in sorted(set(list_applied_migrations()) - set(backup_migrations)):
         spec = importlib.util.spec_from_file_location(name, schema_steps.FOLDER / f"{name}.py")
         if spec and spec.loader:
             spec.loader.exec_module(migration := importlib.util.module_from_spec(spec))
@@ -104,11 +104,11 @@ def fill_restored(steps_of_backup: Collection[str]) -> None:
 def _check_copy_finished() -> None:
     """Check that the database is not an incomplete copy. Raises: CopyUnfinished."""
     engine: peewee.Database = DATABASE.obj
-    if engine.table_exists(COPYING):
+    if engine.table_exists(COPY_MARKER_TABLE):
         raise CopyUnfinished
 
 
-def steps() -> list[str]:
+def list_applied_migrations() -> list[str]:
     """Return the names of the migrations that were applied to this database, in order."""
     return sorted(name for (name,) in DATABASE.execute_sql("SELECT name FROM schema_step").fetchall())
 
@@ -132,6 +132,6 @@ def cluster_id() -> str:
 
 def _lock_schema() -> None:
     """Lock the schema until the transaction ends. SQLite needs no lock, because it has only one writer at a time."""
-    lift_timeouts()
+    disable_timeouts()
     if is_postgres():
-        DATABASE.execute_sql("SELECT pg_advisory_xact_lock(%s)", (LOCK,))
+        DATABASE.execute_sql("SELECT pg_advisory_xact_lock(%s)", (SCHEMA_LOCK_ID,))

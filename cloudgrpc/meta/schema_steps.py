@@ -7,6 +7,6 @@ from pathlib import Path
 FOLDER = Path(__file__).with_name("migrations")
 
 
-def known() -> list[str]:
+def list_names() -> list[str]:
     """Return the names of all migrations, in order."""
     return sorted(path.stem for path in FOLDER.glob("[0-9]*.py"))

@@ -12,16 +12,16 @@ TOPICS = (
 )
 
 
-def _tables_of(topic: str) -> list[type[Table]]:
+def _load_tables(topic: str) -> list[type[Table]]:
     """Return the tables in a topic's `models` module, excluding base classes that only provide columns."""
     module = import_module(f"cloudgrpc.meta.{topic}.models")
-    own = [one for one in vars(module).values() if isinstance(one, type) and one.__module__ == module.__name__]
-    return [one for one in own if issubclass(one, Table) and not one.__subclasses__()]
+    classes = [cls for cls in vars(module).values() if isinstance(cls, type) and cls.__module__ == module.__name__]
+    return [cls for cls in classes if issubclass(cls, Table) and not cls.__subclasses__()]
 
 
 TABLES: list[type[Table]] = [
     Cluster,
     Lease,
     NamedLock,
-    *(table for topic in TOPICS.split() for table in _tables_of(topic)),
+    *(table for topic in TOPICS.split() for table in _load_tables(topic)),
 ]

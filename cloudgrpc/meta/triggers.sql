@@ -3,7 +3,7 @@
 -- models. The syntax is SQLite's. The trigger bodies are the same on PostgreSQL, unless a comment describes a
 -- difference. The `note_*_update` and `count_rename` triggers only fire if a value has actually changed.
 
--- Change tokens and sizes; see files/stamps.py. Each change is queued with the number of bytes it adds to a folder.
+-- Change tokens and sizes; see files/change_tokens.py. Each change is queued with the number of bytes it adds to a folder.
 
 CREATE TRIGGER note_entry_insert AFTER INSERT ON entry BEGIN
     INSERT INTO entry_change (entry_id, added_bytes) VALUES

@@ -11,12 +11,12 @@ RUNNING = "2"
 TIMEOUT_S = 5
 
 
-def announced_name() -> str:
+def get_hostname() -> str:
     """Return the hostname, or "" if Avahi isn't running. It ends in a number if Avahi detected a conflict."""
-    return _ask("GetHostNameFqdn").lower() if _ask("GetState") == RUNNING else ""
+    return _call_method("GetHostNameFqdn").lower() if _call_method("GetState") == RUNNING else ""
 
 
-def _ask(method: str) -> str:
+def _call_method(method: str) -> str:
     command = ["busctl", "--json=short", "--auto-start=no", "call", *SERVER, method]
     try:
         reply = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=True)  # noqa: S603

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 PATH = "/chunks/"
-HEAD_BYTES = 2048
+MAX_HEAD_BYTES = 2048
 
 # Larger pieces wouldn't fit in the CPU cache.
 PIECE_BYTES = 256 << 10
@@ -48,17 +48,17 @@ def connect(host: str, port: int, context: ssl.SSLContext | None, name: str, tim
     try:
         tune(connection.socket, is_loopback=rpc.is_loopback(host))
         if context:
-            connection.allow(timeout_s, timeout_s)
-            connection.secure(context, name)
+            connection.set_timeouts(timeout_s, timeout_s)
+            connection.start_tls(context, name)
     except BaseException:
         connection.close()
         raise
     return connection
 
 
-def client_context(authorities: bytes) -> ssl.SSLContext:
+def client_context(ca_certificates: bytes) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.load_verify_locations(cadata=authorities.decode())
+    context.load_verify_locations(cadata=ca_certificates.decode())
     return context
 
 
@@ -75,7 +75,7 @@ class ChunkConnection:
         self._incoming = ssl.MemoryBIO()
         self._outgoing = ssl.MemoryBIO()
 
-    def secure(self, context: ssl.SSLContext, name: str | None = None) -> None:
+    def start_tls(self, context: ssl.SSLContext, name: str | None = None) -> None:
         """Perform the TLS handshake, as a client of the server `name`, or as the server if `name` is None."""
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=name is None, server_hostname=name)
         while True:
@@ -88,7 +88,7 @@ class ChunkConnection:
                 self._send_raw(self._outgoing.read())
             self._receive_records()
 
-    def allow(self, total_s: float, silence_s: float) -> None:
+    def set_timeouts(self, total_s: float, silence_s: float) -> None:
         """Set an overall time limit and an idle timeout for the operations that follow."""
         self._ends_at = time.monotonic() + total_s
         self._silence_s = silence_s
@@ -96,28 +96,28 @@ class ChunkConnection:
     def read_head(self) -> tuple[list[str], dict[str, str]]:
         """Return the three parts of the start line, and the headers keyed by lower-case name."""
         while b"\r\n\r\n" not in self._ahead:
-            if len(self._ahead) >= HEAD_BYTES:
+            if len(self._ahead) >= MAX_HEAD_BYTES:
                 raise ConnectionError("the headers are too long")
-            buffer = memoryview(bytearray(HEAD_BYTES - len(self._ahead)))
+            buffer = memoryview(bytearray(MAX_HEAD_BYTES - len(self._ahead)))
             self._ahead += buffer[: self._receive(buffer)]
         head, _, self._ahead = self._ahead.partition(b"\r\n\r\n")
-        first, *lines = head.decode("latin-1").split("\r\n")
-        parts = first.split(" ", 2)
+        start_line, *lines = head.decode("latin-1").split("\r\n")
+        parts = start_line.split(" ", 2)
         if len(parts) != 3:
             raise ConnectionError("the data received isn't valid HTTP")
         pairs = (line.partition(":") for line in lines)
         return parts, {name.lower(): value.strip() for name, _, value in pairs}
 
     def read_body(self, buffer: memoryview) -> None:
-        at = min(len(self._ahead), len(buffer))
-        buffer[:at] = self._ahead[:at]
-        self._ahead = self._ahead[at:]
-        while at < len(buffer):
-            at += self._receive(buffer[at:])
+        filled = min(len(self._ahead), len(buffer))
+        buffer[:filled] = self._ahead[:filled]
+        self._ahead = self._ahead[filled:]
+        while filled < len(buffer):
+            filled += self._receive(buffer[filled:])
 
     def send_head(self, first: str, length: int, **headers: str) -> None:
-        given = (f"{name.replace('_', '-')}: {value}" for name, value in headers.items() if value)
-        lines = [first, f"content-length: {length}", *given]
+        header_lines = (f"{name.replace('_', '-')}: {value}" for name, value in headers.items() if value)
+        lines = [first, f"content-length: {length}", *header_lines]
         self.send("\r\n".join([*lines, "", ""]).encode())
 
     def send(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
@@ -151,12 +151,12 @@ class ChunkConnection:
         self.socket.close()
 
     def _send_raw(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
-        left = memoryview(data)
+        remaining = memoryview(data)
         # Not `sendall`, because its timeout would apply to the whole piece rather than to idle time.
-        while left:
+        while remaining:
             self._set_timeout()
-            sent = self.socket.send(left)
-            left = left[sent:]
+            sent = self.socket.send(remaining)
+            remaining = remaining[sent:]
             on_sent(sent)
 
     def _send_without_copy(self, descriptor: int, offset: int, length: int) -> int:
@@ -172,23 +172,23 @@ class ChunkConnection:
         """Read the available data into the start of `buffer`, and return the number of bytes read."""
         if self._tls is None:
             self._set_timeout()
-            return _unless_ended(self.socket.recv_into(buffer))
-        at = 0
+            return _raise_if_closed(self.socket.recv_into(buffer))
+        filled = 0
         length = len(buffer)
         read = self._tls.read
-        while not at:
+        while not filled:
             try:
                 # Each call returns at most 16 KiB.
-                while at < length:
-                    at += _unless_ended(read(length - at, buffer[at:]))  # type: ignore[arg-type]  # it returns a count
+                while filled < length:
+                    filled += _raise_if_closed(read(length - filled, buffer[filled:]))  # type: ignore[arg-type]  # it returns a count
             except ssl.SSLWantReadError:
-                if not at:
+                if not filled:
                     self._receive_records()
-        return at
+        return filled
 
     def _receive_records(self) -> None:
         self._set_timeout()
-        _unless_ended(self._incoming.write(self.socket.recv(PIECE_BYTES)))
+        _raise_if_closed(self._incoming.write(self.socket.recv(PIECE_BYTES)))
 
     def _set_timeout(self) -> float:
         timeout_s = min(self._silence_s, self._ends_at - time.monotonic())
@@ -199,7 +199,7 @@ class ChunkConnection:
         return timeout_s
 
 
-def _unless_ended(count: int) -> int:
+def _raise_if_closed(count: int) -> int:
     if not count:
         raise ConnectionError("the connection was closed")
     return count

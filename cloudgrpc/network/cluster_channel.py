@@ -27,13 +27,13 @@ Calls = TypeVar("Calls")
 log = logging.getLogger(__name__)
 
 # How often to check whether this machine's certificate has changed.
-LOOK_S = 0.5
+CERTIFICATE_CHECK_INTERVAL_S = 0.5
 
 # How long a replaced channel stays open, so that its calls can finish.
-LONGEST_CALL_S = 900.0
+CLOSE_GRACE_S = 900.0
 
 # How long the result of a TLS diagnosis is cached.
-REMEMBERED_S = 10.0
+DIAGNOSIS_CACHE_S = 10.0
 
 
 class ClusterChannel(Generic[Calls]):
@@ -67,8 +67,8 @@ class ClusterChannel(Generic[Calls]):
         self._closing: set[asyncio.Task[None]] = set()
         # The result of the latest TLS diagnosis.
         self._diagnosis: asyncio.Future[CloudError | None] | None = None
-        self._diagnosed_at = -REMEMBERED_S
-        self._next_check_at = time.monotonic() + LOOK_S
+        self._diagnosed_at = -DIAGNOSIS_CACHE_S
+        self._next_check_at = time.monotonic() + CERTIFICATE_CHECK_INTERVAL_S
         self._tls = current_tls() if current_tls else None
         self._channel = self._open_channel()
         self._calls = calls(self._channel)
@@ -80,7 +80,7 @@ class ClusterChannel(Generic[Calls]):
         Use it immediately, with no await in between, because the channel may be replaced.
         """
         if self._current_tls and time.monotonic() >= self._next_check_at:
-            self._next_check_at = time.monotonic() + LOOK_S
+            self._next_check_at = time.monotonic() + CERTIFICATE_CHECK_INTERVAL_S
             if (tls := self._current_tls()) != self._tls:
                 self._retire_channel()
                 self._tls = tls
@@ -88,14 +88,14 @@ class ClusterChannel(Generic[Calls]):
                 self._calls = self._make_calls(self._channel)
         return self._calls
 
-    async def why(self, failure: grpc.aio.AioRpcError) -> CloudError | None:
+    async def diagnose_failure(self, failure: grpc.aio.AioRpcError) -> CloudError | None:
         """Return the TLS problem that made a call fail, or None if it failed for another reason."""
         if failure.code() is not grpc.StatusCode.UNAVAILABLE or not tls_diagnosis.is_diagnosable(
             failure.details() or ""
         ):
             return None
         # Concurrent failures share one diagnosis, because it ties up a thread for seconds.
-        is_recent = time.monotonic() - self._diagnosed_at < REMEMBERED_S
+        is_recent = time.monotonic() - self._diagnosed_at < DIAGNOSIS_CACHE_S
         if self._diagnosis is None or (self._diagnosis.done() and not is_recent):
             self._diagnosed_at = time.monotonic()
             diagnosis = asyncio.to_thread(tls_diagnosis.diagnose, self._host, self._port, self._tls, self._expected)
@@ -127,6 +127,6 @@ class ClusterChannel(Generic[Calls]):
 
     def _retire_channel(self) -> None:
         log.debug("reconnecting to %s with the current certificate", self.address)
-        task = asyncio.create_task(self._channel.close(LONGEST_CALL_S))
+        task = asyncio.create_task(self._channel.close(CLOSE_GRACE_S))
         self._closing.add(task)
         task.add_done_callback(self._closing.discard)

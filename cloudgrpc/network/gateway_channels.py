@@ -28,10 +28,18 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Errors that another gateway might not return. All other errors come from the database that the gateways share.
-OF_ONE_GATEWAY = (Unavailable, CallTooSlow, Disagreed, NotOffered, Internal, ClusterSecretWrong, AuthorityMissing)
+GATEWAY_SPECIFIC_ERRORS = (
+    Unavailable,
+    CallTooSlow,
+    Disagreed,
+    NotOffered,
+    Internal,
+    ClusterSecretWrong,
+    AuthorityMissing,
+)
 # The number of consecutive timeouts after which the connection is replaced. The OS would keep trying a dead connection
 # for 15 minutes. Two would be too few, because reconnecting is slow on a network that is merely congested.
-MAX_SILENCES = 3
+MAX_CONSECUTIVE_TIMEOUTS = 3
 
 
 class GatewayChannels:
@@ -54,15 +62,15 @@ class GatewayChannels:
         for channel in list(self._channels):
             try:
                 reply = await _call(channel, method, request, secret, timeout_s)
-            except OF_ONE_GATEWAY as error:
+            except GATEWAY_SPECIFIC_ERRORS as error:
                 errors.append(error)
                 # The gateway that failed moves to the end, so that the next call begins with another one.
                 # A concurrent call may already have moved it.
                 if self._channels[0] is channel:
                     self._channels.rotate(-1)
-                await self._note(channel, is_silent=isinstance(error, CallTooSlow))
+                await self._record_result(channel, is_silent=isinstance(error, CallTooSlow))
             else:
-                await self._note(channel, is_silent=False)
+                await self._record_result(channel, is_silent=False)
                 if errors:
                     log.warning("switched to the gateway at %s: %s", channel.address, errors[0])
                 return reply
@@ -77,10 +85,10 @@ class GatewayChannels:
         for channel in self._channels:
             await channel.close()
 
-    async def _note(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
-        """Count a gateway's consecutive timeouts, and reconnect after `MAX_SILENCES` of them."""
+    async def _record_result(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
+        """Count a gateway's consecutive timeouts, and reconnect after `MAX_CONSECUTIVE_TIMEOUTS` of them."""
         self._silences[channel.address] = self._silences[channel.address] + 1 if is_silent else 0
-        if self._silences[channel.address] >= MAX_SILENCES:
+        if self._silences[channel.address] >= MAX_CONSECUTIVE_TIMEOUTS:
             self._silences[channel.address] = 0
             await channel.reconnect()
 
@@ -90,5 +98,5 @@ async def _call(channel: ClusterChannel[Any], method: str, request: object, secr
         return await getattr(channel.calls, method)(request, timeout=timeout_s, metadata=((rpc.SECRET_KEY, secret),))
     except grpc.aio.AioRpcError as failure:
         error = rpc.error_of(failure, channel.address)
-        why = await channel.why(failure) if isinstance(error, GatewayUnreachable) else None
-        raise why or error from failure
+        tls_error = await channel.diagnose_failure(failure) if isinstance(error, GatewayUnreachable) else None
+        raise tls_error or error from failure

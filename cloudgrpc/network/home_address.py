@@ -15,67 +15,67 @@ from urllib.parse import urlsplit
 from msgspec.structs import replace
 
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.core.monitoring.concerns import AddressChanged, LocalNameChanged
+from cloudgrpc.core.monitoring.admin_warnings import LocalHostnameChanged, ServerAddressChanged
 from cloudgrpc.network import avahi
-from cloudgrpc.network.own_addresses import is_own_address, own_address
+from cloudgrpc.network.local_addresses import is_own_address, own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 
 log = logging.getLogger(__name__)
 
 # The name of the file, in the data folder, that stores the recorded address.
-RECORD = "home-address"
+RECORD_FILENAME = "home-address"
 POLL_INTERVAL_S = 2.0
 
 
 def remember(configured: Config) -> None:
     """Record the machine's address if it's in the settings, and forget a recorded one that no longer is."""
-    hosts = _hosts(configured)
-    if recorded(configured) in hosts:
+    hosts = _configured_hosts(configured)
+    if read_record(configured) in hosts:
         return
-    record = configured.data_folder / RECORD
-    present = _present_address()
+    record = configured.data_folder / RECORD_FILENAME
+    current = _current_address()
     # The gateway must be able to start even on a full disk. The next call will try again.
     with suppress(OSError):
         record.unlink(missing_ok=True)
-        if present in hosts:
-            record.write_text(present, encoding="ascii")
+        if current in hosts:
+            record.write_text(current, encoding="ascii")
 
 
-def recorded(config: Config) -> str:
+def read_record(config: Config) -> str:
     """Return the configured address that the machine has or once had, or ""."""
     try:
-        return (config.data_folder / RECORD).read_text(encoding="ascii")
+        return (config.data_folder / RECORD_FILENAME).read_text(encoding="ascii")
     except (OSError, ValueError):
         return ""
 
 
-def followed(configured: Config) -> Config:
+def with_current_address(configured: Config) -> Config:
     """Return the settings with the machine's current address substituted for one it no longer has."""
-    former = recorded(configured)
-    if former not in _hosts(configured) or is_own_address(former):
+    previous = read_record(configured)
+    if previous not in _configured_hosts(configured) or is_own_address(previous):
         return configured
-    present = _present_address()
-    if not present:
+    current = _current_address()
+    if not current:
         return configured
 
     def moved(url: str) -> str:
-        return url.replace(former, present, 1) if urlsplit(url).hostname == former else url
+        return url.replace(previous, current, 1) if urlsplit(url).hostname == previous else url
 
     # Remove duplicates, because the settings may already list the current address as an additional URL.
     public_url, *other_urls = dict.fromkeys(map(moved, (configured.web.public_url, *configured.web.other_urls)))
     web = replace(configured.web, public_url=public_url, other_urls=tuple(other_urls))
     cluster = configured.cluster
-    if cluster.gateway_host == former:
-        cluster = replace(cluster, gateway_host=present)
+    if cluster.gateway_host == previous:
+        cluster = replace(cluster, gateway_host=current)
     return replace(configured, web=web, cluster=cluster)
 
 
 async def wait_for_change(configured: Config, running: Config) -> None:
     """Wait until the address in the running settings is out of date. An unplugged cable doesn't count."""
-    while followed(configured) == running or not _present_address():
+    while with_current_address(configured) == running or not _current_address():
         remember(configured)
         await asyncio.sleep(POLL_INTERVAL_S)
     log.warning(
@@ -84,29 +84,29 @@ async def wait_for_change(configured: Config, running: Config) -> None:
     )
 
 
-def concerns(running: Config) -> list[Concern]:
+def get_warnings(running: Config) -> list[AdminWarning]:
     """Return a warning if the running settings use a different address from the configured one."""
-    former = recorded(running)
-    if not former or former in _hosts(running):
+    previous = read_record(running)
+    if not previous or previous in _configured_hosts(running):
         return []
-    present = _present_address()
-    return [AddressChanged(former=former, present=present)] if present else []
+    current = _current_address()
+    return [ServerAddressChanged(former=previous, present=current)] if current else []
 
 
-def name_concerns(config: Config) -> list[LocalNameChanged]:
+def get_hostname_warnings(config: Config) -> list[LocalHostnameChanged]:
     """Return a warning if Avahi announces a `.local` hostname that isn't in the settings. Runs a subprocess."""
     urls = (config.web.public_url, *config.web.other_urls) if config.cluster.gateway_host else ()
     names = [urlsplit(url).hostname or "" for url in urls if is_local_url(url)]
-    present = avahi.announced_name() if names else ""
+    current = avahi.get_hostname() if names else ""
     # `setup` adds Avahi's hostname last.
-    return [LocalNameChanged(former=names[-1], present=present)] if present and present not in names else []
+    return [LocalHostnameChanged(former=names[-1], present=current)] if current and current not in names else []
 
 
 def is_local_url(url: str) -> bool:
     return url.startswith("http:") and (urlsplit(url).hostname or "").endswith(".local")
 
 
-def _present_address() -> str:
+def _current_address() -> str:
     """Return the machine's address if it's on a home network, or "" otherwise."""
     address = own_address()
     # A machine assigns itself a link-local address when the router isn't responding.
@@ -114,7 +114,7 @@ def _present_address() -> str:
     return address if is_home_url(f"http://{address}") and not is_link_local else ""
 
 
-def _hosts(config: Config) -> set[str]:
+def _configured_hosts(config: Config) -> set[str]:
     """Return the hosts that users and remote nodes use to reach a server that has no public domain.
 
     For any other server, the set is empty.

@@ -183,7 +183,7 @@ def is_loopback(host: str) -> bool:
 
 
 def are_loopback(listed: str) -> bool:
-    return all(is_loopback(one.rpartition(":")[0]) for one in addresses(listed))
+    return all(is_loopback(entry.rpartition(":")[0]) for entry in addresses(listed))
 
 
 def check_listen(host: str, allow_plaintext: bool) -> None:
@@ -254,14 +254,16 @@ def server_credentials(source: Callable[[], Tls], *, demand: bool) -> grpc.Serve
         if tls == current:
             return None
         current = tls
-        return _configuration(tls, demand)
+        return _certificate_config(tls, demand)
 
     # gRPC allows `refresh` to return None, but its type stubs don't.
-    return grpc.dynamic_ssl_server_credentials(_configuration(current, demand), refresh, demand)  # type: ignore[arg-type]
+    return grpc.dynamic_ssl_server_credentials(_certificate_config(current, demand), refresh, demand)  # type: ignore[arg-type]
 
 
-def _configuration(tls: Tls, demand: bool) -> grpc.ServerCertificateConfiguration:
-    return grpc.ssl_server_certificate_configuration([(tls.key, tls.certificate)], tls.roots if demand else None)
+def _certificate_config(tls: Tls, requires_client_cert: bool) -> grpc.ServerCertificateConfiguration:
+    return grpc.ssl_server_certificate_configuration(
+        [(tls.key, tls.certificate)], tls.roots if requires_client_cert else None
+    )
 
 
 def channel_credentials(tls: Tls) -> grpc.ChannelCredentials:
@@ -312,12 +314,12 @@ def address(host: str, port: int) -> str:
 
 def addresses(listed: str) -> list[str]:
     """Split a comma-separated list of one or more HOST:PORT addresses."""
-    return list(dict.fromkeys(one.strip() for one in listed.split(",")))
+    return list(dict.fromkeys(entry.strip() for entry in listed.split(",")))
 
 
 def places(listed: str) -> list[tuple[str, int]]:
     """Parse a comma-separated list of addresses into (host, port) pairs."""
-    return [(host, int(port)) for host, _, port in (one.rpartition(":") for one in addresses(listed))]
+    return [(host, int(port)) for host, _, port in (entry.rpartition(":") for entry in addresses(listed))]
 
 
 def status_of(error: CloudError) -> grpc.StatusCode:
@@ -325,8 +327,8 @@ def status_of(error: CloudError) -> grpc.StatusCode:
 
 
 def trailers_of(error: CloudError) -> tuple[tuple[str, str], ...]:
-    wait = ((WAIT_KEY, str(error.facts["seconds"])),) if isinstance(error, TooMany | Overloaded) else ()
-    return ((ERROR_KEY, error.code), (FACTS_KEY, facts_of(error)), *wait)
+    retry_after = ((WAIT_KEY, str(error.facts["seconds"])),) if isinstance(error, TooMany | Overloaded) else ()
+    return ((ERROR_KEY, error.code), (FACTS_KEY, facts_of(error)), *retry_after)
 
 
 def facts_of(error: CloudError) -> str:
@@ -386,23 +388,23 @@ def reported_error(code: str, status: str, message: str, peer: str, facts: str =
     """
     if code in CATALOGUE:
         with contextlib.suppress(ValueError, AttributeError):
-            return CATALOGUE[code].told(message, json.loads(facts) if facts else _facts_in(code, message))
+            return CATALOGUE[code].told(message, json.loads(facts) if facts else _parse_legacy_facts(code, message))
         return CATALOGUE[code].told(message)
-    for kind in CATALOGUE.values():
-        if kind.status == status:
-            return kind.told(message)
+    for error_class in CATALOGUE.values():
+        if error_class.status == status:
+            return error_class.told(message)
     return Internal.told(f"{peer} returned {status}: {message}")
 
 
-def _facts_in(code: str, message: str) -> dict[str, object]:
+def _parse_legacy_facts(code: str, message: str) -> dict[str, object]:
     """Extract the facts that determine an error's advice from its message.
 
     Gateways before 0.4.0 send these facts only in the message. The patterns match the wording of those releases, so
     don't update them when a message is reworded.
     """
-    found = re.fullmatch(r"(\w+): (.+)\.", message)
-    if code == InvalidField.code and found:
-        return {"field": found[1], "reason": found[2]}
-    if found := re.search(r"uses the storage of its owner, (\S+), not yours\.$", message):
-        return {"owner": found[1]}
+    match = re.fullmatch(r"(\w+): (.+)\.", message)
+    if code == InvalidField.code and match:
+        return {"field": match[1], "reason": match[2]}
+    if match := re.search(r"uses the storage of its owner, (\S+), not yours\.$", message):
+        return {"owner": match[1]}
     return {"is_disabled": True} if message == "An operator disabled this account, so your session has ended." else {}

@@ -15,25 +15,25 @@ if TYPE_CHECKING:
     from google.protobuf.descriptor import FileDescriptor, MethodDescriptor
 
 
-def name_of(method: MethodDescriptor) -> str:
+def method_name(method: MethodDescriptor) -> str:
     """Return a name such as FileService/ListFiles."""
     return f"{method.containing_service.name}/{method.name}"
 
 
 @functools.cache
 def rules(proto: FileDescriptor = pb.DESCRIPTOR) -> dict[str, pb.Rule]:
-    """Return the rule for every RPC, keyed by `name_of`.
+    """Return the rule for every RPC, keyed by `method_name`.
 
     Raises: ValueError if a rule is missing or incomplete.
     """
-    found = {}
+    by_name = {}
     for method in _methods(proto):
         options: Any = method.GetOptions()
         rule = options.Extensions[pb.rule]
         if not (rule.callers and rule.effect):
-            raise ValueError(f"{name_of(method)} must have a (rule) option that sets callers and effect")
-        found[name_of(method)] = rule
-    return found
+            raise ValueError(f"{method_name(method)} must have a (rule) option that sets callers and effect")
+        by_name[method_name(method)] = rule
+    return by_name
 
 
 def needs_next_role(rule: pb.Rule, request: object) -> bool:
@@ -42,7 +42,7 @@ def needs_next_role(rule: pb.Rule, request: object) -> bool:
     return bool(field_name and getattr(request, field_name))
 
 
-def only_reads(request: object) -> bool:
+def is_read_only(request: object) -> bool:
     """Return whether the request is read-only, and therefore safe to retry."""
     rule = _rules_by_request().get(type(request).__name__)
     if rule is None or rule.effect != pb.Rule.READS:
@@ -54,7 +54,7 @@ def only_reads(request: object) -> bool:
 @functools.cache
 def _rules_by_request() -> dict[str, pb.Rule]:
     # buf lint ensures that no two RPCs share a request type.
-    return {method.input_type.name: rules()[name_of(method)] for method in _methods(pb.DESCRIPTOR)}
+    return {method.input_type.name: rules()[method_name(method)] for method in _methods(pb.DESCRIPTOR)}
 
 
 def _methods(proto: FileDescriptor) -> list[MethodDescriptor]:

@@ -18,7 +18,7 @@ def load_certificate(context: ssl.SSLContext, tls: Tls) -> None:
 
     Python can only read a key from a file. Using a pipe keeps the key off the disk, even if this process is killed.
     """
-    with _piped(tls.certificate) as certificate, _piped(tls.key) as key:
+    with _as_pipe_file(tls.certificate) as certificate, _as_pipe_file(tls.key) as key:
         context.load_cert_chain(certificate, key)
 
 
@@ -28,23 +28,23 @@ def server_context(source: Callable[[], Tls]) -> ssl.SSLContext:
     Certificates can be rotated while the server is running. Existing connections keep their original certificate.
     """
     current = source()
-    context = _context_of(current)
+    context = _build_context(current)
 
     def choose(connection: ssl.SSLObject | ssl.SSLSocket, _name: str | None, _context: ssl.SSLContext) -> None:
         nonlocal current, context
         tls = source()
         if tls != current:
             current = tls
-            context = _context_of(tls)
+            context = _build_context(tls)
         connection.context = context
 
-    entrance = _context_of(current)
+    listener_context = _build_context(current)
     # Python calls this on every handshake, even if the client doesn't send a hostname.
-    entrance.sni_callback = choose
-    return entrance
+    listener_context.sni_callback = choose
+    return listener_context
 
 
-def _context_of(tls: Tls) -> ssl.SSLContext:
+def _build_context(tls: Tls) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.set_alpn_protocols(["http/1.1"])
@@ -53,12 +53,12 @@ def _context_of(tls: Tls) -> ssl.SSLContext:
 
 
 @contextlib.contextmanager
-def _piped(content: bytes) -> Iterator[str]:
+def _as_pipe_file(content: bytes) -> Iterator[str]:
     """Yield the path of a file that can be read only once. `content` must fit in a pipe's buffer."""
-    source, sink = os.pipe()
+    read_fd, write_fd = os.pipe()
     try:
-        with os.fdopen(sink, "wb") as file:
+        with os.fdopen(write_fd, "wb") as file:
             file.write(content)
-        yield f"/dev/fd/{source}"
+        yield f"/dev/fd/{read_fd}"
     finally:
-        os.close(source)
+        os.close(read_fd)

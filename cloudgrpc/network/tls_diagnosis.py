@@ -33,28 +33,30 @@ PATIENCE_S = 5.0
 NEVER_CONNECTED = "failed to connect"
 # Parts of gRPC's message if the server responded but the TLS handshake failed. If no server responds, there's nothing
 # to diagnose.
-DISAGREED = ("Socket closed", "andshake", "erification", "onnection reset", "SSL")
+HANDSHAKE_FAILURES = ("Socket closed", "andshake", "erification", "onnection reset", "SSL")
 # The first bytes that every HTTP/2 client sends. A server responds to them if it accepted the client's certificate, and
 # closes the connection if it didn't.
 PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0"
 # OpenSSL's X509_V_ERR_* codes for certificates that fail verification.
 EXPIRED = 10
-NOT_YET = 9
-OTHER_NAME = 62
-OTHER_ADDRESS = 64
-PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
+NOT_YET_VALID = 9
+HOSTNAME_MISMATCH = 62
+IP_ADDRESS_MISMATCH = 64
+PLAINTEXT_REASONS = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
 # Errors that mean the peer closed the connection, as a proxy does when its backend is down. Which one is raised depends
 # on the Python version.
-HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
-WAY_OUT = "turn off TLS on this machine too."
+DISCONNECT_ERRORS = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
+DEFAULT_ADVICE = "turn off TLS on this machine too."
 
 
 def is_diagnosable(details: str) -> bool:
     """Return whether `diagnose` might explain a failed call, given gRPC's error message."""
-    return NEVER_CONNECTED in details and any(word in details for word in DISAGREED)
+    return NEVER_CONNECTED in details and any(fragment in details for fragment in HANDSHAKE_FAILURES)
 
 
-def diagnose(host: str, port: int, tls: Tls | None, expected: str = "", way_out: str = WAY_OUT) -> CloudError | None:
+def diagnose(
+    host: str, port: int, tls: Tls | None, expected: str = "", way_out: str = DEFAULT_ADVICE
+) -> CloudError | None:
     """Return the TLS error between this machine and a server, or None if there isn't one or no server responds.
     This can take several seconds. `tls` is None if this machine uses plaintext. `expected` is the name expected in the
     server's certificate, if different from `host`. `way_out` is the advice to show if the server uses plaintext but
@@ -80,37 +82,37 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
     """
     address = rpc.address(host, port)
     try:
-        answer = _first_answer(host, port, _context(tls), wanted)
+        response = _read_first_bytes(host, port, _client_context(tls), wanted)
     except ssl.SSLCertVerificationError as error:
-        if error.verify_code in {EXPIRED, NOT_YET}:
+        if error.verify_code in {EXPIRED, NOT_YET_VALID}:
             return CertificateExpired(address=address, reason=error.verify_message)
-        if error.verify_code in {OTHER_NAME, OTHER_ADDRESS}:
-            return CertificateElsewhere(address=address, names=_names_at(host, port), wanted=wanted)
+        if error.verify_code in {HOSTNAME_MISMATCH, IP_ADDRESS_MISMATCH}:
+            return CertificateElsewhere(address=address, names=_fetch_certificate_names(host, port), wanted=wanted)
         return CertificateUntrusted(address=address, reason=error.verify_message)
-    except HUNG_UP:
+    except DISCONNECT_ERRORS:
         # The server disconnected during the handshake. Our certificate isn't the cause, because in TLS 1.3 a client
         # certificate is only rejected after the handshake.
         raise
     except ssl.SSLError as error:
-        if error.reason in PLAINTEXT:
+        if error.reason in PLAINTEXT_REASONS:
             return PlaintextExpected(address=address, way_out=way_out)
         return CertificateRefused(
             address=address, reason=error.reason or "it closed the connection during the handshake"
         )
-    return None if answer else CertificateRefused(address=address, reason=_certificate_fault(tls))
+    return None if response else CertificateRefused(address=address, reason=_guess_certificate_problem(tls))
 
 
-def _first_answer(host: str, port: int, context: ssl.SSLContext, wanted: str) -> bytes:
+def _read_first_bytes(host: str, port: int, context: ssl.SSLContext, wanted: str) -> bytes:
     """Connect with TLS. Return the first bytes that the server sends, or b"" if it closes the connection."""
     with _connect(host, port) as raw, context.wrap_socket(raw, server_hostname=wanted) as connection:
         try:
             connection.sendall(PREFACE)
             return connection.recv(9)
-        except HUNG_UP:
+        except DISCONNECT_ERRORS:
             return b""
 
 
-def _context(tls: Tls) -> ssl.SSLContext:
+def _client_context(tls: Tls) -> ssl.SSLContext:
     roots = tls.roots or rpc.system_roots()
     context = ssl.create_default_context(cadata=roots.decode() if roots else None)
     context.set_alpn_protocols(["h2"])
@@ -122,19 +124,22 @@ def _context(tls: Tls) -> ssl.SSLContext:
 def _speaks_tls(host: str, port: int) -> bool:
     """Return whether the server speaks TLS, even if it rejects the handshake."""
     try:
-        with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")):
+        with _connect(host, port) as raw, _unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")):
             return True
-    except HUNG_UP:
+    except DISCONNECT_ERRORS:
         return False
     except ssl.SSLError as error:
-        return error.reason not in PLAINTEXT
+        return error.reason not in PLAINTEXT_REASONS
 
 
-def _names_at(host: str, port: int) -> str:
+def _fetch_certificate_names(host: str, port: int) -> str:
     """Return the hostnames and IP addresses in the server's unverified certificate, for an error message."""
     from cryptography import x509
 
-    with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")) as connection:
+    with (
+        _connect(host, port) as raw,
+        _unverified_context().wrap_socket(raw, server_hostname=host.strip("[]")) as connection,
+    ):
         presented = connection.getpeercert(binary_form=True)
     try:
         extension = x509.load_der_x509_certificate(presented or b"").extensions.get_extension_for_class(
@@ -149,7 +154,7 @@ def _names_at(host: str, port: int) -> str:
     return ", ".join(names) or "nobody"
 
 
-def _unverified() -> ssl.SSLContext:
+def _unverified_context() -> ssl.SSLContext:
     """Return a TLS context that accepts every certificate.
 
     Use it only to read the server's certificate. Never send data with it.
@@ -165,7 +170,7 @@ def _connect(host: str, port: int) -> socket.socket:
     return socket.create_connection((host.strip("[]"), port), timeout=PATIENCE_S)
 
 
-def _certificate_fault(tls: Tls) -> str:
+def _guess_certificate_problem(tls: Tls) -> str:
     """Return the likely problem with this machine's certificate, since the server doesn't give a reason."""
     from cryptography import x509
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.network import rpc
-from cloudgrpc.network.accepting import accept
+from cloudgrpc.network.tcp_acceptor import accept
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     Send = Callable[[bytes], Awaitable[None]]
     # A node's storage folder, identified by node ID and instance ID so that a second process with the same node ID
     # doesn't receive requests.
-    Folder = tuple[str, str]
+    FolderId = tuple[str, str]
 
 LOOPBACK = "127.0.0.1"
 PIECE_BYTES = 64 << 10
@@ -42,7 +42,7 @@ WAIT_S = 4.0
 BUSY_WAIT_S = 12.0
 
 # The maximum number of unused tunnels per node. A node needs one for each address by which it knows this gateway.
-MAX_UNUSED = 8
+MAX_UNUSED_PER_NODE = 8
 
 
 def local_socket(family: int = socket.AF_INET) -> socket.socket:
@@ -56,7 +56,7 @@ def local_socket(family: int = socket.AF_INET) -> socket.socket:
     return local
 
 
-async def carry(local: socket.socket, receive: Receive, send: Send) -> None:
+async def relay(local: socket.socket, receive: Receive, send: Send) -> None:
     """Relay bytes between a socket and a tunnel until both directions are closed or the tunnel ends.
 
     An empty message closes one direction, so that no data in transit is lost.
@@ -87,14 +87,14 @@ async def carry(local: socket.socket, receive: Receive, send: Send) -> None:
 
 
 @dataclass(frozen=True)
-class Origin:
+class TunnelOrigin:
     """The source of a tunnel.
 
     `dialed` is the address that the node used to reach this gateway. `line_id` changes when the node has dropped all
     its earlier tunnels to that address. Without it, the gateway would take a minute to notice that they're dead.
     """
 
-    folder: Folder
+    folder: FolderId
     dialed: str = ""
     line_id: str = ""
     # The remote address and port of the tunnel's connection.
@@ -103,7 +103,7 @@ class Origin:
 
 @dataclass(eq=False)
 class _Tunnel:
-    origin: Origin
+    origin: TunnelOrigin
     # The connection to relay, or None if the tunnel should close without being used.
     connection: asyncio.Future[socket.socket | None] = field(
         default_factory=lambda: asyncio.get_running_loop().create_future()
@@ -127,14 +127,14 @@ class Tunnels:
     def __init__(self) -> None:
         self._open: list[_Tunnel] = []
         self._arrived = asyncio.Condition()
-        self._ports: dict[Folder, int] = {}
+        self._ports: dict[FolderId, int] = {}
         self._listening: list[asyncio.Task[None]] = []
         self._is_stopping = False
 
-    def has(self, folder: Folder) -> bool:
-        return any(one.origin.folder == folder for one in self._open)
+    def has(self, folder: FolderId) -> bool:
+        return any(tunnel.origin.folder == folder for tunnel in self._open)
 
-    def place(self, folder: Folder) -> tuple[str, int]:
+    def local_address(self, folder: FolderId) -> tuple[str, int]:
         """Return the loopback host and port that forward to this node. Requires a running event loop."""
         if folder not in self._ports:
             listener = local_socket()
@@ -145,16 +145,16 @@ class Tunnels:
             self._listening[-1].add_done_callback(lambda _: listener.close())
         return LOOPBACK, self._ports[folder]
 
-    def peers(self, place: tuple[str, int]) -> set[tuple[str, int]]:
+    def peers(self, address: tuple[str, int]) -> set[tuple[str, int]]:
         """Return the remote addresses of the tunnels behind a loopback address. Safe to call from any thread.
 
         The tunnels' connections show whether a call is making progress. The loopback port doesn't, because it accepts a
         megabyte immediately.
         """
-        origins = [one.origin for one in self._open.copy()]
-        return {one.peer for one in origins if (LOOPBACK, self._ports.get(one.folder)) == place}
+        origins = [entry.origin for entry in self._open.copy()]
+        return {entry.peer for entry in origins if (LOOPBACK, self._ports.get(entry.folder)) == address}
 
-    async def serve(self, origin: Origin, receive: Receive, send: Send) -> None:
+    async def serve(self, origin: TunnelOrigin, receive: Receive, send: Send) -> None:
         """Keep a node's tunnel open until a connection has finished using it.
 
         An unused tunnel is closed after `CONNECTION_S`, so that the node has to present its certificate again.
@@ -170,7 +170,7 @@ class Tunnels:
             await asyncio.wait([tunnel.connection], timeout=rpc.CONNECTION_S)
             local = None if tunnel.is_unused else tunnel.connection.result()
             if local:
-                await carry(local, receive, send)
+                await relay(local, receive, send)
         finally:
             self._open.remove(tunnel)
             local = None if tunnel.is_unused else tunnel.connection.result()
@@ -189,36 +189,38 @@ class Tunnels:
             task.cancel()
         await asyncio.gather(*self._listening, return_exceptions=True)
 
-    def _supersede(self, origin: Origin) -> None:
+    def _supersede(self, origin: TunnelOrigin) -> None:
         """Close the tunnels that a new tunnel from this origin replaces.
 
         Of the tunnels from the same node to the same address, close the unused one and any with an earlier `line_id`,
         which the node has already dropped. If the node still has too many unused tunnels, also close the oldest.
         """
         for old in self._open:
-            is_same_way = (old.origin.folder, old.origin.dialed) == (origin.folder, origin.dialed)
-            if is_same_way and (old.is_unused or old.origin.line_id != origin.line_id):
+            is_same_route = (old.origin.folder, old.origin.dialed) == (origin.folder, origin.dialed)
+            if is_same_route and (old.is_unused or old.origin.line_id != origin.line_id):
                 old.end()
-        unused = [one for one in self._open if one.origin.folder[0] == origin.folder[0] and one.is_unused]
-        if len(unused) >= MAX_UNUSED:
+        unused = [tunnel for tunnel in self._open if tunnel.origin.folder[0] == origin.folder[0] and tunnel.is_unused]
+        if len(unused) >= MAX_UNUSED_PER_NODE:
             unused[0].end()
 
-    def _unused(self, folder: Folder) -> _Tunnel | None:
-        return next((one for one in reversed(self._open) if one.origin.folder == folder and one.is_unused), None)
+    def _find_unused(self, folder: FolderId) -> _Tunnel | None:
+        return next(
+            (tunnel for tunnel in reversed(self._open) if tunnel.origin.folder == folder and tunnel.is_unused), None
+        )
 
-    async def _listen(self, folder: Folder, listener: socket.socket) -> None:
+    async def _listen(self, folder: FolderId, listener: socket.socket) -> None:
         """Accept the gateway's connections on a node's loopback port, and attach each one to a tunnel."""
-        async with asyncio.TaskGroup() as joining:
+        async with asyncio.TaskGroup() as group:
             while True:
                 local, _ = await accept(listener)
-                joining.create_task(self._join(folder, local))
+                group.create_task(self._attach(folder, local))
 
-    async def _join(self, folder: Folder, local: socket.socket) -> None:
+    async def _attach(self, folder: FolderId, local: socket.socket) -> None:
         """Hand a local connection to the node's newest unused tunnel, or close it if none arrives in time."""
         with contextlib.suppress(TimeoutError), contextlib.ExitStack() as closing:
             closing.enter_context(local)
             async with asyncio.timeout(BUSY_WAIT_S if self.has(folder) else WAIT_S), self._arrived:
-                while not (tunnel := self._unused(folder)):
+                while not (tunnel := self._find_unused(folder)):
                     await self._arrived.wait()
                 tunnel.connection.set_result(local)
                 # From here on, `serve` is responsible for relaying and closing the connection.

@@ -16,8 +16,8 @@ if TYPE_CHECKING:
 
 # Protobuf wire types.
 _VARINT = 0
-_WITH_LENGTH = 2
-_DATA = 2 << 3 | _WITH_LENGTH
+_LENGTH_DELIMITED = 2
+_DATA_TAG = 2 << 3 | _LENGTH_DELIMITED
 
 # The encoding of field 1, `success`, set to true.
 _SUCCESS = b"\x08\x01"
@@ -26,25 +26,25 @@ _SUCCESS = b"\x08\x01"
 def pack_store_request(chunk_id: str, parts: Sequence[Buffer], checksum: str) -> tuple[bytes, memoryview]:
     """Return an encoded StoreChunkRequest, and a view of the chunk's bytes in it."""
     length = sum(map(len, parts))
-    head = [*_field(1, chunk_id.encode()), *(_prefix(2, length) if length else ())]
-    packed = b"".join([*head, *parts, *_field(3, checksum.encode())])
+    head = [*_encode_field(1, chunk_id.encode()), *(_encode_prefix(2, length) if length else ())]
+    packed = b"".join([*head, *parts, *_encode_field(3, checksum.encode())])
     start = sum(map(len, head))
     return packed, memoryview(packed)[start : start + length]
 
 
 def pack_store_requests(packed: Iterable[bytes]) -> bytes:
     """Return an encoded StoreChunksRequest that contains these encoded StoreChunkRequests."""
-    return b"".join(part for one in packed for part in _field(1, one))
+    return b"".join(part for request in packed for part in _encode_field(1, request))
 
 
 def pack_retrieve_response(data: Buffer, checksum: str) -> bytes:
     """Return an encoded RetrieveChunkResponse with success = true."""
-    return b"".join([_SUCCESS, *_field(2, data), *_field(16, checksum.encode())])
+    return b"".join([_SUCCESS, *_encode_field(2, data), *_encode_field(16, checksum.encode())])
 
 
 def pack_data(data: Buffer) -> bytes:
     """Return an encoded UploadFileRequest or DownloadFileResponse with `chunk_data`, which must not be empty."""
-    return b"".join(_field(2, data))
+    return b"".join(_encode_field(2, data))
 
 
 def split_data(message: bytes) -> tuple[memoryview, bytes]:
@@ -53,33 +53,33 @@ def split_data(message: bytes) -> tuple[memoryview, bytes]:
     The remaining fields are left for protobuf to decode. If the message isn't encoded the way this module does it,
     return empty data and the whole message.
     """
-    at = 0
-    while at < len(message):
-        tag = message[at]
-        if tag & 0x80 or tag & 7 not in {_VARINT, _WITH_LENGTH}:
+    offset = 0
+    while offset < len(message):
+        tag = message[offset]
+        if tag & 0x80 or tag & 7 not in {_VARINT, _LENGTH_DELIMITED}:
             break
-        number, end = read_varint(message, at + 1)
-        if tag & 7 == _WITH_LENGTH:
+        number, end = read_varint(message, offset + 1)
+        if tag & 7 == _LENGTH_DELIMITED:
             start = end
             end = end + number
         if end > len(message):
             break
-        if tag == _DATA:
-            return memoryview(message)[start:end], message[:at] + message[end:]
-        at = end
+        if tag == _DATA_TAG:
+            return memoryview(message)[start:end], message[:offset] + message[end:]
+        offset = end
     return memoryview(b""), message
 
 
-def _field(number: int, data: Buffer) -> Iterable[Buffer]:
+def _encode_field(number: int, data: Buffer) -> Iterable[Buffer]:
     """Return an encoded field, or nothing for an empty value, as proto3 requires."""
-    return [*_prefix(number, len(data)), data] if data else []
+    return [*_encode_prefix(number, len(data)), data] if data else []
 
 
-def _prefix(number: int, length: int) -> list[bytes]:
-    return [_varint(number << 3 | _WITH_LENGTH), _varint(length)]
+def _encode_prefix(number: int, length: int) -> list[bytes]:
+    return [_encode_varint(number << 3 | _LENGTH_DELIMITED), _encode_varint(length)]
 
 
-def _varint(number: int) -> bytes:
+def _encode_varint(number: int) -> bytes:
     packed = bytearray()
     while number > 0x7F:
         packed.append(number & 0x7F | 0x80)
@@ -88,17 +88,17 @@ def _varint(number: int) -> bytes:
     return bytes(packed)
 
 
-def read_varint(message: bytes, at: int) -> tuple[int, int]:
+def read_varint(message: bytes, offset: int) -> tuple[int, int]:
     """Decode a varint, and return its value and the offset just after it.
 
     If the varint is truncated, the returned offset is past the end of the message.
     """
     number = 0
     shift = 0
-    while at < len(message) and shift < 64:
-        number |= (message[at] & 0x7F) << shift
-        at += 1
-        if message[at - 1] < 0x80:
-            return number, at
+    while offset < len(message) and shift < 64:
+        number |= (message[offset] & 0x7F) << shift
+        offset += 1
+        if message[offset - 1] < 0x80:
+            return number, offset
         shift += 7
     return 0, len(message) + 1

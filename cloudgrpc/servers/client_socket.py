@@ -16,25 +16,25 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 # The limit on received but unread bytes. Beyond this, the client has to wait.
-AHEAD_BYTES = 256 << 10
+MAX_UNREAD_BYTES = 256 << 10
 
 # Each wake-up costs as much as encrypting 100 KiB, so let the kernel accumulate this much of a slow request body first.
-GATHERED_BYTES = 256 << 10
+MAX_GATHER_BYTES = 256 << 10
 
 # The number of bytes that may have left the kernel but still be waiting for the rest of their TLS record.
 TLS_RECORD_BYTES = 17 << 10
 
 # How long a client may go without reading any of a response. File transfers have their own timeout.
-STALLED_S = 120.0
+STALL_TIMEOUT_S = 120.0
 
 # The minimum speed. A slower transfer accumulates wasted time.
 MIN_BYTES_PER_S = 1000
 
 # How long a large write may take to reach a phone, with no visible progress in the meantime.
-SENDING_S = 30.0
+WRITE_GRACE_S = 30.0
 
 # The weight given to time that the client spends waiting for the server.
-WORKING_WEIGHT = 0.05
+SERVER_TIME_WEIGHT = 0.05
 
 # The position of the acknowledged byte count in Linux's `tcp_info`.
 BYTES_ACKED = struct.Struct("120xQ")
@@ -70,7 +70,7 @@ class ClientSocket(asyncio.Protocol):
     def wasted_s(self, now: float) -> float:
         """Return how long the connection has been idle or too slow. Negative during a large write."""
         awaits_client = self.is_idle or self._is_reading or not self._writable.is_set()
-        return (now - self._useful_until) * (1 if awaits_client else WORKING_WEIGHT)
+        return (now - self._useful_until) * (1 if awaits_client else SERVER_TIME_WEIGHT)
 
     @contextmanager
     def idle(self) -> Iterator[None]:
@@ -81,10 +81,10 @@ class ClientSocket(asyncio.Protocol):
         self.is_idle = False
         self._useful_until = clock.monotonic()
 
-    async def read(self, max_bytes: int, coming_bytes: int = 0) -> bytes:
+    async def read(self, max_bytes: int, expected_bytes: int = 0) -> bytes:
         """Return the next bytes from the client.
 
-        `coming_bytes` is how many bytes the client will send without waiting for a response.
+        `expected_bytes` is how many bytes the client will send without waiting for a response.
 
         Raises: ConnectionError at the end of the stream.
         """
@@ -94,15 +94,15 @@ class ClientSocket(asyncio.Protocol):
             self._readable.clear()
             self._is_reading = True
             try:
-                await self._wait_readable(min(coming_bytes - self._held_back_bytes, GATHERED_BYTES))
+                await self._wait_readable(min(expected_bytes - self._held_back_bytes, MAX_GATHER_BYTES))
             finally:
                 self._is_reading = False
         data = self._received[0][self._offset : self._offset + max_bytes]
         self._offset += len(data)
         if self._offset == len(self._received[0]):
             self._offset = 0
-            self._count_ahead(-len(self._received.popleft()))
-        self._progress(len(data), 0)
+            self._adjust_unread_count(-len(self._received.popleft()))
+        self._record_progress(len(data), 0)
         return data
 
     def unread(self, data: bytes) -> None:
@@ -111,13 +111,13 @@ class ClientSocket(asyncio.Protocol):
             self._offset -= len(data)
         else:
             self._received.appendleft(data[: len(data) - self._offset])
-            self._count_ahead(len(data) - self._offset)
+            self._adjust_unread_count(len(data) - self._offset)
             self._offset = 0
 
     def write(self, data: bytes | memoryview) -> None:
         if not self._transport.is_closing():
             self._transport.write(data)
-            self._progress(len(data), SENDING_S)
+            self._record_progress(len(data), WRITE_GRACE_S)
 
     async def drain(self) -> None:
         """Wait until the client can accept more data.
@@ -166,7 +166,7 @@ class ClientSocket(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         self._received.append(data)
-        self._count_ahead(len(data))
+        self._adjust_unread_count(len(data))
         self._readable.set()
 
     def connection_lost(self, _exc: Exception | None) -> None:
@@ -189,15 +189,15 @@ class ClientSocket(asyncio.Protocol):
         if min_bytes <= TLS_RECORD_BYTES or sys.platform != "linux":
             await self._readable.wait()
             return
-        self._wake_at(min_bytes)
-        timer = asyncio.get_running_loop().call_later(self._gather_s, self._wake_at, 1)
+        self._set_low_watermark(min_bytes)
+        timer = asyncio.get_running_loop().call_later(self._gather_s, self._set_low_watermark, 1)
         try:
             await self._readable.wait()
         finally:
             timer.cancel()
-            self._wake_at(1)
+            self._set_low_watermark(1)
 
-    def _wake_at(self, min_bytes: int) -> None:
+    def _set_low_watermark(self, min_bytes: int) -> None:
         if not self._transport.is_closing():
             # The socket may have just been closed.
             with suppress(OSError, ValueError):
@@ -208,21 +208,21 @@ class ClientSocket(asyncio.Protocol):
         while not event.is_set():
             before = self.delivered_bytes()
             try:
-                async with asyncio.timeout(STALLED_S):
+                async with asyncio.timeout(STALL_TIMEOUT_S):
                     await event.wait()
             except TimeoutError:
                 if self.delivered_bytes() <= before:
                     self.abort()
                     raise asyncio.CancelledError from None
 
-    def _count_ahead(self, change_bytes: int) -> None:
-        """Update the count of unread bytes, and pause reading while it exceeds `AHEAD_BYTES`."""
-        was_full = self._ahead_bytes > AHEAD_BYTES
-        self._ahead_bytes += change_bytes
-        if was_full != (self._ahead_bytes > AHEAD_BYTES) and not self._transport.is_closing():
+    def _adjust_unread_count(self, delta_bytes: int) -> None:
+        """Update the count of unread bytes, and pause reading while it exceeds `MAX_UNREAD_BYTES`."""
+        was_full = self._ahead_bytes > MAX_UNREAD_BYTES
+        self._ahead_bytes += delta_bytes
+        if was_full != (self._ahead_bytes > MAX_UNREAD_BYTES) and not self._transport.is_closing():
             (self._transport.resume_reading if was_full else self._transport.pause_reading)()
 
-    def _progress(self, moved_bytes: int, ahead_s: float) -> None:
+    def _record_progress(self, moved_bytes: int, ahead_s: float) -> None:
         """Credit the connection with the time these bytes take at the minimum speed, up to `ahead_s` from now."""
         if not self.is_idle:
             self._useful_until = min(self._useful_until + moved_bytes / MIN_BYTES_PER_S, clock.monotonic() + ahead_s)

@@ -17,14 +17,14 @@ LOCK_FILE = "gateway.lock"
 
 # A marker file that exists while `upgrade` might still roll the database back. Nothing else may change during that
 # time.
-ON_TRIAL = "on-trial"
+UPGRADE_TEST_MARKER = "on-trial"
 
 # The folder where `upgrade` keeps its database backups. It's in the services' working directory, not the data folder.
 UPGRADE_BACKUPS = "before-upgrade"
 
 
 @contextlib.contextmanager
-def held(folder: Path, *, is_shared: bool = False) -> Iterator[None]:
+def lock_data_folder(folder: Path, *, is_shared: bool = False) -> Iterator[None]:
     """Hold a lock on the data folder, creating the folder if necessary.
 
     Without the lock, two gateways using the same SQLite file would both run maintenance. Commands that copy or empty
@@ -53,11 +53,11 @@ def check_database(path: Path, without: str) -> None:
     """
     try:
         # Avoid `is_file`, which suppresses all errors as of Python 3.14.
-        is_there = stat.S_ISREG(path.stat().st_mode)
+        exists = stat.S_ISREG(path.stat().st_mode)
     except (FileNotFoundError, NotADirectoryError):
-        is_there = False
+        exists = False
     except OSError as error:
         # For example, the folder may be owned by another user.
         raise LocalFile(path=path, reason=error.strerror or error) from error
-    if not is_there:
+    if not exists:
         raise LocalFile(path=path, reason=without)

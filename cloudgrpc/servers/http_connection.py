@@ -25,8 +25,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Limits for a request's head, and also for its trailers.
-HEAD_BYTES = 32 << 10
-HEAD_LINES = 200
+MAX_HEAD_BYTES = 32 << 10
+MAX_HEAD_LINES = 200
 
 # The timeout for receiving the head of the next request.
 HEADERS_S = 15.0
@@ -38,21 +38,21 @@ LINGER_S = 1.0
 # h11 parses all headers or trailers in one go, so feed it small reads wherever it might find too many of them.
 SMALL_STEP_BYTES = 2 << 10
 LARGE_STEP_BYTES = 128 << 10
-STEP_LINES = 5000
+MAX_STEP_LINES = 5000
 
 # Yield to other connections after this many events, because a body may consist of one-byte chunks.
-EVENTS_PER_TURN = 64
+EVENTS_PER_YIELD = 64
 
 # Tiny chunks take a lot of time to process for very little traffic, so only keep discarding an unwanted body while its
 # pieces are large enough.
-SKIPPED_PIECES = 256
+SKIP_CREDIT_PIECES = 256
 PIECE_COST_BYTES = 256
 
 # Drop the connection if the Android app has more than this left to send of a rejected body. Otherwise the app would
 # send the whole body on every attempt, and it does retry after a reset.
-PHONE_SKIPPED_BYTES = 64 << 10
+MAX_ANDROID_SKIP_BYTES = 64 << 10
 
-PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
+REASON_PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
 
 async def serve(app: ASGIApp, client: ClientSocket) -> None:
@@ -80,7 +80,7 @@ class _Exchange:
 
     def __init__(self, client: ClientSocket) -> None:
         self._client = client
-        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES - 1)
+        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=MAX_HEAD_BYTES - 1)
         self._step_bytes = SMALL_STEP_BYTES
         # Whether the request's length is known, in which case all the bytes after its head are content.
         self._has_length = False
@@ -100,12 +100,12 @@ class _Exchange:
         try:
             with self._client.idle():
                 async with asyncio.timeout(HEADERS_S):
-                    scope = self._scope(await self._request())
+                    scope = self._build_scope(await self._read_request())
             await self._respond(app, scope)
             if not self._is_cut:
                 await self._skip_body()
         except h11.RemoteProtocolError:
-            self._refuse(HTTPStatus.BAD_REQUEST)
+            self._reject(HTTPStatus.BAD_REQUEST)
             return False
         except TimeoutError:
             # Don't abort the connection, because the end of the previous response may still be waiting to be sent.
@@ -113,9 +113,9 @@ class _Exchange:
         self._client.unread(self._http.trailing_data[0])
         return self._http.our_state is self._http.their_state is h11.DONE
 
-    async def _request(self) -> Any:
+    async def _read_request(self) -> Any:
         """Read the request head, skipping empty lines that some clients send after a body (RFC 9112, 2.2)."""
-        for _ in range(HEAD_LINES):
+        for _ in range(MAX_HEAD_LINES):
             if start := (await self._client.read(SMALL_STEP_BYTES)).lstrip(b"\r\n"):
                 self._http.receive_data(start)
                 return await self._next_event()
@@ -130,7 +130,7 @@ class _Exchange:
             return
         # Each piece costs `PIECE_COST_BYTES` of credit and earns back its length, so the loop only stops early for a
         # body sent in tiny chunks.
-        credit_bytes = SKIPPED_PIECES * PIECE_COST_BYTES
+        credit_bytes = SKIP_CREDIT_PIECES * PIECE_COST_BYTES
         with self._client.idle():
             async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
                 while self._http.their_state is h11.SEND_BODY and credit_bytes > 0:
@@ -138,30 +138,30 @@ class _Exchange:
                         event = await self._next_event()
                     credit_bytes += (len(event.data) if isinstance(event, h11.Data) else 0) - PIECE_COST_BYTES
 
-    def _scope(self, request: h11.Request) -> Scope:
+    def _build_scope(self, request: h11.Request) -> Scope:
         """Build the ASGI scope for a request.
 
         Raises: RemoteProtocolError.
         """
         headers = list(request.headers)
         target = request.target
-        named = dict(headers)
+        header_map = dict(headers)
         path, _, query = target.partition(b"?")
         if not path.startswith(b"/"):
             with suppress(ValueError):
                 path = urlsplit(path).path or b"/"
         self._method = request.method.decode()
         self._path = unquote(path.decode())
-        self._agent = named.get(b"user-agent", b"").decode("latin-1")
-        self._has_condition = b"if-match" in named
-        is_chunked = b"transfer-encoding" in named
-        if is_chunked and b"content-length" in named:
+        self._agent = header_map.get(b"user-agent", b"").decode("latin-1")
+        self._has_condition = b"if-match" in header_map
+        is_chunked = b"transfer-encoding" in header_map
+        if is_chunked and b"content-length" in header_map:
             raise h11.RemoteProtocolError("ambiguous body length: both Content-Length and Transfer-Encoding are set")
         if b"#" in target or not request.http_version.startswith(b"1."):
             raise h11.RemoteProtocolError("not a valid HTTP/1 request")
-        self._step_bytes = int(named.get(b"content-length", LARGE_STEP_BYTES))
+        self._step_bytes = int(header_map.get(b"content-length", LARGE_STEP_BYTES))
         self._has_length = not is_chunked
-        self._coming_bytes = int(named.get(b"content-length", 0))
+        self._coming_bytes = int(header_map.get(b"content-length", 0))
         return {
             "type": "http",
             "asgi": {"version": "3.0", "spec_version": "2.3"},
@@ -187,12 +187,12 @@ class _Exchange:
         finally:
             self._client.cancel_when_lost(None)
             # This does nothing if the response is complete.
-            self._refuse(HTTPStatus.INTERNAL_SERVER_ERROR)
+            self._reject(HTTPStatus.INTERNAL_SERVER_ERROR)
 
-    def _refuse(self, status: HTTPStatus) -> None:
+    def _reject(self, status: HTTPStatus) -> None:
         """Send an error, or abort the connection if a response is in progress. Do nothing if it's complete."""
         if self._http.our_state in {h11.IDLE, h11.SEND_RESPONSE}:
-            self._begin(status, [(b"connection", b"close"), (b"content-length", b"0")])
+            self._start_response(status, [(b"connection", b"close"), (b"content-length", b"0")])
             self._write(h11.EndOfMessage())
         elif self._http.our_state in {h11.SEND_BODY, h11.ERROR}:
             self._client.abort()
@@ -203,19 +203,19 @@ class _Exchange:
         Raises: RemoteProtocolError, ConnectionError.
         """
         self._events += 1
-        if not self._events % EVENTS_PER_TURN:
+        if not self._events % EVENTS_PER_YIELD:
             await asyncio.sleep(0)
         lines = 0
         while (event := self._http.next_event()) is h11.NEED_DATA:
-            if lines > HEAD_LINES:
+            if lines > MAX_HEAD_LINES:
                 raise h11.RemoteProtocolError("too many headers")
             data = await self._client.read(self._step_bytes, self._coming_bytes)
             step_lines = 0 if self._has_length else data.count(b"\n")
-            if step_lines > STEP_LINES:
+            if step_lines > MAX_STEP_LINES:
                 # These lines could all be trailers, which h11 would parse in one go, so reread the bytes in smaller
                 # steps.
                 self._client.unread(data)
-                self._step_bytes = STEP_LINES
+                self._step_bytes = MAX_STEP_LINES
             else:
                 self._http.receive_data(data)
                 lines += step_lines
@@ -234,7 +234,7 @@ class _Exchange:
                 return {"type": "http.request", "body": event.data if has_more else b"", "more_body": has_more}
             await self._client.wait_lost()
         except h11.RemoteProtocolError:
-            self._refuse(HTTPStatus.BAD_REQUEST)
+            self._reject(HTTPStatus.BAD_REQUEST)
             self._client.close()
         except ConnectionError:
             pass
@@ -246,7 +246,7 @@ class _Exchange:
             # `_receive` has already responded to this malformed request.
             raise asyncio.CancelledError
         if message["type"] == "http.response.start":
-            self._begin(message["status"], list(message.get("headers", ())))
+            self._start_response(message["status"], list(message.get("headers", ())))
             # Send the head on the next event loop iteration, unless it has gone out with the body by then.
             asyncio.get_running_loop().call_soon(self._write)
             self._client.cancel_when_lost(asyncio.current_task())
@@ -260,17 +260,21 @@ class _Exchange:
             self._client.cancel_when_lost(None)
             self._write(*events, h11.EndOfMessage())
 
-    def _begin(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
+    def _start_response(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
         """Start a response. Every rejection passes through here, whether from a route, a limit or this server."""
         if status >= HTTPStatus.BAD_REQUEST:
             # The Android app gives up on a photo after most failures, so send a status that makes it retry.
-            status = phones.status_for(self._agent, self._method, self._path, status, has_condition=self._has_condition)
-            self._is_cut = self._coming_bytes > PHONE_SKIPPED_BYTES and phones.phone_of(self._agent) == phones.ANDROID
+            status = phones.adjust_status(
+                self._agent, self._method, self._path, status, has_condition=self._has_condition
+            )
+            self._is_cut = (
+                self._coming_bytes > MAX_ANDROID_SKIP_BYTES and phones.detect_phone(self._agent) == phones.ANDROID
+            )
         # The rest of the request body may never arrive, so the connection can't be reused (RFC 9110, 10.1.1).
         if self._is_cut or self._http.they_are_waiting_for_100_continue:
             headers.append((b"connection", b"close"))
         headers.append(_date_header(int(time.time())))
-        self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=PHRASES[status]))
+        self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=REASON_PHRASES[status]))
 
     def _write(self, *events: h11.Event) -> None:
         parts = [self._unsent] if self._unsent else []

@@ -13,10 +13,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.nodes.peers import visitor_of
+from cloudgrpc.core.nodes.peers import identify_visitor
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
-from cloudgrpc.network.accepting import accept
+from cloudgrpc.network.tcp_acceptor import accept
 from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers import http_connection
 from cloudgrpc.servers.client_socket import ClientSocket
@@ -35,18 +35,18 @@ MAX_CONNECTIONS = 2000
 BACKLOG = 1024
 
 
-STOP_S = 1.0
+STOP_TIMEOUT_S = 1.0
 
 # Shorter than the idle time after which a tus client has to make way for another.
 GATHER_S = 2.0
 
 # The number of connections to accept in a row. Accepting only one per iteration of a busy event loop would leave the
 # rest waiting in the backlog.
-ACCEPTS_AT_ONCE = 64
+ACCEPT_BATCH_SIZE = 64
 
 # A long timeout, because it includes sending the end of a response. `ClientSocket.finish` aborts a stalled connection
 # sooner.
-TLS_CLOSING_S = 3600.0
+TLS_SHUTDOWN_TIMEOUT_S = 3600.0
 
 # The minimum wasted time attributed to a connection. If all connections are busy, eviction then depends on the number
 # of connections per address.
@@ -54,7 +54,7 @@ MIN_WASTED_S = 0.01
 
 
 @dataclass(frozen=True)
-class _Connection:
+class _AcceptedConnection:
     client: ClientSocket
     # The client's address as used for limits. For IPv6, this is a network.
     address: str
@@ -90,7 +90,7 @@ class HttpListener:
         self._context = server_context(tls) if tls else None
         max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
         self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
-        self._connections: dict[asyncio.Task[None], _Connection] = {}
+        self._connections: dict[asyncio.Task[None], _AcceptedConnection] = {}
         self._by_address = Counter[str]()
         # Includes the tasks of closed connections whose requests are still running.
         self._tasks: set[asyncio.Task[None]] = set()
@@ -117,15 +117,15 @@ class HttpListener:
         # This also gives the newest tasks time to take ownership of their sockets. A task that's cancelled before it
         # starts wouldn't close its socket.
         await asyncio.wait([self._accepting])
-        deadline = clock.monotonic() + STOP_S
+        deadline = clock.monotonic() + STOP_TIMEOUT_S
         while self._tasks and clock.monotonic() < deadline:
             for task in [task for task, connection in self._connections.items() if connection.client.is_idle]:
                 task.cancel()
-            await asyncio.wait(self._tasks, timeout=STOP_S / 20)
+            await asyncio.wait(self._tasks, timeout=STOP_TIMEOUT_S / 20)
         for task in self._tasks:
             task.cancel()
         if self._tasks:
-            await asyncio.wait(self._tasks, timeout=STOP_S)
+            await asyncio.wait(self._tasks, timeout=STOP_TIMEOUT_S)
 
     def _bind(self) -> socket.socket:
         host = self._host.strip("[]")
@@ -146,14 +146,14 @@ class HttpListener:
             scheme = "https" if self._context else "http"
             endpoints = {"scheme": scheme, "client": peer[:2], "server": accepted.getsockname()[:2]}
             client = ClientSocket(endpoints, self._gather_s)
-            address = visitor_of(f"ipv4:{peer[0]}:0", "", "", behind_proxy=False).host
+            address = identify_visitor(f"ipv4:{peer[0]}:0", "", "", behind_proxy=False).host
             task = asyncio.create_task(self._serve(accepted, client))
-            self._connections[task] = _Connection(client, address)
+            self._connections[task] = _AcceptedConnection(client, address)
             self._by_address[address] += 1
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
-            task.add_done_callback(self._forget)
-            if len(self._connections) >= self._max_connections or not count % ACCEPTS_AT_ONCE:
+            task.add_done_callback(self._untrack)
+            if len(self._connections) >= self._max_connections or not count % ACCEPT_BATCH_SIZE:
                 # Let the new tasks take ownership of their sockets before any of them can be evicted.
                 await asyncio.sleep(0)
 
@@ -166,20 +166,20 @@ class HttpListener:
 
         task = max(self._connections, key=waste)
         client = self._connections[task].client
-        self._forget(task)
+        self._untrack(task)
         client.abort()
         # Don't cancel a running request. It ends as if its client had disconnected.
         if client.is_idle:
             task.cancel()
 
-    def _forget(self, task: asyncio.Task[None]) -> None:
+    def _untrack(self, task: asyncio.Task[None]) -> None:
         if connection := self._connections.pop(task, None):
             self._by_address[connection.address] -= 1
             if not self._by_address[connection.address]:
                 del self._by_address[connection.address]
 
     async def _serve(self, accepted: socket.socket, client: ClientSocket) -> None:
-        timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": TLS_CLOSING_S}
+        timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": TLS_SHUTDOWN_TIMEOUT_S}
         tls: Any = {"ssl": self._context, **timeouts} if self._context else {}
         try:
             # An error here means that the client disconnected, timed out or failed the handshake.

@@ -17,50 +17,50 @@ from grpc.aio import InternalError
 if TYPE_CHECKING:
     from collections.abc import Coroutine
 
-OPEN_FILES = 65_536
+MAX_OPEN_FILES = 65_536
 LAST_CALLS_S = 0.2
 
 
 def run_async(main: Coroutine[Any, Any, None]) -> None:
     """Run a coroutine, using uvloop if it's installed: it handles 40-55% more unary gRPC calls per second."""
-    allow_many_files()
+    raise_open_file_limit()
     try:
         import uvloop
     except ImportError:
-        asyncio.run(_quietly(main))
+        asyncio.run(_run_with_log_filter(main))
     else:
-        uvloop.run(_quietly(main))
+        uvloop.run(_run_with_log_filter(main))
 
 
-def _is_news(record: logging.LogRecord) -> bool:
+def _should_log(record: logging.LogRecord) -> bool:
     """Filter out gRPC's errors about failing to send to a client that has just disconnected."""
     return not (record.name.startswith("grpc.") and isinstance(record.exc_info and record.exc_info[1], InternalError))
 
 
-async def _quietly(main: Coroutine[Any, Any, None]) -> None:
+async def _run_with_log_filter(main: Coroutine[Any, Any, None]) -> None:
     """Run `main`, keeping gRPC's tracebacks about disconnected clients out of the log."""
     with contextlib.ExitStack() as filters:
         for handler in logging.getLogger().handlers:
-            handler.addFilter(_is_news)
-            filters.callback(handler.removeFilter, _is_news)
+            handler.addFilter(_should_log)
+            filters.callback(handler.removeFilter, _should_log)
         await main
         # On shutdown the server doesn't wait for abandoned calls, and gRPC logs any that is cancelled just as it
         # finishes.
-        if left := asyncio.all_tasks() - {asyncio.current_task()}:
-            await asyncio.wait(left, timeout=LAST_CALLS_S)
+        if pending := asyncio.all_tasks() - {asyncio.current_task()}:
+            await asyncio.wait(pending, timeout=LAST_CALLS_S)
 
 
-def allow_many_files() -> None:
+def raise_open_file_limit() -> None:
     """Raise the open file limit, which defaults to 1,024 on most systems."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    wanted = OPEN_FILES if hard == resource.RLIM_INFINITY else min(OPEN_FILES, hard)
+    wanted = MAX_OPEN_FILES if hard == resource.RLIM_INFINITY else min(MAX_OPEN_FILES, hard)
     if 0 <= soft < wanted:
         # macOS has an additional limit, and may reject this value.
         with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
 
 
-def stop_event() -> asyncio.Event:
+def create_stop_event() -> asyncio.Event:
     """Return an event that is set on SIGINT or SIGTERM. Must be called from the running event loop."""
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
@@ -69,7 +69,7 @@ def stop_event() -> asyncio.Event:
     return stop
 
 
-async def parent_gone(stop: asyncio.Event) -> None:
+async def stop_on_parent_exit(stop: asyncio.Event) -> None:
     """Set `stop` when the parent process exits, even if it was killed.
 
     The parent holds the other end of this process's standard input, which closes when the parent exits.
@@ -89,12 +89,12 @@ async def parent_gone(stop: asyncio.Event) -> None:
     await stop.wait()
 
 
-async def until_stopped(stop: asyncio.Event, *work: Coroutine[Any, Any, None]) -> None:
+async def run_until_stopped(stop: asyncio.Event, *work: Coroutine[Any, Any, None]) -> None:
     """Run the coroutines until `stop` is set or one of them finishes, then cancel the rest.
 
     Raises: any exception that a coroutine raises.
     """
-    tasks = [asyncio.create_task(one) for one in (stop.wait(), *work)]
+    tasks = [asyncio.create_task(coroutine) for coroutine in (stop.wait(), *work)]
     try:
         done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         for task in done:

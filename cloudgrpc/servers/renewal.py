@@ -11,13 +11,13 @@ from cloudgrpc.errors import AuthorityMissing, CloudError
 from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.trust.gateway_credentials import certify
-from cloudgrpc.trust.identity import THE_GATEWAY
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.trust.authority import Authority
+    from cloudgrpc.trust.certificate_authority import CertificateAuthority
     from cloudgrpc.trust.credentials import Credentials
 
     Renew = Callable[[], Awaitable[None]]
@@ -25,16 +25,16 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Check frequently, because a change of CA makes renewal due immediately.
-LOOK_S = 2.0
+CHECK_INTERVAL_S = 2.0
 
-LONGEST_WAIT_S = 60.0
-CALL_S = 20.0
+MAX_BACKOFF_S = 60.0
+CALL_TIMEOUT_S = 20.0
 
 
 async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[], float] = time.time) -> None:
     """Renew a certificate whenever it's due, until cancelled. Failed renewals are retried."""
     while True:
-        await asyncio.sleep(_pause_s(LOOK_S, credentials.expires_at - clock()))
+        await asyncio.sleep(_cap_delay_s(CHECK_INTERVAL_S, credentials.expires_at - clock()))
         await renew_if_due(credentials, renew, clock)
 
 
@@ -49,16 +49,16 @@ async def renew_if_due(
 
     Errors are retried with exponential backoff, except for those in `final`, which are raised.
     """
-    wait_s = LOOK_S
-    logged = ""
-    while credentials.is_due(clock()) or not credentials.is_valid(clock()):
+    wait_s = CHECK_INTERVAL_S
+    last_logged = ""
+    while credentials.is_renewal_due(clock()) or not credentials.is_valid(clock()):
         try:
             await renew()
         except final:
             raise
         except Exception as error:
             # Any failure, such as a full disk, may have cleared up by the next attempt.
-            if str(error) != logged:
+            if str(error) != last_logged:
                 until = time.strftime("%Y-%m-%d %H:%M", time.localtime(credentials.expires_at))
                 log.warning(
                     "couldn't renew the certificate for %s (valid until %s): %s",
@@ -67,20 +67,20 @@ async def renew_if_due(
                     error if isinstance(error, CloudError) else f"{type(error).__name__}: {error}",
                     exc_info=None if isinstance(error, CloudError) else error,
                 )
-            logged = str(error)
-            await asyncio.sleep(_pause_s(wait_s, credentials.expires_at - clock()))
-            wait_s = min(wait_s * 2, LONGEST_WAIT_S)
+            last_logged = str(error)
+            await asyncio.sleep(_cap_delay_s(wait_s, credentials.expires_at - clock()))
+            wait_s = min(wait_s * 2, MAX_BACKOFF_S)
         else:
             log.info("renewed the certificate for %s: %s", credentials.identity.name, credentials.serial)
             return
 
 
-def _pause_s(wait_s: float, left_s: float) -> float:
+def _cap_delay_s(wait_s: float, remaining_s: float) -> float:
     """Shorten the delay as expiry approaches, to leave time for several more attempts."""
-    return min(wait_s, max(0.2, left_s / 10)) if left_s > 0 else wait_s
+    return min(wait_s, max(0.2, remaining_s / 10)) if remaining_s > 0 else wait_s
 
 
-def by_authority(authority: Authority | None, credentials: Credentials) -> Renew:
+def make_gateway_renewer(authority: CertificateAuthority | None, credentials: Credentials) -> Renew:
     """Return a function that renews the gateway's certificate.
 
     `authority` is None if the CA is on another machine, in which case the function raises AuthorityMissing.
@@ -94,7 +94,7 @@ def by_authority(authority: Authority | None, credentials: Credentials) -> Renew
     return renew
 
 
-def by_gateway(credentials: Credentials, gateways: Callable[[], str], secret: AnySecret, rejoin: Renew) -> Renew:
+def make_node_renewer(credentials: Credentials, gateways: Callable[[], str], secret: AnySecret, rejoin: Renew) -> Renew:
     """Return a function that renews a node's certificate.
 
     `gateways` returns the gateways' cluster addresses. `rejoin` replaces a certificate that the node can no longer
@@ -106,11 +106,11 @@ def by_gateway(credentials: Credentials, gateways: Callable[[], str], secret: An
             await rejoin()
             return
         request = pb.RenewCertificateRequest(
-            node_id=credentials.identity.name, csr=await asyncio.to_thread(credentials.request)
+            node_id=credentials.identity.name, csr=await asyncio.to_thread(credentials.create_csr)
         )
-        channel = GatewayChannels(gateways(), lambda: credentials.tls, THE_GATEWAY.host)
+        channel = GatewayChannels(gateways(), lambda: credentials.tls, GATEWAY_IDENTITY.host)
         try:
-            reply = await channel.call("RenewCertificate", request, secret.current, CALL_S)
+            reply = await channel.call("RenewCertificate", request, secret.current, CALL_TIMEOUT_S)
         finally:
             await channel.close()
         await asyncio.to_thread(credentials.accept, reply.certificate, reply.authorities)

@@ -29,7 +29,10 @@ PREFIX = "restore-trial-"
 def scratch_folder(data_folder: Path) -> Iterator[Path]:
     """Remove leftovers, then yield a temporary folder for one test restore. Raises: OSError."""
     remove_leftovers(data_folder)
-    with _locked(data_folder, fcntl.LOCK_SH), tempfile.TemporaryDirectory(prefix=PREFIX, dir=data_folder) as folder:
+    with (
+        _lock_folder(data_folder, fcntl.LOCK_SH),
+        tempfile.TemporaryDirectory(prefix=PREFIX, dir=data_folder) as folder,
+    ):
         yield Path(folder)
 
 
@@ -37,7 +40,7 @@ def remove_leftovers(data_folder: Path) -> None:
     """Remove folders left by killed test restores, unless one is running. Failures are only logged."""
     for folder in data_folder.glob(f"{PREFIX}*"):
         try:
-            with _locked(data_folder, fcntl.LOCK_EX | fcntl.LOCK_NB):
+            with _lock_folder(data_folder, fcntl.LOCK_EX | fcntl.LOCK_NB):
                 shutil.rmtree(folder)
         except (BlockingIOError, FileNotFoundError):
             # A test restore is running, or another process has already removed the folder.
@@ -47,7 +50,7 @@ def remove_leftovers(data_folder: Path) -> None:
 
 
 @contextmanager
-def _locked(folder: Path, operation: int) -> Iterator[None]:
+def _lock_folder(folder: Path, operation: int) -> Iterator[None]:
     descriptor = os.open(folder, os.O_RDONLY)
     try:
         fcntl.flock(descriptor, operation)

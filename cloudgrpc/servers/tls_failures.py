@@ -17,14 +17,14 @@ import threading
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.nodes.peers import visitor_of
+from cloudgrpc.core.nodes.peers import identify_visitor
 from cloudgrpc.errors import HandshakeRefused
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 log = logging.getLogger(__name__)
 
@@ -33,20 +33,20 @@ TRACE = "handshaker"
 METHOD = "TLS handshake"
 
 # Minimum time between reports of the same failure.
-QUIET_S = 60.0
+REPORT_INTERVAL_S = 60.0
 
 MAX_REPORTED = 10_000
-BEGINNING = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ (?P<file>[\w.]+):\d+\] ")
+MESSAGE_START = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ (?P<file>[\w.]+):\d+\] ")
 # Matches the multi-line message about a client that failed its handshake with this server. Failed outgoing connections
 # don't match; they're reported where the call fails.
-FAILED = re.compile(
+FAILED_HANDSHAKE = re.compile(
     rb"CallNextHandshakerLocked: error=(?P<why>.*SSL_ERROR_SSL.*?)\n.*endpoint_local_address=\w+:(?P<local>[^,}]+)"
     rb".*endpoint_peer_address=(?P<peer>[^,}]+).*grpc\.internal\.server_credentials.*\}\n\Z",
     re.DOTALL,
 )
 # Matches a message's continuation lines. Any other line isn't part of the message.
-CONTINUED = re.compile(rb"=== Source Location Trace|src/core/| shutdown=|\r?\n\Z")
-OURS = {b"handshaker.cc", b"channel_trace.h", b"trace.cc", b"ssl_transport_security.cc"}
+CONTINUATION_LINE = re.compile(rb"=== Source Location Trace|src/core/| shutdown=|\r?\n\Z")
+TRACE_SOURCE_FILES = {b"handshaker.cc", b"channel_trace.h", b"trace.cc", b"ssl_transport_security.cc"}
 # Substrings of BoringSSL's error messages, with the reason to report for each. The first match wins.
 REASONS = (
     ("PEER_DID_NOT_RETURN_A_CERTIFICATE", "the client didn't present a certificate"),
@@ -61,7 +61,7 @@ REASONS = (
     # This is how the rejection appears when the client uses OpenSSL with TLS 1.3.
     ("BAD_PACKET_LENGTH", "the client rejected this machine's certificate"),
 )
-CODE = re.compile(r"OPENSSL_internal:(\w+)")
+OPENSSL_CODE = re.compile(r"OPENSSL_internal:(\w+)")
 
 
 @dataclass(frozen=True)
@@ -76,18 +76,18 @@ class FailedHandshake:
     reason: str
 
     @property
-    def visitor(self) -> Visitor:
-        return visitor_of(self.peer, "", "", behind_proxy=False)
+    def visitor(self) -> PeerInfo:
+        return identify_visitor(self.peer, "", "", behind_proxy=False)
 
-    def error(self, place: str) -> HandshakeRefused:
-        """Log the failure and return it as an error. `place` names the component the client connected to."""
-        error = HandshakeRefused(peer=self.visitor.host, place=f"{place} (port {self.port})", reason=self.reason)
+    def error(self, component: str) -> HandshakeRefused:
+        """Log the failure and return it as an error. `component` names the component the client connected to."""
+        error = HandshakeRefused(peer=self.visitor.host, place=f"{component} (port {self.port})", reason=self.reason)
         log.warning("%s", error)
         return error
 
 
 @contextlib.contextmanager
-def heard(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
+def watch_handshakes(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
     """Call `report`, in the current event loop, for each handshake that fails within this context."""
     # If standard error is closed (as with 2>&-), there's nothing to read, and descriptor 2 could be any other file.
     if TRACE not in os.environ.get("GRPC_TRACE", "") or sys.stderr is None:
@@ -95,12 +95,12 @@ def heard(report: Callable[[FailedHandshake], None]) -> Iterator[None]:
         return
     loop = asyncio.get_running_loop()
 
-    def pass_on(failed: FailedHandshake) -> None:
+    def report_in_loop(failed: FailedHandshake) -> None:
         # The event loop may already be closed.
         with contextlib.suppress(RuntimeError):
             loop.call_soon_threadsafe(report, failed)
 
-    failure_log = TlsFailureLog(pass_on)
+    failure_log = TlsFailureLog(report_in_loop)
     try:
         yield
     finally:
@@ -125,7 +125,7 @@ class TlsFailureLog:
         os.close(sink)
         self._stderr = sys.stderr
         sys.stderr = os.fdopen(os.dup(self._direct), "w", 1, errors="backslashreplace")
-        _move_log(self._stderr, sys.stderr)
+        _redirect_log_handlers(self._stderr, sys.stderr)
         self._reader = threading.Thread(target=self._read, args=(source,), name="handshakes", daemon=True)
         self._reader.start()
 
@@ -134,7 +134,7 @@ class TlsFailureLog:
         # This closes the pipe's last write end, which makes the reader thread exit.
         os.dup2(self._direct, 2)
         self._reader.join(1)
-        _move_log(sys.stderr, self._stderr)
+        _redirect_log_handlers(sys.stderr, self._stderr)
         sys.stderr.close()
         sys.stderr = self._stderr
         os.close(self._direct)
@@ -152,43 +152,43 @@ class TlsFailureLog:
 
         A gRPC message spans several lines. It's reported as soon as the buffered lines describe a failed handshake.
         """
-        beginning = BEGINNING.match(line)
-        if beginning:
+        header = MESSAGE_START.match(line)
+        if header:
             self._record = b""
-            self._is_from_grpc = beginning["file"] in OURS
-        if not self._is_from_grpc or not (beginning or CONTINUED.match(line)):
+            self._is_from_grpc = header["file"] in TRACE_SOURCE_FILES
+        if not self._is_from_grpc or not (header or CONTINUATION_LINE.match(line)):
             with contextlib.suppress(OSError):
                 os.write(self._direct, line)
             return
         self._record += line
-        failed = FAILED.search(self._record)
+        failed = FAILED_HANDSHAKE.search(self._record)
         if failed:
             self._record = b""
             port = int(failed["local"].rpartition(b":")[2])
-            self._report_once(FailedHandshake(failed["peer"].decode(), port, words_of(failed["why"].decode())))
+            self._report_once(FailedHandshake(failed["peer"].decode(), port, describe_error(failed["why"].decode())))
 
     def _report_once(self, failed: FailedHandshake) -> None:
-        """Report a failure, unless one with the same host, port and reason was reported within `QUIET_S`."""
+        """Report a failure, unless one with the same host, port and reason was reported within `REPORT_INTERVAL_S`."""
         key = (failed.peer.rpartition(":")[0], failed.port, failed.reason)
-        moment = clock.monotonic()
-        if moment - self._reported_at.get(key, -QUIET_S) < QUIET_S:
+        now = clock.monotonic()
+        if now - self._reported_at.get(key, -REPORT_INTERVAL_S) < REPORT_INTERVAL_S:
             return
         if len(self._reported_at) >= MAX_REPORTED:
             self._reported_at.clear()
-        self._reported_at[key] = moment
+        self._reported_at[key] = now
         self._report(failed)
 
 
-def words_of(error: str) -> str:
+def describe_error(error: str) -> str:
     """Turn gRPC's error text for a failed handshake into a plain-language reason."""
-    for sign, reason in REASONS:
-        if sign in error:
+    for substring, reason in REASONS:
+        if substring in error:
             return reason
-    code = CODE.search(error)
+    code = OPENSSL_CODE.search(error)
     return code[1].replace("_", " ").lower() if code else error[:100]
 
 
-def _move_log(old: object, new: object) -> None:
+def _redirect_log_handlers(old: object, new: object) -> None:
     for handler in logging.getLogger().handlers:
         if isinstance(handler, logging.StreamHandler) and handler.stream is old:
             handler.setStream(new)

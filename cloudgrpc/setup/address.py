@@ -18,7 +18,7 @@ from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import home_address
-from cloudgrpc.network.own_addresses import is_own_address, own_address
+from cloudgrpc.network.local_addresses import is_own_address, own_address
 from cloudgrpc.setup import takeover
 from cloudgrpc.setup.answers import is_yes
 from cloudgrpc.setup.service_user import HOME as SERVICES_HOME
@@ -28,7 +28,7 @@ from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.answers import Answers
+    from cloudgrpc.setup.answers import SetupAnswers
     from cloudgrpc.setup.settings_file import SettingsFile
 
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
@@ -36,29 +36,29 @@ ADDRESS = re.compile(r"(?a)(?:(https?)://)?([a-z0-9](?:[a-z0-9.-]{0,251}[a-z0-9]
 # The answer that means "use this machine's current address".
 HOME = "home"
 # The port that a tunnel forwards to. Also used on the home network if another program is using port 80.
-SPARE_PORT = 8000
+FALLBACK_PORT = 8000
 
 
-class Reach(Enum):
+class ServerAccessMode(Enum):
     PUBLIC = auto()
     HOME = auto()
     TUNNEL = auto()
 
 
-def reach_of(config: Config) -> Reach:
+def get_reach(config: Config) -> ServerAccessMode:
     if not config.cluster.gateway_host:
-        return Reach.PUBLIC
-    return Reach.HOME if config.web.public_url.startswith("http:") else Reach.TUNNEL
+        return ServerAccessMode.PUBLIC
+    return ServerAccessMode.HOME if config.web.public_url.startswith("http:") else ServerAccessMode.TUNNEL
 
 
-def host_of(config: Config) -> str:
+def get_host(config: Config) -> str:
     return urlsplit(config.web.public_url).hostname or ""
 
 
 def plain_port(config: Config) -> int:
     """Return the port that Caddy serves plain HTTP on when the server has no public domain."""
     plain_urls = [url for url in (config.web.public_url, *config.web.other_urls) if url.startswith("http:")]
-    return (urlsplit(plain_urls[0]).port or 80) if plain_urls else SPARE_PORT
+    return (urlsplit(plain_urls[0]).port or 80) if plain_urls else FALLBACK_PORT
 
 
 def is_home_host(host: str) -> bool:
@@ -66,29 +66,29 @@ def is_home_host(host: str) -> bool:
     return host != "0.0.0.0" and is_home_url(f"http://{host}")
 
 
-def is_lost(host: str) -> bool:
+def is_stale_ip(host: str) -> bool:
     """Return whether `host` is a private IP address this machine lacks, as when the router assigns a new one."""
     return host.replace(".", "").isdigit() and is_home_host(host) and not is_own_address(host)
 
 
-def follow_machine(settings: SettingsFile) -> None:
+def update_machine_address(settings: SettingsFile) -> None:
     """If the router has given the machine a new address, save it in the settings, since the gateway uses it."""
     config = settings.load([])
     config = replace(config, data=replace(config.data, folder=str(SERVICES_HOME / config.data.folder)))
     with as_user():
-        former = home_address.recorded(config)
-        moved = home_address.followed(config)
-    if moved == config:
+        old_address = home_address.read_record(config)
+        updated = home_address.with_current_address(config)
+    if updated == config:
         return
     print(
         tr(
             "This machine's address has changed from {former_address} to {address}.",
-            former_address=former,
+            former_address=old_address,
             address=own_address(),
         )
     )
-    settings.put("web", public_url=moved.web.public_url, other_urls=list(moved.web.other_urls))
-    settings.put("cluster", gateway_host=moved.cluster.gateway_host)
+    settings.put("web", public_url=updated.web.public_url, other_urls=list(updated.web.other_urls))
+    settings.put("cluster", gateway_host=updated.cluster.gateway_host)
 
 
 def home_url(typed: str) -> str:
@@ -116,7 +116,7 @@ class AddressQuestions:
     it no longer has.
     """
 
-    def __init__(self, answers: Answers, settings: SettingsFile, before: Config, *, may_follow: bool) -> None:
+    def __init__(self, answers: SetupAnswers, settings: SettingsFile, before: Config, *, may_follow: bool) -> None:
         self._answer = answers.get
         self._flag = answers.flag
         self._settings = settings
@@ -126,9 +126,9 @@ class AddressQuestions:
     def ask(self) -> None:
         """Ask for the address, then test and save it. Raises: SetupFailed."""
         sells = self._settings.load([]).site.sells
-        typed = self._typed(sells=sells).lower()
-        meant = self._proposal() if typed == HOME else typed
-        url = "" if self._means_https(typed, sells=sells) else home_url(meant)
+        typed = self._ask_address(sells=sells).lower()
+        resolved = self._suggest_home_url() if typed == HOME else typed
+        url = "" if self._means_https(typed, sells=sells) else home_url(resolved)
         if url and sells:
             raise SetupFailed(
                 reason=tr("selling storage requires a public domain; to use your home network instead, add --sells no")
@@ -138,25 +138,25 @@ class AddressQuestions:
         if url:
             self._save_plain(url)
         elif self._is_tunnel(typed, sells=sells):
-            self._save_plain(f"https://{_authority(typed)}")
+            self._save_plain(f"https://{_parse_host_port(typed)}")
         else:
-            self._save_public(_authority(typed))
+            self._save_public(_parse_host_port(typed))
 
     def _means_https(self, typed: str, *, sells: bool) -> bool:
         """Return whether a bare hostname means HTTPS even if it's private, as when the admin has their own CA."""
-        is_present_name = f"https://{typed}" == self._before.web.public_url.rstrip("/")
-        return is_present_name or (sells and bool(HOST_NAME.fullmatch(typed.rstrip("/."))))
+        is_current_name = f"https://{typed}" == self._before.web.public_url.rstrip("/")
+        return is_current_name or (sells and bool(HOST_NAME.fullmatch(typed.rstrip("/."))))
 
-    def _typed(self, *, sells: bool) -> str:
+    def _ask_address(self, *, sells: bool) -> str:
         earlier = self._before.web.public_url.removeprefix("https://").rstrip("/")
-        if sells and reach_of(self._before) is Reach.PUBLIC:
+        if sells and get_reach(self._before) is ServerAccessMode.PUBLIC:
             # If the server was set up manually, Caddy replaces its scheme and port.
-            earlier = host_of(self._before)
-        is_at_home = reach_of(self._before) is Reach.HOME
+            earlier = get_host(self._before)
+        is_at_home = get_reach(self._before) is ServerAccessMode.HOME
         if sells:
             question = tr("Server domain, such as drive.example.org")
             return self._answer("domain", question, "" if is_at_home and self._may_follow else earlier)
-        if is_at_home and is_lost(host_of(self._before)):
+        if is_at_home and is_stale_ip(get_host(self._before)):
             print(
                 tr(
                     "Warning: this machine's IP address has changed, so {earlier} no longer points to it.",
@@ -165,34 +165,34 @@ class AddressQuestions:
             )
             earlier = "" if self._may_follow else earlier
         question = tr("Server address (a home network address, a public domain, or your tunnel or VPN hostname)")
-        return self._answer("domain", question, earlier or self._proposal())
+        return self._answer("domain", question, earlier or self._suggest_home_url())
 
-    def _proposal(self) -> str:
+    def _suggest_home_url(self) -> str:
         """Return the web app's URL on the home network, or "" if this machine isn't on one."""
         host = own_address()
         if not (host and is_home_host(host)):
             return ""
-        if reach_of(self._before) is Reach.HOME:
+        if get_reach(self._before) is ServerAccessMode.HOME:
             return home_url(f"{host}:{plain_port(self._before)}")
-        return f"http://{host}:{SPARE_PORT}" if _rival(80) else f"http://{host}"
+        return f"http://{host}:{FALLBACK_PORT}" if _find_conflicting_program(80) else f"http://{host}"
 
     def _is_tunnel(self, typed: str, *, sells: bool) -> bool:
         """Return whether something other than Caddy serves this hostname over HTTPS. Only ask if it's new."""
-        is_new = f"https://{_authority(typed)}" != self._before.web.public_url.rstrip("/")
-        was_tunnel = reach_of(self._before) is Reach.TUNNEL
+        is_new = f"https://{_parse_host_port(typed)}" != self._before.web.public_url.rstrip("/")
+        was_tunnel = get_reach(self._before) is ServerAccessMode.TUNNEL
         # Tailscale hostnames end in .ts.net.
         is_likely = was_tunnel or ".ts.net" in typed
         if sells or not is_new:
             return self._flag("tunnel", "yes" if was_tunnel else "no") == "yes"
         question = tr("Is this hostname served over HTTPS by your own tunnel or VPN? (yes, no)")
-        return is_yes(self._answer("tunnel", question, yes_no.word(is_yes=is_likely)), "--tunnel")
+        return is_yes(self._answer("tunnel", question, yes_no.answer_word(is_yes=is_likely)), "--tunnel")
 
     def _save_plain(self, url: str) -> None:
         host = urlsplit(url).hostname or ""
-        gateway_host = self._gateway_host(host if url.startswith("http:") else own_address() or host)
+        gateway_host = self._choose_gateway_host(host if url.startswith("http:") else own_address() or host)
         self._settings.put("web", public_url=url)
         other_urls = [other for other in self._settings.load([]).web.other_urls if urlsplit(other).hostname != host]
-        if url.startswith("https:") and reach_of(self._before) is Reach.HOME:
+        if url.startswith("https:") and get_reach(self._before) is ServerAccessMode.HOME:
             # Keep the old URL working for phones that were set up on the home network.
             other_urls = sorted({self._before.web.public_url, *other_urls})
         self._put_other_urls(other_urls)
@@ -202,7 +202,7 @@ class AddressQuestions:
             config.web.port,
             config.http.port,
             config.gateway.port,
-            config.cluster_place[1],
+            config.cluster_endpoint[1],
             config.program_port,
         }
         if plain_port(config) in own_ports:
@@ -210,16 +210,16 @@ class AddressQuestions:
                 reason=tr(
                     "port {port} is reserved for the gateway; choose another port, such as {spare_port}",
                     port=plain_port(config),
-                    spare_port=SPARE_PORT,
+                    spare_port=FALLBACK_PORT,
                 )
             )
         _check_ports(plain_port(config), config.program_port)
 
-    def _gateway_host(self, default: str) -> str:
+    def _choose_gateway_host(self, default: str) -> str:
         """Return the host that remote nodes connect to. It tracks the web app's address unless the admin set it."""
         earlier = self._before.cluster.gateway_host
-        follows_page = reach_of(self._before) is Reach.HOME and earlier == host_of(self._before)
-        is_chosen = earlier and not follows_page and not (self._may_follow and is_lost(earlier))
+        follows_page = get_reach(self._before) is ServerAccessMode.HOME and earlier == get_host(self._before)
+        is_chosen = earlier and not follows_page and not (self._may_follow and is_stale_ip(earlier))
         host = self._flag("address_for_boxes", earlier if is_chosen else default).lower() or default
         parts = ADDRESS.fullmatch(host)
         if not parts or parts[2] != host:
@@ -232,13 +232,13 @@ class AddressQuestions:
         If it points to another machine, only warn, because that machine may forward its ports here.
         """
         if not HOST_NAME.fullmatch(domain):
-            raise _not_a_name()
+            raise _invalid_domain_error()
         if self._flag("address_for_boxes", ""):
             raise SetupFailed(reason=tr("--address-for-boxes can only be used on a server without a public domain"))
         if not takeover.has_nginx():
             _check_ports(80, 443)
         try:
-            addresses = sorted({str(found[4][0]) for found in socket.getaddrinfo(domain, 443)})
+            addresses = sorted({str(info[4][0]) for info in socket.getaddrinfo(domain, 443)})
         except OSError:
             raise SetupFailed(
                 reason=tr(
@@ -269,21 +269,21 @@ class AddressQuestions:
             self._settings.put("web", other_urls=urls)
 
 
-def _authority(typed: str) -> str:
+def _parse_host_port(typed: str) -> str:
     """Return the hostname in an answer, including the port if there is one. Raises: SetupFailed."""
     parts = ADDRESS.fullmatch(typed)
     if not (parts and HOST_NAME.fullmatch(parts[2]) and 0 < int(parts[3] or 443) <= 65535):
-        raise _not_a_name()
+        raise _invalid_domain_error()
     return parts[2] if int(parts[3] or 443) == 443 else f"{parts[2]}:{int(parts[3])}"
 
 
-def _not_a_name() -> SetupFailed:
+def _invalid_domain_error() -> SetupFailed:
     return SetupFailed(
         reason=tr("--domain must be an ASCII hostname, such as drive.example.org, or a home network address")
     )
 
 
-def _rival(port: int) -> str:
+def _find_conflicting_program(port: int) -> str:
     """Return the program other than Caddy that's listening on a port, or "" if there isn't one."""
     program = listening_program(port)
     return "" if program.startswith("caddy ") else program
@@ -291,7 +291,7 @@ def _rival(port: int) -> str:
 
 def _check_ports(*ports: int) -> None:
     for port in ports:
-        if program := _rival(port):
+        if program := _find_conflicting_program(port):
             raise SetupFailed(
                 reason=tr(
                     "{program} is already using port {port}; stop it, or set up the server by hand (see Deployment in "

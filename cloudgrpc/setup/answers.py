@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 NONE = "-"
 
 
-class Answers:
+class SetupAnswers:
     """The source of answers for `setup`. `is_asking` means it's interactive, so answers can be corrected.
 
     Each flag is only used once, so retrying a topic prompts the user instead of failing on the same value again.
@@ -32,7 +32,7 @@ class Answers:
     def get(self, flag: str, question: str, default: str) -> str:
         """Return the flag's value, falling back to a prompt and then the default. An answer of `NONE` gives ""."""
         if self.flags[flag] is None and self.is_asking:
-            self.flags[flag] = ask(_prompt(f"{question} [{default}]" if default else question)) or None
+            self.flags[flag] = ask(_format_prompt(f"{question} [{default}]" if default else question)) or None
         return self.flag(flag, default)
 
     def flag(self, flag: str, default: str) -> str:
@@ -51,13 +51,13 @@ class Answers:
             return text_files.decode_leniently(file.read_bytes()).strip()
         if is_set:
             question = tr("{question} [unchanged]", question=question)
-        return getpass.getpass(_prompt(question)).strip() if self.is_asking else ""
+        return getpass.getpass(_format_prompt(question)).strip() if self.is_asking else ""
 
     def has_any(self, *flags: str) -> bool:
         return any(self.flags[flag] not in {None, "", NONE} for flag in flags)
 
     @contextmanager
-    def only_flags(self) -> Iterator[None]:
+    def without_prompts(self) -> Iterator[None]:
         """Disable prompts within the block."""
         was_asking = self.is_asking
         self.is_asking = False
@@ -67,13 +67,13 @@ class Answers:
             self.is_asking = was_asking
 
 
-def _prompt(question: str) -> str:
+def _format_prompt(question: str) -> str:
     return tr("{question}: ", question=question)
 
 
 def ask(question: str) -> str:
     try:
-        return terminal.AtStdin().ask(question)
+        return terminal.StdinPrompts().ask(question)
     except EOFError:
         raise KeyboardInterrupt from None
 

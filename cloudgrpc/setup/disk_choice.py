@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, cast
 
-from cloudgrpc.actions.database.disk_ownership import DiskClaim, Ownership, examine
+from cloudgrpc.actions.database.disk_ownership import DiskClaim, DiskOwnership, examine
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.terminal.language import tr
 
@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.setup.kit_secrets import DriveSecrets
+    from cloudgrpc.setup.recovery_kit_secrets import RecoveryKitSecrets
 
 
-def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Callable[[str], None]) -> list[Path]:
+def choose_own_folders(folders: Sequence[Path], secrets: RecoveryKitSecrets, note: Callable[[str], None]) -> list[Path]:
     """Return the folders that belong to the installation with these secrets, and call `note` for the others.
 
     If the keys unlock several clusters, as happens after a database reset, choose the one with the newest backup. A
@@ -27,15 +27,15 @@ def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Cal
     readers = {folder: FolderReader(folder) for folder in folders}
     claims = {folder: _examine(reader, secrets) for folder, reader in readers.items()}
     cluster_ids = {folder: reader.cluster_id() for folder, reader in readers.items()}
-    proven = [folder for folder in folders if claims[folder].ownership is Ownership.OURS and cluster_ids[folder]]
-    own_id = cluster_ids[max(proven, key=claims.__getitem__)] if proven else None
+    confirmed = [folder for folder in folders if claims[folder].ownership is DiskOwnership.OURS and cluster_ids[folder]]
+    own_id = cluster_ids[max(confirmed, key=claims.__getitem__)] if confirmed else None
 
     own_folders = []
     for folder in folders:
         if own_id and cluster_ids[folder]:
             is_own = cluster_ids[folder] == own_id
         else:
-            is_own = claims[folder].ownership is not Ownership.FOREIGN
+            is_own = claims[folder].ownership is not DiskOwnership.FOREIGN
         if is_own:
             own_folders.append(folder)
         elif own_id:
@@ -45,7 +45,7 @@ def choose_own_folders(folders: Sequence[Path], secrets: DriveSecrets, note: Cal
     return own_folders
 
 
-def _examine(reader: FolderReader, secrets: DriveSecrets) -> DiskClaim:
+def _examine(reader: FolderReader, secrets: RecoveryKitSecrets) -> DiskClaim:
     # The cast is safe because `examine` never calls the write methods.
     store = cast("ChunkStore", reader)
-    return asyncio.run(examine(store, secrets.backup_keys)) or DiskClaim(Ownership.UNKNOWN)
+    return asyncio.run(examine(store, secrets.backup_keys)) or DiskClaim(DiskOwnership.UNKNOWN)

@@ -9,9 +9,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.servers.node import heirs_note
+from cloudgrpc.servers.node import disk_readme
 from cloudgrpc.setup import local_nodes, machine, node
-from cloudgrpc.setup.releases import OFFERED
+from cloudgrpc.setup.releases import DOWNLOADS_FOLDER
 from cloudgrpc.terminal.language import tr
 
 if TYPE_CHECKING:
@@ -22,16 +22,16 @@ if TYPE_CHECKING:
 RELEASE_FILE = "release"
 
 
-def add_steps(plan: machine.Plan, new_nodes: Sequence[local_nodes.NewNode]) -> None:
+def add_steps(plan: machine.SetupPlan, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     """Add a copy step for each mounted disk that doesn't have this release."""
-    stores = filter(None, map(node.disk_of, local_nodes.installed()))
+    stores = filter(None, map(node.get_disk, local_nodes.installed()))
     folders = {store.parent for store in stores} | {new.disk.folder for new in new_nodes if not new.disk.is_system}
     for folder in sorted(folders):
-        release = machine.RELEASES.folder_for(machine.own_release())
-        copy = folder / heirs_note.PROGRAM_FOLDER
+        release = machine.RELEASES.folder_for(machine.running_release())
+        copy = folder / disk_readme.PROGRAM_FOLDER
         if not node.missing_mount(folder) and _is_outdated(copy, release):
-            words = tr("save a copy of CloudGrpc in {path}, so that your heirs can recover the files", path=copy)
-            plan.add(words, partial(_copy, release, copy))
+            description = tr("save a copy of CloudGrpc in {path}, so that your heirs can recover the files", path=copy)
+            plan.add(description, partial(_copy_release, release, copy))
 
 
 def _is_outdated(copy: Path, release: Path) -> bool:
@@ -42,20 +42,20 @@ def _is_outdated(copy: Path, release: Path) -> bool:
         return False
 
 
-def _copy(release: Path, copy: Path) -> None:
+def _copy_release(release: Path, copy: Path) -> None:
     """Replace the old copy once the new one is fully on disk. If the disk is full, only print a warning."""
     staging = copy.with_name(f".{copy.name}.new")
     try:
         # Only root and the node can open the node's folder, so put a copy of the note next to it too.
-        machine.write(copy.with_name(heirs_note.NAME), heirs_note.content())
+        machine.write(copy.with_name(disk_readme.FILE_NAME), disk_readme.content())
         shutil.rmtree(staging, ignore_errors=True)
         if getattr(sys, "frozen", False):
-            shutil.copytree(release, staging, symlinks=True, ignore=shutil.ignore_patterns(OFFERED))
+            shutil.copytree(release, staging, symlinks=True, ignore=shutil.ignore_patterns(DOWNLOADS_FOLDER))
         else:
             # A virtual environment only runs where it was installed, but the files for remote nodes can be installed
             # anywhere.
             staging.mkdir()
-            for file in release.glob(f"{OFFERED}/*"):
+            for file in release.glob(f"{DOWNLOADS_FOLDER}/*"):
                 shutil.copy(file, staging)
         os.sync()
         shutil.rmtree(copy, ignore_errors=True)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.config import GIB, MIB
-from cloudgrpc.core.accounts.shared_quotas import SHARE_OF_FREE, SYSTEM_SHARE_OF_FREE
+from cloudgrpc.core.accounts.shared_quotas import FREE_SPACE_FRACTION, SYSTEM_DISK_FRACTION
 from cloudgrpc.setup import machine
 from cloudgrpc.setup.service_user import HOME
 from cloudgrpc.system.fstab_check import FSTAB
@@ -29,17 +29,17 @@ ROOT = Path("/")
 # Local file systems that support file ownership.
 USABLE_TYPES = frozenset({"ext3", "ext4", "xfs", "btrfs", "zfs", "f2fs", "bcachefs"})
 # File systems that new disks often come with. A node can't keep its chunks private on these.
-FOREIGN_TYPES = frozenset({"vfat", "exfat", "ntfs", "ntfs3", "fuseblk", "hfsplus"})
+NON_LINUX_TYPES = frozenset({"vfat", "exfat", "ntfs", "ntfs3", "fuseblk", "hfsplus"})
 MEMORY_TYPES = frozenset({"tmpfs", "ramfs", "devtmpfs"})
 # Mounts under these folders belong to the system or other programs. The admin can still choose one explicitly.
-RESERVED = tuple(map(Path, ("/boot", "/efi", "/etc", "/opt", "/run", "/snap", "/usr", "/var")))
+RESERVED_FOLDERS = tuple(map(Path, ("/boot", "/efi", "/etc", "/opt", "/run", "/snap", "/usr", "/var")))
 
 # A node keeps 256 MB free, so a disk with less than this could store almost nothing.
 MIN_FREE_BYTES = 512 * MIB
 
 
 @dataclass(frozen=True)
-class Mount:
+class MountedFileSystem:
     """A mounted file system. `number` is the device's MAJOR:MINOR, and `source` is a path like /dev/sdb1."""
 
     point: Path
@@ -50,7 +50,7 @@ class Mount:
 
 
 @dataclass(frozen=True)
-class Disk:
+class CandidateDisk:
     """A disk that can host a node. `folder` is `ROOT` for the system disk, where the node uses the data folder.
 
     `devices` are the underlying physical devices, such as "sdb". `has_data_folder` means that the gateway also needs
@@ -68,7 +68,7 @@ class Disk:
 
     @property
     def capacity_bytes(self) -> int:
-        return int(self.free_bytes * (SYSTEM_SHARE_OF_FREE if self.has_data_folder else SHARE_OF_FREE))
+        return int(self.free_bytes * (SYSTEM_DISK_FRACTION if self.has_data_folder else FREE_SPACE_FRACTION))
 
     @property
     def capacity_gb(self) -> str:
@@ -76,11 +76,11 @@ class Disk:
         return f"{max(0.1, self.capacity_bytes / GIB):.1f}"
 
 
-def mounts() -> list[Mount]:
+def read_mounts() -> list[MountedFileSystem]:
     return parse_mounts(MOUNTS.read_text(encoding="utf-8", errors="replace"))
 
 
-def parse_mounts(text: str) -> list[Mount]:
+def parse_mounts(text: str) -> list[MountedFileSystem]:
     """Parse /proc/self/mountinfo. If several mounts share a mount point, only the last is visible."""
     by_point = {}
     for line in text.splitlines():
@@ -88,66 +88,68 @@ def parse_mounts(text: str) -> list[Mount]:
         _, _, number, _, point, options, *_ = before.split(" ")
         kind, source, shared_options = after.split(" ")[:3]
         is_writable = "ro" not in [*options.split(","), *shared_options.split(",")]
-        by_point[point] = Mount(Path(unescaped(point)), kind, unescaped(source), number, is_writable)
+        by_point[point] = MountedFileSystem(Path(unescape(point)), kind, unescape(source), number, is_writable)
     return list(by_point.values())
 
 
-def mount_of(folder: Path) -> Mount:
+def find_mount(folder: Path) -> MountedFileSystem:
     """Return the file system that contains a folder, or would if the folder existed."""
-    above = [mount for mount in mounts() if folder.is_relative_to(mount.point)]
-    return max(above, key=lambda mount: len(mount.point.parts))
+    containing = [mount for mount in read_mounts() if folder.is_relative_to(mount.point)]
+    return max(containing, key=lambda mount: len(mount.point.parts))
 
 
-def at(folder: Path) -> Disk:
+def find_disk(folder: Path) -> CandidateDisk:
     """Return the disk that a folder is on. `ROOT` means the data folder's disk, which isn't necessarily /."""
-    mount = mount_of(HOME if folder == ROOT else folder)
+    mount = find_mount(HOME if folder == ROOT else folder)
     free_bytes = shutil.disk_usage(mount.point).free
-    return Disk(folder, devices_of(mount), free_bytes, has_data_folder=mount.number == mount_of(HOME).number)
+    return CandidateDisk(
+        folder, physical_devices(mount), free_bytes, has_data_folder=mount.number == find_mount(HOME).number
+    )
 
 
-def candidates() -> list[Mount]:
+def candidate_mounts() -> list[MountedFileSystem]:
     """Return the local file systems that might be intended for storage, excluding the data folder's."""
-    system = mount_of(HOME)
-    local = [mount for mount in mounts() if mount.kind in USABLE_TYPES | FOREIGN_TYPES]
+    system = find_mount(HOME)
+    local = [mount for mount in read_mounts() if mount.kind in USABLE_TYPES | NON_LINUX_TYPES]
     others = [mount for mount in local if mount.point not in {ROOT, system.point} and mount.number != system.number]
-    return [mount for mount in others if not any(map(mount.point.is_relative_to, RESERVED))]
+    return [mount for mount in others if not any(map(mount.point.is_relative_to, RESERVED_FOLDERS))]
 
 
-def is_on_system_disk(mount: Mount) -> bool:
+def is_on_system_disk(mount: MountedFileSystem) -> bool:
     """Return whether a file system shares a physical disk with the system, as /home often does."""
-    return not devices_of(mount).isdisjoint(devices_of(mount_of(ROOT)))
+    return not physical_devices(mount).isdisjoint(physical_devices(find_mount(ROOT)))
 
 
-def devices_of(mount: Mount, sys: Path = SYS) -> frozenset[str]:
+def physical_devices(mount: MountedFileSystem, sys: Path = SYS) -> frozenset[str]:
     """Return a file system's underlying physical devices, or a unique placeholder if it has none."""
     if mount.kind == "zfs":
         return frozenset({f"pool {mount.source.partition('/')[0]}"})
     # Btrfs reports a synthetic device number, so use the device name instead. It may also span several devices.
     name = Path(os.path.realpath(mount.source)).name
-    members = [member for one in sys.glob(f"fs/btrfs/*/devices/{name or '-'}") for member in one.parent.iterdir()]
+    members = [member for entry in sys.glob(f"fs/btrfs/*/devices/{name or '-'}") for member in entry.parent.iterdir()]
     blocks = [block for block in (sys / "dev/block" / mount.number, *members) if block.exists()]
-    return frozenset(device for block in blocks for device in _below(block)) or frozenset({mount.number})
+    return frozenset(device for block in blocks for device in _underlying_devices(block)) or frozenset({mount.number})
 
 
-def _below(block: Path) -> list[str]:
+def _underlying_devices(block: Path) -> list[str]:
     """Resolve a partition to its disk, and an LVM, encrypted or RAID device to its underlying disks."""
     block = block.resolve()
     if (block / "partition").exists():
-        return _below(block.parent)
-    return [device for part in block.glob("slaves/*") for device in _below(part)] or [block.name]
+        return _underlying_devices(block.parent)
+    return [device for part in block.glob("slaves/*") for device in _underlying_devices(part)] or [block.name]
 
 
 def unmounted_devices() -> list[str]:
     """Return the physical disks that aren't mounted or otherwise in use."""
-    used = {device for mount in mounts() for device in devices_of(mount)}
+    used = {device for mount in read_mounts() for device in physical_devices(mount)}
     physical = [block for block in SYS.glob("block/*") if (block / "device").exists()]
     # Skip empty card readers (size 0) and CD drives (such as sr0).
     present = [block for block in physical if machine.read(block / "size").strip() != "0" and block.name[:2] != "sr"]
-    has_pool = any(mount.kind == "zfs" for mount in mounts())
+    has_pool = any(mount.kind == "zfs" for mount in read_mounts())
     return [] if has_pool else sorted(block.name for block in present if block.name not in used)
 
 
-def apart(disks: Iterable[Disk], taken: Iterable[Disk] = ()) -> list[Disk]:
+def pick_independent(disks: Iterable[CandidateDisk], taken: Iterable[CandidateDisk] = ()) -> list[CandidateDisk]:
     """Return the largest file system on each physical disk that isn't `taken`, largest first."""
     used = {device for disk in taken for device in disk.devices}
     chosen = []
@@ -158,7 +160,7 @@ def apart(disks: Iterable[Disk], taken: Iterable[Disk] = ()) -> list[Disk]:
     return chosen
 
 
-def proposed(disks: Sequence[Disk], taken: Sequence[Disk] = ()) -> list[Disk]:
+def propose(disks: Sequence[CandidateDisk], taken: Sequence[CandidateDisk] = ()) -> list[CandidateDisk]:
     """Return which of these separate disks should get a node. The disks in `taken` already have one.
 
     The system disk only gets a node if it's needed for a second copy and has at least half the capacity of the other
@@ -171,22 +173,24 @@ def proposed(disks: Sequence[Disk], taken: Sequence[Disk] = ()) -> list[Disk]:
     return [disk for disk in disks if not disk.is_system or disk.capacity_bytes >= needed_bytes]
 
 
-def boot_points(fstab: str) -> set[Path]:
+def fstab_mount_points(fstab: str) -> set[Path]:
     """Return the mount points listed in the given /etc/fstab text."""
     rows = [line.split() for line in fstab.splitlines() if not line.lstrip().startswith("#")]
-    return {Path(unescaped(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
+    return {Path(unescape(row[1])) for row in rows if len(row) > 1 and row[1].startswith("/")}
 
 
 def missing_mount(folder: Path) -> Path | None:
     """Return the mount point above a folder that's listed in /etc/fstab but isn't mounted, if any."""
-    absent = boot_points(machine.read(FSTAB)) - {mount.point for mount in mounts()}
+    absent = fstab_mount_points(machine.read(FSTAB)) - {mount.point for mount in read_mounts()}
     return next((point for point in absent if folder.is_relative_to(point)), None)
 
 
-def returns_at_boot(mount: Mount) -> bool:
+def is_mounted_at_boot(mount: MountedFileSystem) -> bool:
     """Return whether this file system will be mounted again after a reboot."""
     has_unit = (machine.UNITS / mount_unit(mount.point)).exists()
-    return mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in boot_points(machine.read(FSTAB))
+    return (
+        mount.point == ROOT or mount.kind == "zfs" or has_unit or mount.point in fstab_mount_points(machine.read(FSTAB))
+    )
 
 
 def mount_unit(point: Path) -> str:
@@ -195,6 +199,6 @@ def mount_unit(point: Path) -> str:
     return f"{escaped.decode().replace('/', '-')}.mount"
 
 
-def unescaped(text: str) -> str:
+def unescape(text: str) -> str:
     """Decode the octal escapes that /proc and /etc/fstab use for spaces."""
     return re.sub(r"\\([0-7]{3})", lambda found: chr(int(found[1], 8)), text)

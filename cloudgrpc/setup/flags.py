@@ -190,14 +190,14 @@ and never replaces a secret.
     node.add_argument(
         "--capacity",
         metavar="GB",
-        type=numbers.decimal,
+        type=numbers.parse_decimal,
         help=tr("maximum storage to use (default: 90 percent of the free space)"),
     )
     language.add_flag(setup)
-    _add_later_commands(roles)
+    _add_upgrade_and_uninstall(roles)
 
 
-def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
+def _add_upgrade_and_uninstall(roles: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
     """Add `upgrade` and `uninstall`, the commands for a machine that `setup` has already set up."""
     upgrade = roles.add_parser(
         "upgrade",
@@ -236,10 +236,10 @@ def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParse
 
 
 def add_move(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:
-    words = tr(
+    description = tr(
         "Make the server read-only, save a final backup to the nodes, and show the steps for moving to a new server. "
         "Run this command as root."
     )
-    move = roles.add_parser("move", help=tr("move this installation to a new server"), description=words)
+    move = roles.add_parser("move", help=tr("move this installation to a new server"), description=description)
     add_move_flags(move)
     language.add_flag(move)

@@ -15,74 +15,74 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from cloudgrpc.setup.disks import Mount
+    from cloudgrpc.setup.disks import MountedFileSystem
 
 # Let the machine boot without the disk, and mount the disk whenever it appears.
 OPTIONS = "defaults,nofail,x-systemd.device-timeout=0"
 # exFAT and NTFS have no owners or permissions, so this denies access to everyone except the `uid=` user.
-PRIVATE = "umask=077"
+PRIVATE_UMASK = "umask=077"
 
 # Release 0.6.0 didn't escape spaces in mount points. Spaces that only align the columns are valid.
-UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/\S* +\S.*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE})? 0 [02])")
+UNESCAPED_LINE = re.compile(rf"(UUID=\S+) (/\S* +\S.*) (\S+ {re.escape(OPTIONS)}(?:,{PRIVATE_UMASK})? 0 [02])")
 
 
-def plan_mount(plan: machine.Plan, mount: Mount, owner: tuple[int, int] | None = None) -> bool:
+def plan_mount(plan: machine.SetupPlan, mount: MountedFileSystem, owner: tuple[int, int] | None = None) -> bool:
     """Plan to mount this disk at boot, replacing any other disk at its mount point.
 
     Return whether the disk will be mounted at boot. For exFAT or NTFS, `owner` is the user and group that may access
     the disk.
     """
-    text = repaired(machine.read(FSTAB))
-    is_listed = mount.point in disks.boot_points(text)
-    if mount.point == disks.ROOT or (not is_listed and disks.returns_at_boot(mount)):
+    text = repair_text(machine.read(FSTAB))
+    is_listed = mount.point in disks.fstab_mount_points(text)
+    if mount.point == disks.ROOT or (not is_listed and disks.is_mounted_at_boot(mount)):
         return True
-    uuid = _uuid_of(mount)
+    uuid = _read_uuid(mount)
     if not uuid:
         return is_listed
-    if not is_listed or _names_other_disk(_source_at(text, mount.point), mount, uuid):
-        line = line_for(mount, uuid, owner)
-        words = tr("add to {fstab}: {line}", fstab=FSTAB, line=line)
-        plan.add(words, partial(_edit, partial(with_line, new_line=line)))
+    if not is_listed or _is_other_disk(_find_source(text, mount.point), mount, uuid):
+        line = format_line(mount, uuid, owner)
+        description = tr("add to {fstab}: {line}", fstab=FSTAB, line=line)
+        plan.add(description, partial(_edit, partial(with_line, new_line=line)))
         plan.announce(tr("mount {folder} automatically at boot", folder=mount.point))
     return True
 
 
-def plan_changed_uuid(plan: machine.Plan, mount: Mount) -> None:
+def plan_changed_uuid(plan: machine.SetupPlan, mount: MountedFileSystem) -> None:
     """Call `plan_mount`, but only if the disk's entry uses a UUID, which changes when the disk is cloned."""
-    if _source_at(machine.read(FSTAB), mount.point).startswith("UUID="):
+    if _find_source(machine.read(FSTAB), mount.point).startswith("UUID="):
         plan_mount(plan, mount)
 
 
-def plan_repair(plan: machine.Plan) -> None:
+def plan_repair(plan: machine.SetupPlan) -> None:
     """Plan to repair entries written by release 0.6.0 that prevent booting."""
     text = machine.read(FSTAB)
-    if repaired(text) != text:
-        words = tr("repair a line in {fstab} that would prevent this machine from booting", fstab=FSTAB)
-        new_lines = [line for line in repaired(text).splitlines() if line not in text.splitlines()]
-        plan.add("\n    ".join([words, *new_lines]), partial(_edit, repaired))
-        plan.announce(words, tr("A line in {fstab} was repaired.", fstab=FSTAB))
+    if repair_text(text) != text:
+        description = tr("repair a line in {fstab} that would prevent this machine from booting", fstab=FSTAB)
+        new_lines = [line for line in repair_text(text).splitlines() if line not in text.splitlines()]
+        plan.add("\n    ".join([description, *new_lines]), partial(_edit, repair_text))
+        plan.announce(description, tr("A line in {fstab} was repaired.", fstab=FSTAB))
 
 
-def plan_owner(plan: machine.Plan, point: Path, owner: tuple[int, int]) -> None:
+def plan_owner(plan: machine.SetupPlan, point: Path, owner: tuple[int, int]) -> None:
     """Plan to give `owner` access to an exFAT or NTFS disk, if our entry currently assigns it to root."""
-    text = repaired(machine.read(FSTAB))
+    text = repair_text(machine.read(FSTAB))
     change = partial(with_owner, point=point, owner=owner)
     if change(text) != text:
         plan.add(tr("set the owner of {folder} in {fstab}", folder=point, fstab=FSTAB), partial(_edit, change))
 
 
-def line_for(mount: Mount, uuid: str, owner: tuple[int, int] | None = None) -> str:
-    point = _escaped(mount.point)
-    if mount.kind not in disks.FOREIGN_TYPES:
+def format_line(mount: MountedFileSystem, uuid: str, owner: tuple[int, int] | None = None) -> str:
+    point = _escape(mount.point)
+    if mount.kind not in disks.NON_LINUX_TYPES:
         return f"UUID={uuid} {point} {mount.kind} {OPTIONS} 0 2"
     # Use "auto", because "fuseblk" isn't a driver name.
-    line = f"UUID={uuid} {point} auto {OPTIONS},{PRIVATE} 0 0"
+    line = f"UUID={uuid} {point} auto {OPTIONS},{PRIVATE_UMASK} 0 0"
     return with_owner(line, mount.point, owner) if owner else line
 
 
 def with_owner(text: str, point: Path, owner: tuple[int, int]) -> str:
     user_id, group_id = owner
-    entry = f" {_escaped(point)} auto {OPTIONS},{PRIVATE}"
+    entry = f" {_escape(point)} auto {OPTIONS},{PRIVATE_UMASK}"
     return text.replace(f"{entry} ", f"{entry},uid={user_id},gid={group_id} ")
 
 
@@ -95,67 +95,69 @@ def with_line(text: str, new_line: str) -> str:
     lines = text.splitlines()
     for index, line in enumerate(lines):
         row = line.replace('"', "").split()
-        if _is_for(row, new_point):
+        if _is_entry_for(row, new_point):
             if row[0] == new_source:
                 return text
             lines[index] = f"# {line}\n{new_line}"
-            return _joined(lines)
-    return _joined([*lines, new_line])
+            return _join_lines(lines)
+    return _join_lines([*lines, new_line])
 
 
-def repaired(text: str) -> str:
+def repair_text(text: str) -> str:
     """Return the text with the spaces in our own entries escaped.
 
     Release 0.6.0 didn't recognise its own entries, so drop an entry if its mount point also has a valid entry or a
     later one of ours.
     """
-    points = disks.boot_points("\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line)))
-    taken_points = set(map(_escaped, points))
+    points = disks.fstab_mount_points(
+        "\n".join(line for line in text.splitlines() if not UNESCAPED_LINE.fullmatch(line))
+    )
+    taken_points = set(map(_escape, points))
     lines = []
     for line in reversed(text.splitlines()):
         fields = UNESCAPED_LINE.fullmatch(line)
         if not fields:
             lines.append(line)
-        elif _escaped(fields[2]) not in taken_points:
-            taken_points.add(_escaped(fields[2]))
-            lines.append(f"{fields[1]} {_escaped(fields[2])} {fields[3]}")
+        elif _escape(fields[2]) not in taken_points:
+            taken_points.add(_escape(fields[2]))
+            lines.append(f"{fields[1]} {_escape(fields[2])} {fields[3]}")
     lines.reverse()
-    return text if lines == text.splitlines() else _joined(lines)
+    return text if lines == text.splitlines() else _join_lines(lines)
 
 
-def _uuid_of(mount: Mount) -> str:
+def _read_uuid(mount: MountedFileSystem) -> str:
     """Return the UUID of a plain disk or partition, or "" for devices that need more than an fstab entry."""
     if not re.fullmatch(r"/dev/(sd|vd|xvd|nvme|mmcblk)\w+", mount.source):
         return ""
     # Probe the disk directly, because udev's database may still have the UUID from before it was formatted.
-    uuid = machine.attempt("blkid", "--probe", "--match-tag=UUID", "--output=value", mount.source).stdout.strip()
+    uuid = machine.try_run("blkid", "--probe", "--match-tag=UUID", "--output=value", mount.source).stdout.strip()
     return uuid if re.fullmatch(r"[\w-]+", uuid) else ""
 
 
-def _source_at(text: str, point: Path) -> str:
+def _find_source(text: str, point: Path) -> str:
     rows = (line.replace('"', "").split() for line in text.splitlines())
-    return next((row[0] for row in rows if _is_for(row, _escaped(point))), "")
+    return next((row[0] for row in rows if _is_entry_for(row, _escape(point))), "")
 
 
-def _names_other_disk(source: str, mount: Mount, uuid: str) -> bool:
+def _is_other_disk(source: str, mount: MountedFileSystem, uuid: str) -> bool:
     """Return whether an entry's source is a different disk from the mounted one. False for a bind mount."""
     if source.startswith("UUID="):
         return source != f"UUID={uuid}"
     if not re.match(r"[A-Z]+=|/dev/", source):
         return False
-    device = machine.attempt("findfs", disks.unescaped(source)).stdout.strip()
+    device = machine.try_run("findfs", disks.unescape(source)).stdout.strip()
     return os.path.realpath(device) != mount.source
 
 
-def _is_for(row: list[str], escaped_point: str) -> bool:
+def _is_entry_for(row: list[str], escaped_point: str) -> bool:
     return len(row) > 1 and not row[0].startswith("#") and row[1].rstrip("/") == escaped_point
 
 
-def _escaped(point: Path | str) -> str:
+def _escape(point: Path | str) -> str:
     return re.sub(r"[ \t\n\\]", lambda found: f"\\{ord(found[0]):03o}", str(point))
 
 
-def _joined(lines: list[str]) -> str:
+def _join_lines(lines: list[str]) -> str:
     return "".join(f"{line}\n" for line in lines)
 
 

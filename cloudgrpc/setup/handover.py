@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.meta import schema_steps
-from cloudgrpc.setup import machine, reserve, switching
+from cloudgrpc.setup import machine, release_switch, rollback_space
 from cloudgrpc.setup.machine import RELEASES
+from cloudgrpc.setup.release_switch import GUARD_UNIT
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import PROGRAM, process_options
-from cloudgrpc.setup.switching import GUARD
 from cloudgrpc.terminal import language
 from cloudgrpc.terminal.language import tr
 
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def before_setup(args: argparse.Namespace) -> bool:
+def upgrade_before_setup(args: argparse.Namespace) -> bool:
     """Upgrade first if `setup` would change the release or schema of running services.
 
     Return whether `setup` can continue. `args.part` is "node" for `setup node`, and None for a server. `hand_over` runs
@@ -38,26 +38,26 @@ def before_setup(args: argparse.Namespace) -> bool:
     """
     # `setup` reinstalls an uninstalled gateway, but `setup node` doesn't.
     revives_gateway = not args.part
-    if not is_due(revives_gateway=revives_gateway):
+    if not is_upgrade_due(revives_gateway=revives_gateway):
         return True
     if args.dry_run:
         print(tr("Setup would first run: cloudgrpc upgrade"))
         return True
-    exit_code = hand_over(machine.own_release(), args, revives_gateway=revives_gateway)
+    exit_code = hand_over(machine.running_release(), args, revives_gateway=revives_gateway)
     if exit_code:
         raise SetupFailed(reason=tr("couldn't upgrade the services to this release; see the output above for details"))
     # The upgrade is still due if the admin declined it.
-    return not is_due(revives_gateway=revives_gateway)
+    return not is_upgrade_due(revives_gateway=revives_gateway)
 
 
-def is_due(*, revives_gateway: bool) -> bool:
+def is_upgrade_due(*, revives_gateway: bool) -> bool:
     """Return whether the services run a different release from this program, or the database needs migrating."""
-    if not switching.serves_drive(revives_gateway=revives_gateway):
-        return bool(machine.nodes()) and not machine.is_installed()
-    if GUARD.exists() or not machine.is_installed():
+    if not release_switch.has_server(revives_gateway=revives_gateway):
+        return bool(machine.node_ports()) and not machine.is_installed()
+    if GUARD_UNIT.exists() or not machine.is_installed():
         return True
-    earlier_steps = schema_steps.known()[:-1]
-    return schema_facts(PROGRAM).get("here") in earlier_steps
+    earlier_steps = schema_steps.list_names()[:-1]
+    return read_schema_report(PROGRAM).get("here") in earlier_steps
 
 
 def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) -> int:
@@ -66,7 +66,7 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
     `source` is the release's archive, wheel or executable. If `revives_gateway` is true, an uninstalled gateway is also
     upgraded and started. The lock is released before the child process starts, because the child acquires it too.
     """
-    with reserve.naming_full_disk(), upgrade_lock():
+    with rollback_space.explain_full_disk(), upgrade_lock():
         program = machine.add_release(source) / NAME
     # Fails with a clear error if the release can't run on this machine, or doesn't have the command.
     machine.run(str(program), "upgrade", "--help")
@@ -80,10 +80,10 @@ def hand_over(source: Path, args: argparse.Namespace, *, revives_gateway: bool) 
     # release.
     if revives_gateway:
         command.append("--revive-gateway")
-    return subprocess.call(command, env=os.environ | language.for_child())  # noqa: S603 - the operator has named the release
+    return subprocess.call(command, env=os.environ | language.child_environment())  # noqa: S603 - the operator has named the release
 
 
-def schema_facts(program: Path) -> dict[str, Any]:
+def read_schema_report(program: Path) -> dict[str, Any]:
     """Ask a release for its report on the database schema.
 
     "here" is the database's latest migration, and "known" is the release's. "fault" says why the release can't read the

@@ -10,37 +10,37 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.core.accounts.site import EXAMPLE_TIERS, configured
+from cloudgrpc.core.accounts.site import EXAMPLE_TIERS, from_config
 from cloudgrpc.core.database import database_url
 from cloudgrpc.doctor import checks_database, checks_integrations
 from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.integrations import alert_hooks
-from cloudgrpc.integrations.mail import compose_test, fault_of
+from cloudgrpc.integrations.email_sender import compose_test, diagnose
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.network import home_address
-from cloudgrpc.setup import address, disks, local_nodes, mail_ports, nightly_export, region, selling, terms, topics
-from cloudgrpc.setup.answers import NONE, Answers, ask
+from cloudgrpc.setup import address, disks, local_nodes, nightly_export, region, shop_setup, smtp_ports, terms, topics
+from cloudgrpc.setup.answers import NONE, SetupAnswers, ask
 from cloudgrpc.setup.service_user import HOME, USER
-from cloudgrpc.setup.topics import MAIL_FLAGS, Topic
+from cloudgrpc.setup.topics import MAIL_FLAGS, SetupTopic
 from cloudgrpc.terminal import render, yes_no
-from cloudgrpc.terminal.language import reader, say, tr
+from cloudgrpc.terminal.language import current_locale, tr, translate
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterable, Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.doctor.findings import Finding
+    from cloudgrpc.doctor.findings import DoctorFinding
     from cloudgrpc.setup.settings_file import SettingsFile
 
-LIVE_CAMPAY = "https://www.campay.net/api"
+LIVE_CAMPAY_URL = "https://www.campay.net/api"
 LOCAL = "local"
 LOCAL_SOCKET = "/run/postgresql"
 WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
 
 
-class Interview:
+class SetupWizard:
     """Fill in `settings` from flags and answers, and list the disks that will get a node in `new_nodes`.
 
     `is_asking` means the run is interactive, so answers can be corrected. `is_new` means the server has no settings
@@ -52,16 +52,16 @@ class Interview:
     ) -> None:
         self._kit = kit
         self.new_nodes: list[local_nodes.NewNode] = []
-        self.export_destination: nightly_export.Destination | None = None
+        self.export_destination: nightly_export.ExportDestination | None = None
         # True if the admin chose the export folder in this run, or a recovery found it.
         self.has_chosen_export = False
-        self._answers = Answers(args, is_asking=is_asking)
+        self._answers = SetupAnswers(args, is_asking=is_asking)
         self._answer = self._answers.get
         self._flags = self._answers.flags
         self._settings = settings
         self._is_new = is_new
-        self._asked: set[Topic] = set()
-        self._before = self._current()
+        self._asked: set[SetupTopic] = set()
+        self._before = self._load_config()
 
     def run(self, *, is_first_run: bool) -> None:
         """Go through all topics that apply to this server. Raises: SetupFailed, and errors for invalid settings.
@@ -69,123 +69,140 @@ class Interview:
         Topics that aren't prompted for still apply their flags and validate their settings.
         """
         if self._answers.is_asking:
-            self._asked = self._topics_of_first_run() if is_first_run else self._topics_of_task()
-        self._go_through(Topic.SELLING, self._selling)
-        sells = self._current().site.sells
+            self._asked = self._first_run_topics() if is_first_run else self._choose_rerun_topics()
+        self._run_topic(SetupTopic.SELLING, self._ask_selling)
+        sells = self._load_config().site.sells
         if sells and (is_first_run or not self._before.site.sells):
-            self._asked = set(Topic) - {Topic.DISKS, Topic.EXPORT}
-        self._go_through(Topic.ADDRESS, self._domain)
+            self._asked = set(SetupTopic) - {SetupTopic.DISKS, SetupTopic.EXPORT}
+        self._run_topic(SetupTopic.ADDRESS, self._ask_domain)
         if sells:
-            self._run_with_shop()
+            self._run_selling_topics()
         else:
-            self._run_without_shop()
-        self._go_through(Topic.EXPORT, self._nightly_export)
+            self._run_non_selling_topics()
+        self._run_topic(SetupTopic.EXPORT, self._ask_nightly_export)
 
-    def _topics_of_first_run(self) -> set[Topic]:
+    def _first_run_topics(self) -> set[SetupTopic]:
         """Return only the topics needed to store the first photo."""
         has_mail_flags = self._answers.has_any(*MAIL_FLAGS)
-        return {Topic.SELLING, Topic.ADDRESS, Topic.EMAIL, Topic.DISKS, *([Topic.MAIL] if has_mail_flags else [])}
+        return {
+            SetupTopic.SELLING,
+            SetupTopic.ADDRESS,
+            SetupTopic.EMAIL,
+            SetupTopic.DISKS,
+            *([SetupTopic.MAIL] if has_mail_flags else []),
+        }
 
-    def _topics_of_task(self) -> set[Topic]:
+    def _choose_rerun_topics(self) -> set[SetupTopic]:
         """Work out which topics a re-run is for: from the flags, from changes to the machine, or by asking."""
         named = topics.from_flags(self._flags)
         if named is not None:
             return named
-        if address.reach_of(self._before) is address.Reach.HOME and address.is_lost(address.host_of(self._before)):
-            return {Topic.ADDRESS}
+        if address.get_reach(self._before) is address.ServerAccessMode.HOME and address.is_stale_ip(
+            address.get_host(self._before)
+        ):
+            return {SetupTopic.ADDRESS}
         # If the machine's address has changed, the settings already have the new one at this point.
-        if self._settings.changes() or local_nodes.replaced() or home_address.name_concerns(self._before):
+        if self._settings.changes() or local_nodes.replaced_disks() or home_address.get_hostname_warnings(self._before):
             return set()
         if self._before.site.sells:
             # Rented servers rarely have an extra disk, so only ask a seller about exports if one is mounted.
-            return set(Topic) - {Topic.DISKS, *([] if disks.candidates() else [Topic.EXPORT])}
+            return set(SetupTopic) - {SetupTopic.DISKS, *([] if disks.candidate_mounts() else [SetupTopic.EXPORT])}
         if local_nodes.empty_disks(nightly_export.mount_point()):
-            self._asked = {Topic.DISKS}
-            self._go_through(Topic.DISKS, self._disks)
+            self._asked = {SetupTopic.DISKS}
+            self._run_topic(SetupTopic.DISKS, self._ask_disks)
         return set() if self.new_nodes else topics.from_menu()
 
-    def _run_with_shop(self) -> None:
-        self._go_through(Topic.NAME, self._name)
-        self._go_through(Topic.EMAIL, self._operator)
-        self._go_through(Topic.REGION, self._region)
-        self._go_through(Topic.MAIL, self._mail)
-        self._go_through(Topic.MAIL_LIMIT, self._mail_limit)
-        self._go_through(Topic.WEBHOOK, self._webhook)
-        self._go_through(Topic.PING, self._ping)
-        self._go_through(Topic.CAMPAY, self._campay)
-        self._go_through(Topic.TERMS, self._terms)
-        self._go_through(Topic.DATABASE, self._database)
-        self._go_through(Topic.DISKS, self._disks)
+    def _run_selling_topics(self) -> None:
+        self._run_topic(SetupTopic.NAME, self._ask_site_name)
+        self._run_topic(SetupTopic.EMAIL, self._ask_admin_email)
+        self._run_topic(SetupTopic.REGION, self._ask_region)
+        self._run_topic(SetupTopic.MAIL, self._ask_mail)
+        self._run_topic(SetupTopic.MAIL_LIMIT, self._ask_mail_limit)
+        self._run_topic(SetupTopic.WEBHOOK, self._ask_webhook)
+        self._run_topic(SetupTopic.PING, self._ask_ping_url)
+        self._run_topic(SetupTopic.CAMPAY, self._ask_campay)
+        self._run_topic(SetupTopic.TERMS, self._ask_terms)
+        self._run_topic(SetupTopic.DATABASE, self._ask_database)
+        self._run_topic(SetupTopic.DISKS, self._ask_disks)
 
-    def _run_without_shop(self) -> None:
-        self._go_through(Topic.EMAIL, self._operator)
+    def _run_non_selling_topics(self) -> None:
+        self._run_topic(SetupTopic.EMAIL, self._ask_admin_email)
         if not self.new_nodes:
-            self._go_through(Topic.DISKS, self._disks)
-        self._go_through(Topic.NAME, self._name)
+            self._run_topic(SetupTopic.DISKS, self._ask_disks)
+        self._run_topic(SetupTopic.NAME, self._ask_site_name)
         if self._is_new and not self._answers.has_any("country", "time_zone"):
-            region.take_system_zone(self._settings)
-        if Topic.ADDRESS in self._asked and address.reach_of(self._current()) is address.Reach.PUBLIC:
-            self._asked.add(Topic.MAIL)
-        self._go_through(Topic.MAIL, self._mail)
-        self._go_through(Topic.WEBHOOK, self._webhook)
-        with self._answers.only_flags():
-            for step in (self._region, self._mail_limit, self._ping, self._terms, self._database):
+            region.use_system_time_zone(self._settings)
+        if (
+            SetupTopic.ADDRESS in self._asked
+            and address.get_reach(self._load_config()) is address.ServerAccessMode.PUBLIC
+        ):
+            self._asked.add(SetupTopic.MAIL)
+        self._run_topic(SetupTopic.MAIL, self._ask_mail)
+        self._run_topic(SetupTopic.WEBHOOK, self._ask_webhook)
+        with self._answers.without_prompts():
+            for step in (
+                self._ask_region,
+                self._ask_mail_limit,
+                self._ask_ping_url,
+                self._ask_terms,
+                self._ask_database,
+            ):
                 step()
 
-    def _go_through(self, topic: Topic, step: Callable[[], None]) -> None:
+    def _run_topic(self, topic: SetupTopic, step: Callable[[], None]) -> None:
         """Run a topic's step. If the topic is interactive, retry until the answers work; otherwise raise."""
-        with nullcontext() if topic in self._asked else self._answers.only_flags():
+        with nullcontext() if topic in self._asked else self._answers.without_prompts():
             while True:
                 try:
                     return step()
                 except CloudError as error:
                     if not self._answers.is_asking:
                         raise
-                    print(render.printable(_refusal(error)), flush=True)
+                    print(render.printable(_format_retry_error(error)), flush=True)
 
-    def _selling(self) -> None:
-        selling.ask(self._answers, self._settings, is_new=self._is_new)
+    def _ask_selling(self) -> None:
+        shop_setup.ask(self._answers, self._settings, is_new=self._is_new)
 
-    def _domain(self) -> None:
+    def _ask_domain(self) -> None:
         may_follow = self._answers.is_asking or bool(self._flags["recover"])
         address.AddressQuestions(self._answers, self._settings, self._before, may_follow=may_follow).ask()
 
-    def _disks(self) -> None:
+    def _ask_disks(self) -> None:
         """Choose the disks that get a node. During a recovery, first adopt any nodes found on the disks."""
-        earlier = local_nodes.find_earlier(self._kit) if self._flags["recover"] else []
-        config = self._current()
+        earlier = local_nodes.find_previous(self._kit) if self._flags["recover"] else []
+        config = self._load_config()
         is_resumed = not self._flags["recover"] and local_nodes.are_unfinished(config)
         is_proposing = (self._is_new or is_resumed) and not config.site.sells
         if is_proposing or self._answers.is_asking or self._answers.has_any("disks"):
-            default = local_nodes.Default.EMPTY_DISKS if self._answers.is_asking else local_nodes.Default.NONE
+            default = local_nodes.DefaultDisks.EMPTY_DISKS if self._answers.is_asking else local_nodes.DefaultDisks.NONE
             if is_proposing:
-                default = local_nodes.Default.PROPOSAL
+                default = local_nodes.DefaultDisks.PROPOSAL
             added = local_nodes.ask(self._answer, earlier, nightly_export.mount_point(), default=default)
-            local_nodes.fit_settings(self._settings, [*earlier, *added], is_new_drive=self._is_new)
+            local_nodes.set_accepted_copies(self._settings, [*earlier, *added], is_new_drive=self._is_new)
             self.new_nodes = [*earlier, *added]
         else:
             self.new_nodes = earlier
 
-    def _nightly_export(self) -> None:
+    def _ask_nightly_export(self) -> None:
         if self._flags["recover"] and self._flags["export_to"] is None:
-            self._flags["export_to"] = nightly_export.find_earlier(self._settings.dotenv, self.new_nodes)
+            self._flags["export_to"] = nightly_export.find_previous(self._settings.dotenv, self.new_nodes)
         self.has_chosen_export = self._answers.is_asking or self._flags["export_to"] is not None
         self.export_destination = nightly_export.ask(self._answer, self.new_nodes)
         if self.export_destination or self.has_chosen_export:
             self._settings.dotenv = nightly_export.with_folder(self._settings.dotenv, self.export_destination)
 
-    def _name(self) -> None:
+    def _ask_site_name(self) -> None:
         """Ask for the site name. It's also used as the email sender name, unless the admin has set another."""
-        config = self._current()
+        config = self._load_config()
         if name := self._answer("name", tr("Site name, shown in the web app"), config.site.name or "CloudGrpc"):
             self._settings.put("site", name=name)
             if config.mail.sender_name == (config.site.name or "CloudGrpc"):
                 self._settings.put("mail", sender_name=name)
         self._check("[site]", "[mail] sender_name")
 
-    def _operator(self) -> None:
+    def _ask_admin_email(self) -> None:
         """Ask for the admin's email address, and make it the first alert recipient."""
-        config = self._current()
+        config = self._load_config()
         first, *others = config.alerts.emails or [""]
         question = tr("Your email address, for alerts")
         if self._is_new and not config.site.sells:
@@ -193,17 +210,17 @@ class Interview:
         self._settings.put("alerts", emails=[self._answer("email", question, first), *others])
         self._check("[alerts]")
 
-    def _region(self) -> None:
+    def _ask_region(self) -> None:
         region.ask(self._answer, self._settings)
 
-    def _mail(self) -> None:
+    def _ask_mail(self) -> None:
         """Ask for the mail server, login and sender, and test them. Email is required to sell storage.
 
-        `mail_ports.reachable` may pick a different port if the hosting provider blocks the given one. If the settings
-        are unchanged, a failure is only a warning, so that an outage can't block an upgrade or recovery.
+        `smtp_ports.find_reachable` may pick a different port if the hosting provider blocks the given one. If the
+        settings are unchanged, a failure is only a warning, so that an outage can't block an upgrade or recovery.
         """
-        mail = self._current().mail
-        server = self._mail_server()
+        mail = self._load_config().mail
+        server = self._ask_mail_server()
         if not server:
             self._turn_mail_off()
             return
@@ -212,10 +229,10 @@ class Interview:
             raise SetupFailed(reason=tr("--mail-server must be HOST:PORT, such as smtp.gmail.com:465"))
         host = parts[1]
         port = int(parts[2] or 465)
-        with self._only_warning("[mail]", is_known=mail.is_on and (host, port) == (mail.host, mail.port)):
-            port = mail_ports.reachable(host, port)
+        with self._warn_if_unchanged("[mail]", is_known=mail.is_enabled and (host, port) == (mail.host, mail.port)):
+            port = smtp_ports.find_reachable(host, port)
         if (host, port) != (mail.host, mail.port):
-            self._settings.put("mail", host=host, port=port, security=mail_ports.security_of(host, port))
+            self._settings.put("mail", host=host, port=port, security=smtp_ports.security_for_port(host, port))
         user = self._answer(
             "mail_user",
             tr("Username for {host} ({dash} for a relay that doesn't need one)", host=host, dash=NONE),
@@ -223,61 +240,61 @@ class Interview:
         )
         self._settings.put("mail", user=user)
         if user:
-            self._secret(
+            self._ask_secret(
                 "mail", "password", tr("Password (for Gmail, turn on 2-Step Verification and use an app password)")
             )
-        default = mail.sender or (user if "@" in user and not checks_integrations.is_login(user) else "")
+        default = mail.sender or (user if "@" in user and not checks_integrations.is_relay_login(user) else "")
         sender = self._answer("mail_sender", tr("Sender address (must be verified with your email provider)"), default)
         if sender != user or mail.sender:
             self._settings.put("mail", sender=sender)
         config = self._check("[mail]")
-        if not config.mail.is_on:
+        if not config.mail.is_enabled:
             raise SetupFailed(
                 reason=tr(
                     "email is required because users sign in with it; set --mail-user, or use a relay and set "
                     "--mail-sender"
                 )
             )
-        with self._only_warning("[mail]"):
-            self._try_mail(config)
+        with self._warn_if_unchanged("[mail]"):
+            self._test_mail(config)
 
-    def _mail_server(self) -> str:
+    def _ask_mail_server(self) -> str:
         """Ask for the mail server. Return "" for none, which is only allowed when not selling storage."""
-        config = self._current()
-        present = f"{config.mail.host}:{config.mail.port}"
+        config = self._load_config()
+        current = f"{config.mail.host}:{config.mail.port}"
         if config.site.sells:
             # An empty answer must be rejected as an invalid address.
-            return self._answer("mail_server", tr("Mail server"), present) or NONE
+            return self._answer("mail_server", tr("Mail server"), current) or NONE
         question = tr("Mail server, such as smtp.gmail.com:465 ({dash} for none)", dash=NONE)
-        has_mail = config.mail.is_on or self._answers.has_any(*MAIL_FLAGS)
-        return self._answer("mail_server", question, present if has_mail else "")
+        has_mail = config.mail.is_enabled or self._answers.has_any(*MAIL_FLAGS)
+        return self._answer("mail_server", question, current if has_mail else "")
 
     def _turn_mail_off(self) -> None:
         """Turn off email, so users sign in with links. The gateway mustn't print codes, because its log is kept."""
         self._settings.put("mail", **{key: "" for key in ("user", "sender") if self._settings.has("mail", key)})
         self._settings.put_missing("mail", print_codes=False)
 
-    def _try_mail(self, config: Config) -> None:
+    def _test_mail(self, config: Config) -> None:
         """Sign in to the mail server, and send a test email if the settings are new or the run is interactive.
 
         A relay may accept an email and then drop it, so only delivery proves that the settings work. That's why the
-        admin has to type the code from the subject line. `is_login` detects a relay username that only looks like an
-        email address.
+        admin has to type the code from the subject line. `is_relay_login` detects a relay username that only looks like
+        an email address.
 
         Raises: SetupFailed.
         """
         is_new = (config.mail, config.alerts.emails) != (self._before.mail, self._before.alerts.emails)
         email = config.alerts.emails[0] if is_new or self._answers.is_asking else ""
         code = f"{secrets.randbelow(10**6):06}"
-        if email and checks_integrations.is_login(config.mail.sender or config.mail.user):
+        if email and checks_integrations.is_relay_login(config.mail.sender or config.mail.user):
             raise SetupFailed(
                 reason=tr(
                     "the relay won't deliver emails that use its SMTP username as the sender; set --mail-sender to "
                     "your own email address"
                 )
             )
-        if fault := fault_of(config.mail, email, code, partial(compose_test, language=reader().language)):
-            advice = checks_integrations.mail_advice(fault).rstrip(".")
+        if fault := diagnose(config.mail, email, code, partial(compose_test, language=current_locale().language)):
+            advice = checks_integrations.email_advice(fault).rstrip(".")
             raise SetupFailed(reason=tr("couldn't send email: {reason}. {advice}", reason=fault, advice=advice))
         if email:
             print(
@@ -299,8 +316,8 @@ class Interview:
                 )
             print(tr("That code doesn't match the one in the latest test email."))
 
-    def _mail_limit(self) -> None:
-        earlier = self._current().limits.codes_per_day
+    def _ask_mail_limit(self) -> None:
+        earlier = self._load_config().limits.codes_per_day
         question = tr(
             "Maximum emails per day; stay slightly below your provider's limit (Gmail: 500, Brevo free plan: 300)"
         )
@@ -310,29 +327,29 @@ class Interview:
         if int(answer) != earlier:
             self._settings.put("limits", codes_per_day=int(answer))
 
-    def _webhook(self) -> None:
+    def _ask_webhook(self) -> None:
         question = tr(
             "Webhook URL for getting alerts even if email fails, such as https://ntfy.sh/TOPIC ({dash} for none)",
             dash=NONE,
         )
-        if url := self._address("webhook_url", question):
-            if not any(one.startswith("alerts.webhook_format=") for one in self._flags["set"]):
+        if url := self._ask_alert_url("webhook_url", question):
+            if not any(assignment.startswith("alerts.webhook_format=") for assignment in self._flags["set"]):
                 self._settings.put("alerts", webhook_format=WEBHOOK_FORMATS.get(url.split("/")[2], "ntfy"))
-            alert_hooks.post(self._current().alerts, "Test", tr("Alerts from your server will appear here."))
+            alert_hooks.post(self._load_config().alerts, "Test", tr("Alerts from your server will appear here."))
             print(tr("A test message was sent to the webhook."))
 
-    def _ping(self) -> None:
+    def _ask_ping_url(self) -> None:
         question = tr(
             "URL of a monitoring service, such as healthchecks.io, that alerts you if the server goes down ({dash} "
             "for none)",
             dash=NONE,
         )
-        if self._address("ping_url", question):
-            alert_hooks.ping(self._current().alerts)
+        if self._ask_alert_url("ping_url", question):
+            alert_hooks.ping(self._load_config().alerts)
 
-    def _address(self, key: str, question: str) -> str:
+    def _ask_alert_url(self, key: str, question: str) -> str:
         """Ask for one of the URLs in [alerts]. Return it if it has changed, or else ""."""
-        earlier = getattr(self._current().alerts, key)
+        earlier = getattr(self._load_config().alerts, key)
         url = self._answer(key, question, earlier)
         # A rejected URL is still in the settings text, even though the loaded settings show the default instead.
         if url != earlier or self._settings.has("alerts", key):
@@ -340,45 +357,45 @@ class Interview:
         self._check("[alerts]")
         return "" if url == getattr(self._before.alerts, key) else url
 
-    def _campay(self) -> None:
+    def _ask_campay(self) -> None:
         """Ask for the optional credentials for Campay, the payment provider, and test them.
 
         When selling is first enabled, or with --photo-prices, also offer to add example tiers, unless the settings
         already define tiers.
         """
-        if not configured(self._current()).is_campay_country:
+        if not from_config(self._load_config()).is_campay_country:
             if self._flags["campay_user"] or self._flags["photo_prices"] == "yes":
                 # Clear the flags, or an interactive run would show this error forever.
                 self._flags |= {"campay_user": None, "photo_prices": None}
                 raise SetupFailed(reason=tr("--campay-user and --photo-prices are only available for Cameroon and XAF"))
             return
-        earlier = self._current().campay.username
+        earlier = self._load_config().campay.username
         user = self._answer(
             "campay_user", tr("Campay app username ({dash} to sell without Campay)", dash=NONE), earlier
         )
         if user or earlier:
             self._settings.put("campay", username=user)
         if user:
-            self._settings.put_missing("campay", base_url=LIVE_CAMPAY)
-            self._secret("campay", "password", tr("Campay app password"))
-            self._secret("campay", "webhook_key", tr("Campay webhook key"))
+            self._settings.put_missing("campay", base_url=LIVE_CAMPAY_URL)
+            self._ask_secret("campay", "password", tr("Campay app password"))
+            self._ask_secret("campay", "webhook_key", tr("Campay webhook key"))
             config = self._check("[campay]")
-            with self._only_warning("[campay]"):
-                _judge(checks_integrations.look_at_campay(config))
+            with self._warn_if_unchanged("[campay]"):
+                _check_findings(checks_integrations.check_campay(config))
         if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
             question = tr(
                 "Add monthly and yearly plans for 10, 50 and 200 GB? They come with example prices that you can "
                 "change. (yes, no)"
             )
-            if yes_no.read(self._answer("photo_prices", question, yes_no.word(is_yes=False))):
-                tiers = [*self._current().payments.tiers, *EXAMPLE_TIERS]
+            if yes_no.read(self._answer("photo_prices", question, yes_no.answer_word(is_yes=False))):
+                tiers = [*self._load_config().payments.tiers, *EXAMPLE_TIERS]
                 self._settings.put("payments", tiers=msgspec.to_builtins(tiers))
 
-    def _terms(self) -> None:
+    def _ask_terms(self) -> None:
         terms.ask(self._answer, self._settings)
         self._check("[site]")
 
-    def _database(self) -> None:
+    def _ask_database(self) -> None:
         """Ask which database to use: the built-in SQLite, a local PostgreSQL, or a PostgreSQL URL.
 
         If the server already has a database, don't ask unless --postgres is given. Switching databases is rejected
@@ -400,10 +417,10 @@ class Interview:
             self._settings.put("database", host=LOCAL_SOCKET, name=USER, user=USER)
         else:
             url = database_url.parse(answer, "--postgres")
-            given = {"user": url.user, "password": url.password, "sslmode": url.sslmode}
-            given = {key: value for key, value in given.items() if value}
-            self._settings.put("database", host=url.host, port=url.port, name=url.name, **given)
-        now = self._current().database
+            options = {"user": url.user, "password": url.password, "sslmode": url.sslmode}
+            options = {key: value for key, value in options.items() if value}
+            self._settings.put("database", host=url.host, port=url.port, name=url.name, **options)
+        now = self._load_config().database
         before = self._before.database
         if (
             (has_data or before.host)
@@ -416,10 +433,10 @@ class Interview:
                 )
             )
         if answer not in {"", LOCAL}:
-            _judge(checks_database.look(self._check("[database]")))
+            _check_findings(checks_database.run_checks(self._check("[database]")))
 
     @contextmanager
-    def _only_warning(self, section: str, *, is_known: bool = True) -> Iterator[None]:
+    def _warn_if_unchanged(self, section: str, *, is_known: bool = True) -> Iterator[None]:
         """Downgrade a failed check of an external service to a warning, unless this run changed its settings.
 
         This stops an outage of that service from blocking an upgrade or recovery. `section` is the service's settings
@@ -442,36 +459,38 @@ class Interview:
                 )
             )
 
-    def _secret(self, section: str, key: str, question: str) -> None:
-        is_set = bool(getattr(getattr(self._current(), section), key))
+    def _ask_secret(self, section: str, key: str, question: str) -> None:
+        is_set = bool(getattr(getattr(self._load_config(), section), key))
         if secret := self._answers.secret(f"{section}_{key}_file", question, is_set=is_set):
             self._settings.put(section, **{key: secret})
 
-    def _current(self) -> Config:
+    def _load_config(self) -> Config:
         return self._settings.load([])
 
     def _check(self, *topics: str) -> Config:
         """Validate the settings for the given topics, and return the config. Raises: SetupFailed."""
         faults: list[str] = []
         config = self._settings.load(faults)
-        if ours := [_from_topic_on(say(fault), topic) for fault in faults for topic in topics if topic in fault]:
-            raise SetupFailed(reason="; ".join(ours))
+        if relevant := [
+            _strip_file_name(translate(fault), topic) for fault in faults for topic in topics if topic in fault
+        ]:
+            raise SetupFailed(reason="; ".join(relevant))
         return config
 
 
-def _from_topic_on(fault: str, topic: str) -> str:
+def _strip_file_name(fault: str, topic: str) -> str:
     """Strip the temporary file name that an error message may start with."""
     return fault[max(0, fault.find(topic)) :]
 
 
-def _refusal(error: CloudError) -> str:
+def _format_retry_error(error: CloudError) -> str:
     """Format an error for a user who will be prompted again, so it mustn't say that setup has stopped."""
     if not isinstance(error, SetupFailed):
-        return say(error)
+        return translate(error)
     return tr("That didn't work: {reason}.", reason=error.reason)
 
 
-def _judge(findings: Iterable[Finding]) -> None:
+def _check_findings(findings: Iterable[DoctorFinding]) -> None:
     for number, finding in enumerate(findings):
         if finding.status is CheckStatus.WRONG:
             raise SetupFailed(reason=finding.words.rstrip("."))

@@ -18,37 +18,37 @@ from msgspec.structs import replace
 
 from cloudgrpc.chunks.folder_reader import FolderReader
 from cloudgrpc.config import GIB
-from cloudgrpc.core.accounts.shared_quotas import MEASURED, has_shared_quotas
+from cloudgrpc.core.accounts.shared_quotas import MEASURED_VARIABLE, has_shared_quotas
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import AuthorityMissing, SetupFailed
-from cloudgrpc.setup import disks, fstab, gateways, machine, new_disks, node, recovery, trial
+from cloudgrpc.setup import disks, fstab, gateways, machine, new_disks, node, recovery, smoke_test
 from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.setup.kit_secrets import read_secrets
-from cloudgrpc.setup.service_user import HOME, UPGRADES, USER, as_user
+from cloudgrpc.setup.recovery_kit_secrets import read_secrets
+from cloudgrpc.setup.service_user import HOME, UPGRADES_VARIABLE, USER, as_user
 from cloudgrpc.system.fstab_check import FSTAB
 from cloudgrpc.terminal import language, render
-from cloudgrpc.terminal.language import listed, tr
-from cloudgrpc.trust.credentials import FOLDER, Credentials
+from cloudgrpc.terminal.language import format_name_list, tr
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import public_certificate
-from cloudgrpc.trust.identity import THE_GATEWAY
-from cloudgrpc.trust.join_record import IS_LOCAL, LOOPBACK
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from cloudgrpc.config import Config
-    from cloudgrpc.setup.disks import Disk
+    from cloudgrpc.setup.disks import CandidateDisk
     from cloudgrpc.setup.settings_file import SettingsFile
 
 # The answer that selects all the proposed disks.
 ALL = "all"
 # Where chunks from a previous machine's system disk can be copied.
-CARRIED_OVER = Path("/srv")
+COPIED_CHUNKS_FOLDER = Path("/srv")
 
 
-class Default(Enum):
+class DefaultDisks(Enum):
     """Which disks get a node if the admin doesn't specify any."""
 
     PROPOSAL = auto()
@@ -61,7 +61,7 @@ class NewNode:
     """A node added by this run. `cluster_id` is set if its folder has chunks from the cluster being recovered."""
 
     node_id: str
-    disk: Disk
+    disk: CandidateDisk
     cluster_id: str = ""
     stored_bytes: int = 0
     is_damaged: bool = False
@@ -69,7 +69,7 @@ class NewNode:
 
 def installed() -> dict[str, dict[str, str]]:
     """Return the service environment variables of each local node, by node ID."""
-    return {node_id: values for node_id, values in node.installed().items() if IS_LOCAL in values}
+    return {node_id: values for node_id, values in node.installed().items() if IS_LOCAL_ENV_VAR in values}
 
 
 def are_unfinished(config: Config) -> bool:
@@ -78,16 +78,18 @@ def are_unfinished(config: Config) -> bool:
     return is_lacking and has_shared_quotas(config) and not gateways.has_run()
 
 
-def working() -> list[str]:
+def working_ids() -> list[str]:
     """Return the IDs of the local nodes that are running and whose disks are readable."""
     running_ids = [node_id for node_id, values in installed().items() if listening_program(int(values["PORT"]))]
     with as_user():
-        return [node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE}{node_id}").identity()]
+        return [
+            node_id for node_id in running_ids if FolderReader(node.DATA / f"{node.STORE_PREFIX}{node_id}").identity()
+        ]
 
 
-def replaced() -> dict[str, Path]:
+def replaced_disks() -> dict[str, Path]:
     """Return the folder of each node that has a replacement disk it hasn't used yet, by node ID."""
-    stores = {node_id: node.disk_of(node_id) for node_id in installed() if node.has_run(node_id)}
+    stores = {node_id: node.get_disk(node_id) for node_id in installed() if node.has_run(node_id)}
     return {
         node_id: store.parent
         for node_id, store in stores.items()
@@ -112,47 +114,57 @@ def check_not_swapped(stores: Sequence[Path]) -> None:
             )
 
 
-def empty_disks(export_point: Path | None) -> list[Disk]:
+def empty_disks(export_point: Path | None) -> list[CandidateDisk]:
     """Return the mounted disks that are empty, and so were probably prepared for a node."""
-    free, _ = _free_disks(_folders(()), export_point)
+    free, _ = _free_disks(_disk_folders(()), export_point)
     return [disk for disk in free if not disk.is_system and _is_empty(disk.folder)]
 
 
 def ask(
-    answer: Callable[[str, str, str], str], earlier: Sequence[NewNode], export_point: Path | None, *, default: Default
+    answer: Callable[[str, str, str], str],
+    earlier: Sequence[NewNode],
+    export_point: Path | None,
+    *,
+    default: DefaultDisks,
 ) -> list[NewNode]:
     """List the disks, and return new nodes for the ones the admin chooses. Raises: SetupFailed.
 
     `answer(flag, question, default)` returns the admin's choice. `earlier` lists the nodes adopted by a recovery. The
     disk at `export_point` is used for the nightly export, so it isn't offered.
     """
-    folders = _folders(earlier)
-    taken = _disks_at(folders.values())
+    folders = _disk_folders(earlier)
+    taken = _mounted_disks(folders.values())
     free, remarks = _free_disks(folders, export_point)
-    proposal = disks.proposed(free, taken)
-    _list(folders, free, remarks)
+    proposal = disks.propose(free, taken)
+    _print_disks(folders, free, remarks)
     question = tr("Disks to store files on (enter their folders, or - for none)")
     if folders:
         question = tr("Additional disks to store files on (enter their folders, or - for none)")
-    suggested = {Default.PROPOSAL: proposal, Default.EMPTY_DISKS: empty_disks(export_point), Default.NONE: []}[default]
+    suggested = {
+        DefaultDisks.PROPOSAL: proposal,
+        DefaultDisks.EMPTY_DISKS: empty_disks(export_point),
+        DefaultDisks.NONE: [],
+    }[default]
     typed = answer("disks", question, ", ".join(str(disk.folder) for disk in suggested))
     names = typed.replace(",", " ").split()
     wanted = dict.fromkeys(Path(name).resolve() for name in names)
-    chosen = proposal if names == [ALL] else [_checked(folder) for folder in wanted if folder not in folders.values()]
-    _check_apart(chosen, taken)
-    return _named(chosen, set(folders))
+    chosen = (
+        proposal if names == [ALL] else [_validate_disk(folder) for folder in wanted if folder not in folders.values()]
+    )
+    _check_independent(chosen, taken)
+    return _assign_node_ids(chosen, set(folders))
 
 
-def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
+def find_previous(kit: dict[str, bytes]) -> list[NewNode]:
     """Return the nodes that a previous machine or OS left on the disks, if they match this recovery kit."""
-    usable, _ = _look()
-    places = [*(disk.folder for disk in usable if not disk.is_system), CARRIED_OVER]
+    usable, _ = _scan_disks()
+    search_folders = [*(disk.folder for disk in usable if not disk.is_system), COPIED_CHUNKS_FOLDER]
     known = node.installed()
-    found = {}
-    stores = [store for place in places for store in sorted(place.glob(f"{node.STORE}*"))]
+    nodes = {}
+    stores = [store for parent in search_folders for store in sorted(parent.glob(f"{node.STORE_PREFIX}*"))]
     stores = [store for store in stores if not os.path.islink(store)]  # noqa: PTH114 - never raises
     for store in choose_own_folders(stores, read_secrets(kit), note=lambda line: print(render.printable(line))):
-        node_id = store.name.removeprefix(node.STORE)
+        node_id = store.name.removeprefix(node.STORE_PREFIX)
         if node_id in known or not NODE_ID.match(node_id):
             continue
         cluster_id = FolderReader(store).cluster_id()
@@ -160,7 +172,7 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
             print(render.printable(tr("Warning: skipping {folder} because it can't be read.", folder=store)))
             continue
         # du continues after an error, and still prints the total for what it could read.
-        usage = machine.attempt("du", "-sxB1", str(store))
+        usage = machine.try_run("du", "-sxB1", str(store))
         stored_bytes = int(next(iter(usage.stdout.split()), 0))
         is_damaged = usage.returncode != 0
         if is_damaged:
@@ -170,11 +182,11 @@ def find_earlier(kit: dict[str, bytes]) -> list[NewNode]:
                     folder=store.parent,
                 )
             )
-        found[node_id] = NewNode(node_id, disks.at(store.parent), cluster_id, stored_bytes, is_damaged)
-    return list(found.values())
+        nodes[node_id] = NewNode(node_id, disks.find_disk(store.parent), cluster_id, stored_bytes, is_damaged)
+    return list(nodes.values())
 
 
-def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
+def set_accepted_copies(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive: bool) -> None:
     """Set `accepted_copies` to what the disks allow, on a server that doesn't sell storage."""
     config = settings.load([])
     if config.site.sells or not new or not (is_new_drive or config.cluster.accepted_copies):
@@ -183,38 +195,42 @@ def fit_settings(settings: SettingsFile, new: Sequence[NewNode], *, is_new_drive
     settings.put("cluster", accepted_copies=max(copies, config.cluster.accepted_copies))
 
 
-def add_steps(plan: machine.Plan, new: Sequence[NewNode]) -> None:
+def add_steps(plan: machine.SetupPlan, new: Sequence[NewNode]) -> None:
     """Plan the folders and services for the new nodes, and update those of the existing nodes."""
     known = node.installed()
-    check_not_swapped([store for store in map(node.disk_of, known) if store])
-    replaced_folders = replaced()
+    check_not_swapped([store for store in map(node.get_disk, known) if store])
+    replaced_folders = replaced_disks()
     _announce_disks(plan, new, list(replaced_folders.values()))
     for node_id in installed():
         if node_id in replaced_folders:
             _plan_replaced_disk(plan, node_id)
         else:
-            fstab.plan_changed_uuid(plan, disks.mount_of(_folder_of(node_id)))
-        node.plan_disk(plan, node_id, node.disk_of(node_id))
+            fstab.plan_changed_uuid(plan, disks.find_mount(_disk_folder(node_id)))
+        node.plan_disk(plan, node_id, node.get_disk(node_id))
     # `upgrade` updates these nodes along with the gateway. All nodes on a machine share this setting.
-    upgrades = next((values[UPGRADES] for values in known.values() if UPGRADES in values), "no")
-    for one in new:
-        capacity_gb = f"{float(one.disk.capacity_gb) + one.stored_bytes / GIB:.1f}"
-        values = node.first_values(known) | {"OPTIONS": f"--host {LOOPBACK}", "CAPACITY_GB": capacity_gb}
-        known[one.node_id] = values | {UPGRADES: upgrades, IS_LOCAL: "yes", MEASURED: capacity_gb}
-        store = one.disk.folder / f"{node.STORE}{one.node_id}"
-        if not one.disk.is_system:
-            _plan_mounting(plan, one.disk.folder)
-            node.plan_disk(plan, one.node_id, store)
-        if one.cluster_id:
+    upgrades = next((values[UPGRADES_VARIABLE] for values in known.values() if UPGRADES_VARIABLE in values), "no")
+    for new_node in new:
+        capacity_gb = f"{float(new_node.disk.capacity_gb) + new_node.stored_bytes / GIB:.1f}"
+        values = node.initial_env(known) | {"OPTIONS": f"--host {LOOPBACK}", "CAPACITY_GB": capacity_gb}
+        known[new_node.node_id] = values | {
+            UPGRADES_VARIABLE: upgrades,
+            IS_LOCAL_ENV_VAR: "yes",
+            MEASURED_VARIABLE: capacity_gb,
+        }
+        store = new_node.disk.folder / f"{node.STORE_PREFIX}{new_node.node_id}"
+        if not new_node.disk.is_system:
+            _plan_mounting(plan, new_node.disk.folder)
+            node.plan_disk(plan, new_node.node_id, store)
+        if new_node.cluster_id:
             # The service user may have a different UID on this machine.
-            words = tr("use the existing chunks in {folder}", folder=store)
-            run = machine.attempt if one.is_damaged else machine.run
-            plan.add(words, partial(run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
+            description = tr("use the existing chunks in {folder}", folder=store)
+            run = machine.try_run if new_node.is_damaged else machine.run
+            plan.add(description, partial(run, "chown", "-RhP", f"{USER}:{USER}", str(store)))
         else:
-            _plan_test(plan, one.node_id, one.disk.folder)
-        node.plan_options(plan, one.node_id, known[one.node_id])
+            _plan_test(plan, new_node.node_id, new_node.disk.folder)
+        node.plan_env_file(plan, new_node.node_id, known[new_node.node_id])
     if new or installed():
-        plan.unit(node.UNIT)
+        plan.add_unit(node.UNIT)
 
 
 def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False) -> None:
@@ -223,7 +239,7 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
     A broken disk from a previous run or machine only causes a warning. `only_earlier` skips nodes that have no chunks,
     because they must not join the empty database during a recovery.
     """
-    cluster_ids = {one.node_id: one.cluster_id for one in new}
+    cluster_ids = {new_node.node_id: new_node.cluster_id for new_node in new}
     known = installed()
     # Nodes that the admin disabled stay disabled, unless all of them are, as after `uninstall`.
     has_enabled = any(map(node.is_enabled, known.keys() - cluster_ids.keys()))
@@ -232,7 +248,7 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
         is_disabled = has_enabled and node.has_run(node_id) and not node.is_enabled(node_id)
         if is_disabled or (only_earlier and is_empty):
             continue
-        folder = _folder_of(node_id)
+        folder = _disk_folder(node_id)
         is_new_disk = new_disks.is_untested(node_id) and not node.missing_mount(folder)
         try:
             _start_node(config, node_id, values, cluster_ids.get(node_id, ""))
@@ -246,12 +262,12 @@ def start(config: Config, new: Sequence[NewNode], *, only_earlier: bool = False)
 
 def _start_node(config: Config, node_id: str, values: dict[str, str], cluster_id: str) -> None:
     if not node.has_joined(node_id):
-        node.join(node_id, values, _code(config, node_id, cluster_id), is_quiet=True)
+        node.join(node_id, values, _create_join_code(config, node_id, cluster_id), is_quiet=True)
     if fault := node.start(node_id, int(values["PORT"])):
         raise SetupFailed(reason=fault)
 
 
-def check_drive(config: Config, *, is_recovery: bool) -> bool:
+def run_smoke_test(config: Config, *, is_recovery: bool) -> bool:
     """Store a test file and read it back. Raises: SetupFailed.
 
     Skip the test and return False if the server doesn't have enough nodes for its copies yet.
@@ -264,7 +280,7 @@ def check_drive(config: Config, *, is_recovery: bool) -> bool:
         return False
     status = recovery.status()
     try:
-        is_working = status.get("mode") == "open" and trial.check_files(config, is_on_trial=False)
+        is_working = status.get("mode") == "open" and smoke_test.check_files(config, is_on_trial=False)
     except SetupFailed as error:
         print(render.printable(str(error.reason)))
         is_working = False
@@ -277,41 +293,41 @@ def check_drive(config: Config, *, is_recovery: bool) -> bool:
     return True
 
 
-def _code(config: Config, node_id: str, cluster_id: str) -> str:
+def _create_join_code(config: Config, node_id: str, cluster_id: str) -> str:
     """Return a join code that points to the gateway on this machine, regardless of its public address.
 
     `cluster_id` overrides the cluster ID of an empty database, which adopts the ID of the first node that has chunks.
     """
-    code = join_code.decoded(machine.own("certs", "invite", node_id))
+    code = join_code.decode(machine.run_cli("certs", "invite", node_id))
     with as_user():
-        credentials = Credentials.open(HOME / config.data.folder / FOLDER, THE_GATEWAY)
+        credentials = Credentials.open(HOME / config.data.folder / CERTS_FOLDER, GATEWAY_IDENTITY)
         if credentials is None:
             raise AuthorityMissing
         root, name = public_certificate(config, credentials)
-    here = replace(code, host=LOOPBACK, port=config.gateway.port, name=name, root=root)
-    return join_code.encoded(replace(here, cluster_id=cluster_id or code.cluster_id))
+    local_code = replace(code, host=LOOPBACK, port=config.gateway.port, name=name, root=root)
+    return join_code.encode(replace(local_code, cluster_id=cluster_id or code.cluster_id))
 
 
-def _folder_of(node_id: str) -> Path:
-    store = node.disk_of(node_id)
+def _disk_folder(node_id: str) -> Path:
+    store = node.get_disk(node_id)
     return store.parent if store else disks.ROOT
 
 
-def _folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
+def _disk_folders(earlier: Sequence[NewNode]) -> dict[str, Path]:
     """Return the disk folder of each node that this machine has or is adopting, by node ID."""
-    folders = {node_id: _folder_of(node_id) for node_id in node.installed()}
-    return folders | {one.node_id: one.disk.folder for one in earlier}
+    folders = {node_id: _disk_folder(node_id) for node_id in node.installed()}
+    return folders | {new_node.node_id: new_node.disk.folder for new_node in earlier}
 
 
-def _disks_at(folders: Iterable[Path]) -> list[Disk]:
-    return [disks.at(folder) for folder in folders if not node.missing_mount(folder)]
+def _mounted_disks(folders: Iterable[Path]) -> list[CandidateDisk]:
+    return [disks.find_disk(folder) for folder in folders if not node.missing_mount(folder)]
 
 
-def _free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[Disk], list[str]]:
-    """Return the same as `_look`, excluding disks that are already in use."""
-    usable, remarks = _look(skipped=export_point)
+def _free_disks(folders: dict[str, Path], export_point: Path | None) -> tuple[list[CandidateDisk], list[str]]:
+    """Return the same as `_scan_disks`, excluding disks that are already in use."""
+    usable, remarks = _scan_disks(skipped=export_point)
     unused = (disk for disk in usable if disk.folder not in folders.values())
-    return disks.apart(unused, _disks_at(folders.values())), remarks
+    return disks.pick_independent(unused, _mounted_disks(folders.values())), remarks
 
 
 def _lacks_identity(store: Path) -> bool:
@@ -330,18 +346,18 @@ def _is_empty(folder: Path) -> bool:
         return False
 
 
-def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
+def _scan_disks(skipped: Path | None = None) -> tuple[list[CandidateDisk], list[str]]:
     """Return the file systems that a node can use, and a message explaining each unusable disk."""
-    usable = [disks.at(disks.ROOT)]
+    usable = [disks.find_disk(disks.ROOT)]
     remarks = []
-    for mount in disks.candidates():
+    for mount in disks.candidate_mounts():
         if mount.point == skipped:
             continue
         try:
-            usable.append(_checked(mount.point))
+            usable.append(_validate_disk(mount.point))
         except SetupFailed as error:
             # A partition on the system disk, such as /home, doesn't count as an additional disk.
-            if disks.devices_of(mount).isdisjoint(usable[0].devices):
+            if disks.physical_devices(mount).isdisjoint(usable[0].devices):
                 remarks.append(tr("Unavailable: {reason}.", reason=error.reason))
     remarks += [
         tr("Unavailable: /dev/{device} isn't mounted. Mount it under /mnt, then run setup again.", device=device)
@@ -350,13 +366,13 @@ def _look(skipped: Path | None = None) -> tuple[list[Disk], list[str]]:
     return usable, remarks
 
 
-def _checked(folder: Path) -> Disk:
+def _validate_disk(folder: Path) -> CandidateDisk:
     """Return the disk that a folder is on. Raises: SetupFailed if a node can't use it."""
     if folder == disks.ROOT:
-        return disks.at(folder)
+        return disks.find_disk(folder)
     node.check_folder(folder)
-    mount = disks.mount_of(folder)
-    if mount.kind in disks.FOREIGN_TYPES:
+    mount = disks.find_mount(folder)
+    if mount.kind in disks.NON_LINUX_TYPES:
         raise SetupFailed(
             reason=tr(
                 "{folder} uses the {file_system} file system, but a node needs a Linux file system, such as ext4",
@@ -370,11 +386,11 @@ def _checked(folder: Path) -> Disk:
         )
     if not mount.is_writable:
         raise SetupFailed(reason=tr("{folder} is read-only", folder=folder))
-    return disks.at(folder)
+    return disks.find_disk(folder)
 
 
-def _check_apart(chosen: Sequence[Disk], taken: Sequence[Disk]) -> None:
-    separate = disks.apart(chosen, taken)
+def _check_independent(chosen: Sequence[CandidateDisk], taken: Sequence[CandidateDisk]) -> None:
+    separate = disks.pick_independent(chosen, taken)
     for disk in chosen:
         if disk.free_bytes < disks.MIN_FREE_BYTES:
             raise SetupFailed(reason=tr("{folder} is nearly full", folder=disk.folder))
@@ -387,9 +403,9 @@ def _check_apart(chosen: Sequence[Disk], taken: Sequence[Disk]) -> None:
             )
 
 
-def _named(chosen: Sequence[Disk], used_ids: set[str]) -> list[NewNode]:
+def _assign_node_ids(chosen: Sequence[CandidateDisk], used_ids: set[str]) -> list[NewNode]:
     """Assign node IDs, largest disk first. Folders from a previous installation are left untouched."""
-    earlier = [store for disk in chosen for store in sorted(disk.folder.glob(f"{node.STORE}*"))]
+    earlier = [store for disk in chosen for store in sorted(disk.folder.glob(f"{node.STORE_PREFIX}*"))]
     for store in earlier:
         print(
             tr(
@@ -398,17 +414,17 @@ def _named(chosen: Sequence[Disk], used_ids: set[str]) -> list[NewNode]:
                 folder=store,
             )
         )
-    used_ids = used_ids | {store.name.removeprefix(node.STORE) for store in earlier}
+    used_ids = used_ids | {store.name.removeprefix(node.STORE_PREFIX) for store in earlier}
     names = (f"local{number}" for number in itertools.count(1))
     free_names = (name for name in names if name not in used_ids)
-    return [NewNode(next(free_names), disk) for disk in disks.apart(chosen)]
+    return [NewNode(next(free_names), disk) for disk in disks.pick_independent(chosen)]
 
 
-def _list(folders: dict[str, Path], free: Sequence[Disk], remarks: Sequence[str]) -> None:
+def _print_disks(folders: dict[str, Path], free: Sequence[CandidateDisk], remarks: Sequence[str]) -> None:
     lines = [tr("Disks on this machine:")]
-    lines += [tr("  {folder}: used by {name}", folder=one, name=name) for name, one in folders.items()]
+    lines += [tr("  {folder}: used by {name}", folder=path, name=name) for name, path in folders.items()]
     for disk in free:
-        size = language.reader().size(disk.capacity_bytes)
+        size = language.current_locale().size(disk.capacity_bytes)
         if disk.is_system:
             lines.append(tr("  {folder}: {size} available for files (system disk)", folder=disk.folder, size=size))
         else:
@@ -429,23 +445,23 @@ def _describe_replacement(folder: Path, *, has_other_disk: bool) -> str:
     )
 
 
-def _announce_disks(plan: machine.Plan, new: Sequence[NewNode], replaced_folders: Sequence[Path]) -> None:
+def _announce_disks(plan: machine.SetupPlan, new: Sequence[NewNode], replaced_folders: Sequence[Path]) -> None:
     has_other_disk = len(installed()) > len(replaced_folders)
     for folder in replaced_folders:
         plan.announce(
             tr("use the new disk at {folder} in place of the old one", folder=folder),
             _describe_replacement(folder, has_other_disk=has_other_disk),
         )
-    if added := [str(one.disk.folder) for one in new if not one.cluster_id]:
+    if added := [str(new_node.disk.folder) for new_node in new if not new_node.cluster_id]:
         plan.announce(
-            tr("store files in {folders}, without touching what's already there", folders=listed(added)),
-            tr("Files are now stored in {folders}.", folders=listed(added)),
+            tr("store files in {folders}, without touching what's already there", folders=format_name_list(added)),
+            tr("Files are now stored in {folders}.", folders=format_name_list(added)),
         )
 
 
-def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
+def _plan_mounting(plan: machine.SetupPlan, folder: Path) -> None:
     """Plan to mount a manually mounted disk at boot, or warn if that isn't possible."""
-    mount = disks.mount_of(folder)
+    mount = disks.find_mount(folder)
     if not fstab.plan_mount(plan, mount):
         print(
             tr(
@@ -457,14 +473,14 @@ def _plan_mounting(plan: machine.Plan, folder: Path) -> None:
         )
 
 
-def _plan_replaced_disk(plan: machine.Plan, node_id: str) -> None:
+def _plan_replaced_disk(plan: machine.SetupPlan, node_id: str) -> None:
     """Check a replacement disk like any new disk, and plan to mount it at boot. Raises: SetupFailed."""
-    folder = _folder_of(node_id)
-    others = [other for other_id, other in _folders(()).items() if other_id != node_id]
-    _check_apart([_checked(folder)], _disks_at(others))
+    folder = _disk_folder(node_id)
+    others = [other for other_id, other in _disk_folders(()).items() if other_id != node_id]
+    _check_independent([_validate_disk(folder)], _mounted_disks(others))
     _plan_mounting(plan, folder)
     _plan_test(plan, node_id, folder)
 
 
-def _plan_test(plan: machine.Plan, node_id: str, folder: Path) -> None:
+def _plan_test(plan: machine.SetupPlan, node_id: str, folder: Path) -> None:
     plan.add(tr("test the disk at {folder}", folder=folder), partial(new_disks.mark_untested, node_id))

@@ -20,13 +20,13 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from dotenv import dotenv_values
 
 from cloudgrpc import __version__
-from cloudgrpc.doctor.checks_setup import UNFINISHED
+from cloudgrpc.doctor.checks_setup import UNFINISHED_MARKERS
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.setup import system_files
-from cloudgrpc.setup.releases import OFFERED, Releases
+from cloudgrpc.setup.releases import DOWNLOADS_FOLDER, Releases
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, as_user, process_options
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import listed, tr
+from cloudgrpc.terminal.language import format_name_list, tr
 from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 
@@ -38,8 +38,8 @@ T = TypeVar("T")
 
 FILES = Path(__file__).with_name("files")
 UNITS = system_files.UNITS
-ON_PATH = Path("/usr/local/bin/cloudgrpc")
-HIDDEN = (Path("/home"), Path("/root"), Path("/tmp"), Path("/var/tmp"))  # noqa: S108 - the units hide these
+PATH_SYMLINK = Path("/usr/local/bin/cloudgrpc")
+HIDDEN_FOLDERS = (Path("/home"), Path("/root"), Path("/tmp"), Path("/var/tmp"))  # noqa: S108 - the units hide these
 RELEASES = Releases(PROGRAM.parents[1])
 
 
@@ -47,7 +47,8 @@ def check() -> None:
     """Check that `setup` is running as root on Debian or Ubuntu with systemd, and can install this program.
 
     A frozen executable can always be installed. Any other copy must be the `cloudgrpc` script, and its interpreter and
-    code must be outside the folders in `HIDDEN`, which systemd's sandbox hides from the services. Raises: SetupFailed.
+    code must be outside the folders in `HIDDEN_FOLDERS`, which systemd's sandbox hides from the services. Raises:
+    SetupFailed.
     """
     if not (shutil.which("systemctl") and shutil.which("apt-get")):
         raise SetupFailed(
@@ -57,9 +58,11 @@ def check() -> None:
         )
     if os.geteuid():
         raise SetupFailed(reason=tr("this command must be run as root; run it again with sudo"))
-    source = own_release()
+    source = running_release()
     is_frozen = getattr(sys, "frozen", False)
-    is_hidden = any(Path(file).resolve().is_relative_to(top) for file in (sys.executable, __file__) for top in HIDDEN)
+    is_hidden = any(
+        Path(file).resolve().is_relative_to(top) for file in (sys.executable, __file__) for top in HIDDEN_FOLDERS
+    )
     if not is_frozen and (is_hidden or source.name != PROGRAM.name):
         raise SetupFailed(
             reason=tr("this copy of CloudGrpc can't be run as a service; in a Git clone, use scripts/run.py")
@@ -67,7 +70,7 @@ def check() -> None:
 
 
 @dataclass
-class Plan:
+class SetupPlan:
     """The changes to make to this machine, each with a technical description.
 
     `summary` explains them to the admin in plain language, and `results` says what has changed once they're applied.
@@ -89,31 +92,33 @@ class Plan:
     def file(self, path: Path, content: str, *, is_private: bool = False, details: Sequence[str] = ()) -> None:
         """Add a step to write a file, unless it's already up to date. Private files belong to the service user."""
         if read(path) != content:
-            words = "\n    ".join([tr("write {path}", path=path), *details])
-            self.add(words, partial(write, path, content.encode(), is_private=is_private))
+            description = "\n    ".join([tr("write {path}", path=path), *details])
+            self.add(description, partial(write, path, content.encode(), is_private=is_private))
 
-    def unit(self, name: str) -> None:
+    def add_unit(self, name: str) -> None:
         self.file(UNITS / name, (FILES / name).read_text(encoding="utf-8"))
 
-    def packages(self, by_program: Mapping[str, str]) -> None:
+    def add_packages(self, by_program: Mapping[str, str]) -> None:
         if names := [package for program, package in by_program.items() if not shutil.which(program)]:
             self.add(tr("install packages: {names}", names=", ".join(names)), partial(install_packages, names))
             self.package_names += names
 
-    def optional_package(self, name: str, words: str) -> None:
+    def add_optional_package(self, name: str, words: str) -> None:
         """Add a step to install a package, which only warns on failure so that `setup` can be rerun offline."""
         self.add(words, partial(_install_optional, name))
         self.package_names.append(name)
 
-    def program(self) -> None:
+    def add_program(self) -> None:
         """Add steps to create the service user and install this program where the systemd units expect it."""
         if not (RECORDS.is_dir() and HOME.is_dir() and _has_user() and HOME.owner() == USER):
             self.add(tr("create the user {user} with the home folder {folder}", user=USER, folder=HOME), _create_user)
         if not is_installed():
-            self.add(tr("install CloudGrpc as {program}", program=PROGRAM), _place_program)
+            self.add(tr("install CloudGrpc as {program}", program=PROGRAM), _install_program)
             self.announce(tr("install CloudGrpc and start it automatically at boot"))
-        if not os.path.lexists(ON_PATH):
-            self.add(tr("create a link to CloudGrpc at {path}", path=ON_PATH), partial(ON_PATH.symlink_to, PROGRAM))
+        if not os.path.lexists(PATH_SYMLINK):
+            self.add(
+                tr("create a link to CloudGrpc at {path}", path=PATH_SYMLINK), partial(PATH_SYMLINK.symlink_to, PROGRAM)
+            )
 
     def confirm(self, args: argparse.Namespace, later: Sequence[str] = (), *, is_brief: bool = False) -> bool:
         """Show the changes and return whether to apply them.
@@ -121,14 +126,14 @@ class Plan:
         `later` lists additional changes that the caller makes itself. With `is_brief`, only the summary is shown,
         unless this is a dry run.
         """
-        lines = [*(words for words, _ in self.steps), *later]
+        lines = [*(description for description, _ in self.steps), *later]
         heading = tr("\nThis will:") if lines else tr("\nNo files need to be changed.")
         if lines and is_brief and not args.dry_run:
             heading = tr("\nThis will (add --dry-run to see the details):")
-            packages = [tr("install {names}", names=listed(self.package_names))] if self.package_names else []
+            packages = [tr("install {names}", names=format_name_list(self.package_names))] if self.package_names else []
             lines = [*packages, *self.summary] or [tr("update CloudGrpc's own files and services")]
         print(heading)
-        for line in "".join(f"  {words}\n" for words in lines).splitlines():
+        for line in "".join(f"  {description}\n" for description in lines).splitlines():
             print(render.printable(line))
         return not args.dry_run and (args.yes or not lines or terminal.confirm_change(tr("Continue?")))
 
@@ -137,13 +142,13 @@ class Plan:
             step()
 
 
-def note_begun(command: str) -> None:
-    """Mark a command as started, so that `doctor` reports it as unfinished until `note_finished` is called."""
-    write(UNFINISHED[command], b"")
+def mark_started(command: str) -> None:
+    """Mark a command as started, so that `doctor` reports it as unfinished until `mark_finished` is called."""
+    write(UNFINISHED_MARKERS[command], b"")
 
 
-def note_finished(command: str) -> None:
-    private_files.forget(UNFINISHED[command])
+def mark_finished(command: str) -> None:
+    private_files.delete(UNFINISHED_MARKERS[command])
 
 
 def read(path: Path) -> str:
@@ -162,20 +167,20 @@ def write(path: Path, content: bytes, *, is_private: bool = False, is_rollback: 
     rollback restores a previous version, so it's never rejected. Raises: SetupFailed for an invalid system file.
     """
     path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-    private_files.write(aside := path.with_name(f".{path.name}.new"), content)
+    private_files.write(temp_path := path.with_name(f".{path.name}.new"), content)
     # Use the file descriptor rather than the path, because the service user can swap files in `HOME`.
-    with os.fdopen(os.open(aside, os.O_RDONLY | os.O_NOFOLLOW)) as file:
+    with os.fdopen(os.open(temp_path, os.O_RDONLY | os.O_NOFOLLOW)) as file:
         if is_private:
             os.fchown(file.fileno(), *pwd.getpwnam(USER)[2:4])
         else:
             os.fchmod(file.fileno(), 0o644)
     try:
         if not is_rollback:
-            system_files.check(path, aside)
+            system_files.check(path, temp_path)
     except SetupFailed:
-        aside.unlink()
+        temp_path.unlink()
         raise
-    private_files.rename(aside, path)
+    private_files.rename(temp_path, path)
 
 
 def start(service: str, *inputs: Path, again: str = "restart", must_restart: bool = False) -> None:
@@ -184,17 +189,17 @@ def start(service: str, *inputs: Path, again: str = "restart", must_restart: boo
     `inputs` are files such as the service's settings and unit. A record file stores the release and the digest of these
     files as of the last start. `again` is the systemctl command used for restarting, such as "reload-or-restart".
     """
-    facts = f"{release()} {digest(*inputs)}"
+    fingerprint = f"{release_id()} {digest(*inputs)}"
     record = RECORDS / service
-    is_current = read(record) == facts and not must_restart
+    is_current = read(record) == fingerprint and not must_restart
     if not is_current:
         run("systemctl", "daemon-reload")
     run("systemctl", "enable", service)
     run("systemctl", "start" if is_current else again, service)
-    write(record, facts.encode())
+    write(record, fingerprint.encode())
 
 
-def release() -> str:
+def release_id() -> str:
     """Return a string that distinguishes this program from earlier ones. Each service's record starts with it."""
     return f"{__version__} {PROGRAM.stat().st_mtime_ns}"
 
@@ -205,69 +210,69 @@ def digest(*paths: Path) -> str:
 
 def run(*words: str, **options: Any) -> str:
     """Run a command, and return its output. Raises: SetupFailed."""
-    done = attempt(*words, **options)
-    if done.returncode:
+    result = try_run(*words, **options)
+    if result.returncode:
         command = " ".join(words)
-        last_words = (done.stderr or done.stdout).strip()[-1000:].rstrip(".")
-        raise SetupFailed(reason=tr("`{command}` failed: {reason}", command=command, reason=last_words))
-    return done.stdout
+        output_tail = (result.stderr or result.stdout).strip()[-1000:].rstrip(".")
+        raise SetupFailed(reason=tr("`{command}` failed: {reason}", command=command, reason=output_tail))
+    return result.stdout
 
 
-def attempt(*words: str, **options: Any) -> subprocess.CompletedProcess[str]:
+def try_run(*words: str, **options: Any) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, **options)  # noqa: S603
 
 
-def own(*words: str) -> str:
+def run_cli(*words: str) -> str:
     """Like `run`, but run a `cloudgrpc` command as the service user."""
     return run(str(PROGRAM), *words, **process_options())
 
 
-def ask_own(*words: str) -> str:
-    """Like `own`, but return the output regardless of the exit code."""
-    return attempt(str(PROGRAM), *words, **process_options()).stdout
+def try_run_cli(*words: str) -> str:
+    """Like `run_cli`, but return the output regardless of the exit code."""
+    return try_run(str(PROGRAM), *words, **process_options()).stdout
 
 
-def wait_for(message: str, look: Callable[[], T], patience_s: float) -> T:
-    """Call `look` every second until it returns a truthy value or `patience_s` elapses.
+def wait_for(message: str, poll: Callable[[], T], timeout_s: float) -> T:
+    """Call `poll` every second until it returns a truthy value or `timeout_s` elapses.
 
     Return the last result; a timeout doesn't raise. `message` is only shown if the first result is falsy.
     """
-    deadline = time.monotonic() + patience_s
-    if found := look():
-        return found
-    with showing(message):
-        while not found and time.monotonic() < deadline:
+    deadline = time.monotonic() + timeout_s
+    if result := poll():
+        return result
+    with show_status(message):
+        while not result and time.monotonic() < deadline:
             time.sleep(1)
-            found = look()
-    return found
+            result = poll()
+    return result
 
 
 @contextmanager
-def showing(message: str) -> Iterator[None]:
+def show_status(message: str) -> Iterator[None]:
     """Show a status message during the block. It's erased afterwards in a terminal, but kept in a log."""
     if not (sys.stdout.isatty() and sys.stderr.isatty()):
         print(message, flush=True)
         yield
         return
     line = terminal.ProgressLine()
-    line.tell(message)
+    line.update(message)
     try:
         yield
     finally:
         line.end()
 
 
-def wait_for_service(service: str, look: Callable[[], object], patience_s: float) -> bool:
+def wait_for_service(service: str, poll: Callable[[], object], timeout_s: float) -> bool:
     """Like `wait_for`, but give up early if the service stops."""
     wait_for(
         tr("Waiting for {program}…", program=service),
-        lambda: look() or attempt("systemctl", "is-active", service).returncode,
-        patience_s,
+        lambda: poll() or try_run("systemctl", "is-active", service).returncode,
+        timeout_s,
     )
-    return bool(look())
+    return bool(poll())
 
 
-def nodes() -> dict[str, int]:
+def node_ports() -> dict[str, int]:
     """Return the port of each enabled node on this machine, by service name."""
     files = {f"cloudgrpc-node@{path.stem}.service": path for path in sorted(RECORDS.parent.glob("*.env"))}
     return {name: int(dotenv_values(path).get("PORT") or 0) for name, path in files.items() if is_enabled(name)}
@@ -283,37 +288,37 @@ def is_enabled(service: str) -> bool:
 
 # Cached, because switching releases changes where the symlinks point.
 @cache
-def own_release() -> Path:
-    return _release_of(Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]))
+def running_release() -> Path:
+    return _release_path(Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]))
 
 
 def is_installed() -> bool:
     """Return whether this program is the release that the services run."""
-    return PROGRAM.is_symlink() and RELEASES.linked() == RELEASES.folder_for(own_release())
+    return PROGRAM.is_symlink() and RELEASES.linked() == RELEASES.folder_for(running_release())
 
 
 def add_release(source: Path) -> Path:
     """Install a release without making it the current one, and return its folder.
 
-    Any archives and wheels of the same version next to `source` are copied to the `OFFERED` folder. The gateway serves
-    them to remote nodes, which download them to install and upgrade.
+    Any archives and wheels of the same version next to `source` are copied to the `DOWNLOADS_FOLDER` folder. The
+    gateway serves them to remote nodes, which download them to install and upgrade.
     """
-    (offered := RELEASES.add(source) / OFFERED).mkdir(exist_ok=True)
+    (offered := RELEASES.add(source) / DOWNLOADS_FOLDER).mkdir(exist_ok=True)
     version = [*source.name.split("-"), __version__][1]
-    for ending in ("tar.gz", "whl"):
-        for file in source.parent.glob(f"cloudgrpc-{version}-*.{ending}"):
-            shutil.copyfile(file, aside := offered.with_name(".offered"))
-            aside.replace(offered / file.name)
+    for extension in ("tar.gz", "whl"):
+        for file in source.parent.glob(f"cloudgrpc-{version}-*.{extension}"):
+            shutil.copyfile(file, temp_path := offered.with_name(".offered"))
+            temp_path.replace(offered / file.name)
     return offered.parent
 
 
-def adopt_program(otherwise: Path) -> Path:
+def adopt_program(fallback: Path) -> Path:
     """Return the current release, first converting a program installed by pip or an older `setup` into one."""
-    RELEASES.switch(folder := RELEASES.add(_release_of(PROGRAM)) if PROGRAM.exists() else otherwise)
+    RELEASES.switch(folder := RELEASES.add(_release_path(PROGRAM)) if PROGRAM.exists() else fallback)
     return folder
 
 
-def _release_of(program: Path) -> Path:
+def _release_path(program: Path) -> Path:
     program = program.resolve()
     return program.parent if program.with_name("_internal").is_dir() else program
 
@@ -333,10 +338,10 @@ def _create_user() -> None:
 def install_packages(names: Sequence[str]) -> None:
     environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
     # Make apt wait for its lock, because a new server is often still installing updates.
-    patience = "DPkg::Lock::Timeout=300"
-    with showing(tr("Installing {names}…", names=", ".join(names))):
+    lock_timeout = "DPkg::Lock::Timeout=300"
+    with show_status(tr("Installing {names}…", names=", ".join(names))):
         run("apt-get", "update", env=environment)
-        run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
+        run("apt-get", "-o", lock_timeout, "install", "--yes", "--no-install-recommends", *names, env=environment)
 
 
 def _install_optional(name: str) -> None:
@@ -346,5 +351,5 @@ def _install_optional(name: str) -> None:
         print(tr("Warning: {reason}.", reason=error.reason))
 
 
-def _place_program() -> None:
-    RELEASES.switch(add_release(own_release()))
+def _install_program() -> None:
+    RELEASES.switch(add_release(running_release()))

@@ -13,14 +13,14 @@ import time
 from concurrent.futures import ProcessPoolExecutor
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.errors import AuthorityMissing, CloudError, NodeUnavailable, SetupFailed
 from cloudgrpc.setup import machine, settings_file
 from cloudgrpc.setup.service_user import HOME, RECORDS, as_user
-from cloudgrpc.terminal.language import say, tr
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
+from cloudgrpc.terminal.language import tr, translate
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 from cloudgrpc.trust.join_record import LOOPBACK
 from cloudgrpc.trust.secrets import cluster_secret
 
@@ -30,32 +30,32 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CHUNK_BYTES = 1 << 20
-JOIN_S = 60.0
+JOIN_TIMEOUT_S = 60.0
 
 
 def mark_untested(node_id: str) -> None:
     """Mark a node's disk so that every `setup` run tests it until a test passes."""
-    machine.write(_marker(node_id), b"")
+    machine.write(_marker_path(node_id), b"")
 
 
 def is_untested(node_id: str) -> bool:
-    return _marker(node_id).exists()
+    return _marker_path(node_id).exists()
 
 
 def check(node_id: str, port: int, folder: Path) -> None:
     """Test the node that listens on `port` and whose disk is at `folder`. Raises: SetupFailed."""
     # Use a child process, because `setup` forks repeatedly, which isn't safe in a process that has used gRPC.
     with (
-        machine.showing(tr("Testing the disk at {folder}…", folder=folder)),
+        machine.show_status(tr("Testing the disk at {folder}…", folder=folder)),
         ProcessPoolExecutor(1, mp_context=multiprocessing.get_context("fork")) as child,
     ):
-        fault = child.submit(_find_fault, node_id, port).result()
-    if fault:
-        raise SetupFailed(reason=tr("the disk at {folder} can't store files: {reason}", folder=folder, reason=fault))
-    _marker(node_id).unlink()
+        error = child.submit(_test_disk, node_id, port).result()
+    if error:
+        raise SetupFailed(reason=tr("the disk at {folder} can't store files: {reason}", folder=folder, reason=error))
+    _marker_path(node_id).unlink()
 
 
-def _find_fault(node_id: str, port: int) -> str:
+def _test_disk(node_id: str, port: int) -> str:
     # Paths in the settings are relative to this folder.
     os.chdir(HOME)
     try:
@@ -63,12 +63,12 @@ def _find_fault(node_id: str, port: int) -> str:
         with as_user():
             asyncio.run(_store_and_read(config, node_id, port))
     except CloudError as error:
-        return say(error).rstrip(".")
+        return translate(error).rstrip(".")
     return ""
 
 
 async def _store_and_read(config: Config, node_id: str, port: int) -> None:
-    credentials = Credentials.open(config.data_folder / FOLDER, THE_GATEWAY)
+    credentials = Credentials.open(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY)
     if credentials is None:
         raise AuthorityMissing
     store = RemoteStore(
@@ -80,18 +80,18 @@ async def _store_and_read(config: Config, node_id: str, port: int) -> None:
         current_tls=lambda: credentials.tls,
         expected=node_identity(node_id).host,
     )
-    chunk = Chunk.of_parts(secrets.token_hex(16), [os.urandom(CHUNK_BYTES)])
+    chunk = ChunkData.from_parts(secrets.token_hex(16), [os.urandom(CHUNK_BYTES)])
     try:
         # The gateway only accepts a replacement disk once it considers the old one offline.
-        await _put_when_joined(store, chunk, JOIN_S + 2 * config.cluster.offline_after_s)
+        await _put_when_joined(store, chunk, JOIN_TIMEOUT_S + 2 * config.cluster.offline_after_s)
         await store.get(chunk.chunk_id)
         await store.delete([chunk.chunk_id])
     finally:
         await store.close()
 
 
-async def _put_when_joined(store: RemoteStore, chunk: Chunk, patience_s: float) -> None:
-    deadline = time.monotonic() + patience_s
+async def _put_when_joined(store: RemoteStore, chunk: ChunkData, timeout_s: float) -> None:
+    deadline = time.monotonic() + timeout_s
     while True:
         try:
             await store.put(chunk)
@@ -103,5 +103,5 @@ async def _put_when_joined(store: RemoteStore, chunk: Chunk, patience_s: float) 
             return
 
 
-def _marker(node_id: str) -> Path:
+def _marker_path(node_id: str) -> Path:
     return RECORDS / f"untested-{node_id}"

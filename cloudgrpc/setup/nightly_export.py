@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 SERVICE = "cloudgrpc-export.service"
 TIMER = "cloudgrpc-export.timer"
 
-# The file that stores the two paths of the `Destination`. It survives `uninstall`, and only root can change it.
+# The file that stores the two paths of the `ExportDestination`. It survives `uninstall`, and only root can change it.
 RECORD = RECORDS / "nightly-export"
 
 # The file that names the export's owner. It's separate because release 0.6.0 can't read a third line in `RECORD`.
@@ -40,7 +40,7 @@ OWNER_RECORD = RECORDS / "nightly-export-owner"
 
 # The .env variable that gets the export folder into the recovery kit. It isn't a setting, because release 0.6.0 would
 # reject an unknown setting.
-VARIABLE = "NIGHTLY_EXPORT_FOLDER"
+FOLDER_VARIABLE = "NIGHTLY_EXPORT_FOLDER"
 
 NTFS_PACKAGE = "ntfs-3g"
 
@@ -48,14 +48,14 @@ NTFS_PACKAGE = "ntfs-3g"
 PLAIN_PATH = re.compile(r"[\w /.@+-]+")
 
 
-class Destination(NamedTuple):
+class ExportDestination(NamedTuple):
     folder: Path
     mount_point: Path
 
 
-def installed() -> Destination | None:
+def installed() -> ExportDestination | None:
     lines = machine.read(RECORD).splitlines()
-    return Destination(*map(Path, lines)) if lines else None
+    return ExportDestination(*map(Path, lines)) if lines else None
 
 
 def mount_point() -> Path | None:
@@ -63,62 +63,64 @@ def mount_point() -> Path | None:
     return destination.mount_point if destination else None
 
 
-def command(destination: Destination) -> str:
-    return f"sudo cloudgrpc export {terminal.shell_quoted(str(destination.folder))}"
+def command(destination: ExportDestination) -> str:
+    return f"sudo cloudgrpc export {terminal.shell_quote(str(destination.folder))}"
 
 
-def with_folder(dotenv: str, destination: Destination | None) -> str:
+def with_folder(dotenv: str, destination: ExportDestination | None) -> str:
     """Return the .env text with the export folder set, or removed if there's no export."""
-    if _folder_in(dotenv) == (str(destination.folder) if destination else None):
+    if _read_folder(dotenv) == (str(destination.folder) if destination else None):
         return dotenv
-    lines = [line for line in dotenv.splitlines() if not line.startswith(f"{VARIABLE}=")]
+    lines = [line for line in dotenv.splitlines() if not line.startswith(f"{FOLDER_VARIABLE}=")]
     if destination:
-        lines.append(env_file.line(VARIABLE, str(destination.folder)))
+        lines.append(env_file.format_assignment(FOLDER_VARIABLE, str(destination.folder)))
     return "".join(f"{line}\n" for line in lines)
 
 
-def find_earlier(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str | None:
+def find_previous(dotenv: str, new_nodes: Sequence[local_nodes.NewNode]) -> str | None:
     """Return the lost server's export folder, if that export is available on this machine."""
-    folder = _folder_in(dotenv)
+    folder = _read_folder(dotenv)
     if not (folder and _has_export(Path(folder))):
         return None
     try:
-        _check(Path(folder), new_nodes)
+        _check_folder(Path(folder), new_nodes)
     except SetupFailed:
         return None
     return folder
 
 
-def remind() -> None:
+def warn_if_disabled() -> None:
     """Warn if the server had a nightly export before it was recovered, but doesn't have one now."""
-    folder = _folder_in(machine.read(HOME / ".env"))
+    folder = _read_folder(machine.read(HOME / ".env"))
     if folder and not installed():
         warning = tr(
             "Warning: the nightly export to {folder} has been off since the recovery. To turn it back on, mount its "
             "disk and run:\n  sudo cloudgrpc setup --export-to {quoted_folder}\n"
             "If you no longer need it, run:  sudo cloudgrpc setup --export-to -",
             folder=render.printable(folder),
-            quoted_folder=render.printable(terminal.shell_quoted(folder)),
+            quoted_folder=render.printable(terminal.shell_quote(folder)),
         )
         print(warning)
 
 
-def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> Destination | None:
+def ask(answer: Callable[[str, str, str], str], new_nodes: Sequence[local_nodes.NewNode]) -> ExportDestination | None:
     """Ask for the export destination, and return it, or None for no export. Raises: SetupFailed."""
-    present = installed()
+    current = installed()
     question = tr("Folder on another disk for a nightly, unencrypted export of all files (- for none)")
-    typed = answer("export_to", question, str(present.folder) if present else "")
+    typed = answer("export_to", question, str(current.folder) if current else "")
     if not typed:
         return None
     folder = Path(typed).resolve()
     # Skip the checks, because the disk that was chosen earlier may be unplugged right now.
-    if present and folder == present.folder:
-        return present
-    _check(folder, new_nodes)
-    return Destination(folder, disks.mount_of(folder).point)
+    if current and folder == current.folder:
+        return current
+    _check_folder(folder, new_nodes)
+    return ExportDestination(folder, disks.find_mount(folder).point)
 
 
-def add_steps(plan: machine.Plan, config: Config, destination: Destination | None, *, is_chosen: bool) -> None:
+def add_steps(
+    plan: machine.SetupPlan, config: Config, destination: ExportDestination | None, *, is_chosen: bool
+) -> None:
     """Add the steps that set up, update or turn off the nightly export.
 
     `is_chosen` means the destination was specified in this run, so the disk currently mounted there is the right one.
@@ -126,30 +128,32 @@ def add_steps(plan: machine.Plan, config: Config, destination: Destination | Non
     _plan_ntfs_driver(plan, config, destination)
     if destination is None:
         if installed():
-            words = tr("turn off the nightly export, but keep the exported files")
-            plan.add(words, _remove)
-            plan.announce(words, tr("The nightly export is now off. Files that were already exported have been kept."))
+            description = tr("turn off the nightly export, but keep the exported files")
+            plan.add(description, _remove)
+            plan.announce(
+                description, tr("The nightly export is now off. Files that were already exported have been kept.")
+            )
         return
     folder, point = destination
     is_new = destination != installed()
     owner = _choose_owner(is_new=is_new)
     owner_ids = (owner.pw_uid, owner.pw_gid)
-    mount = disks.mount_of(folder)
+    mount = disks.find_mount(folder)
     is_mounted = mount.point == point
     if is_new:
-        words = tr("copy all files, unencrypted, to {folder} every night, and notify their owners", folder=folder)
-        plan.add(words, partial(machine.write, RECORD, f"{folder}\n{point}\n".encode()))
-        plan.announce(words, tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
+        description = tr("copy all files, unencrypted, to {folder} every night, and notify their owners", folder=folder)
+        plan.add(description, partial(machine.write, RECORD, f"{folder}\n{point}\n".encode()))
+        plan.announce(description, tr("All files will be copied to {folder} every night at 02:30.", folder=folder))
     if is_chosen and is_mounted:
         _plan_mounting(plan, mount, owner_ids)
     if owner.pw_uid:
         plan.file(OWNER_RECORD, owner.pw_name)
         fstab.plan_owner(plan, point, owner_ids)
-        if is_mounted and mount.kind not in disks.FOREIGN_TYPES:
-            plan_handover(plan, folder, owner)
+        if is_mounted and mount.kind not in disks.NON_LINUX_TYPES:
+            plan_owner_change(plan, folder, owner)
     template = Template(machine.read(machine.FILES / SERVICE))
     plan.file(machine.UNITS / SERVICE, template.substitute(destination._asdict(), uid=owner.pw_uid, gid=owner.pw_gid))
-    plan.unit(TIMER)
+    plan.add_unit(TIMER)
 
 
 def start(config: Config) -> None:
@@ -159,16 +163,16 @@ def start(config: Config) -> None:
     with as_user():
         expected = schedule.read(data_folder)
         if destination is None:
-            (data_folder / schedule.RECORD).unlink(missing_ok=True)
+            (data_folder / schedule.RECORD_FILE).unlink(missing_ok=True)
             return
         if expected is None or expected.folder != str(destination.folder):
             schedule.renew(data_folder, destination.folder)
     machine.start(TIMER, machine.UNITS / TIMER, machine.UNITS / SERVICE)
 
 
-def consequences_of_switch(program: Path, destination: Destination | None) -> list[str]:
+def switch_warnings(program: Path, destination: ExportDestination | None) -> list[str]:
     """Return a line for the upgrade plan if `program` can't export, because its gateway wouldn't warn about it."""
-    if destination is None or machine.attempt(str(program), "export", "--help").returncode == 0:
+    if destination is None or machine.try_run(str(program), "export", "--help").returncode == 0:
         return []
     return [
         tr(
@@ -179,7 +183,7 @@ def consequences_of_switch(program: Path, destination: Destination | None) -> li
     ]
 
 
-def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
+def _check_folder(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
     if not PLAIN_PATH.fullmatch(str(folder)):
         raise SetupFailed(
             reason=tr(
@@ -187,10 +191,10 @@ def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
                 folder=folder,
             )
         )
-    mount = disks.mount_of(folder)
-    stores = filter(None, map(node.disk_of, node.installed()))
+    mount = disks.find_mount(folder)
+    stores = filter(None, map(node.get_disk, node.installed()))
     occupied = [disks.ROOT, HOME, *stores, *(new.disk.folder for new in new_nodes)]
-    if mount.number in {disks.mount_of(path).number for path in occupied} or mount.kind in disks.MEMORY_TYPES:
+    if mount.number in {disks.find_mount(path).number for path in occupied} or mount.kind in disks.MEMORY_TYPES:
         raise SetupFailed(
             reason=tr(
                 "{folder} isn't on a separate disk; mount a disk that isn't used by the system or a node", folder=folder
@@ -200,8 +204,8 @@ def _check(folder: Path, new_nodes: Sequence[local_nodes.NewNode]) -> None:
         raise SetupFailed(reason=tr("can't create or write to the folder {folder}", folder=folder))
 
 
-def _folder_in(dotenv: str) -> str | None:
-    return dotenv_values(stream=io.StringIO(dotenv), interpolate=False).get(VARIABLE)
+def _read_folder(dotenv: str) -> str | None:
+    return dotenv_values(stream=io.StringIO(dotenv), interpolate=False).get(FOLDER_VARIABLE)
 
 
 def _has_export(folder: Path) -> bool:
@@ -218,44 +222,44 @@ def _choose_owner(*, is_new: bool) -> pwd.struct_passwd:
     return pwd.getpwuid(0)
 
 
-def plan_handover(plan: machine.Plan, folder: Path, owner: pwd.struct_passwd) -> None:
+def plan_owner_change(plan: machine.SetupPlan, folder: Path, owner: pwd.struct_passwd) -> None:
     """Plan to give a root-owned folder to `owner`. The export itself sets the owner of everything it creates."""
     try:
-        is_roots = folder.lstat().st_uid == 0
+        is_root_owned = folder.lstat().st_uid == 0
     except OSError:
         return
-    if is_roots:
-        words = tr("make {user} the owner of {folder}", folder=folder, user=owner.pw_name)
-        plan.add(words, partial(_hand_over, folder, owner))
-        plan.announce(words)
+    if is_root_owned:
+        description = tr("make {user} the owner of {folder}", folder=folder, user=owner.pw_name)
+        plan.add(description, partial(_change_owner, folder, owner))
+        plan.announce(description)
 
 
-def _hand_over(folder: Path, owner: pwd.struct_passwd) -> None:
+def _change_owner(folder: Path, owner: pwd.struct_passwd) -> None:
     """Change the owner of exported files only, because the folder may be a whole disk with other backups on it."""
     chown = ("chown", "--from=0", "-h", f"{owner.pw_uid}:{owner.pw_gid}")
     if _has_export(folder):
         accounts = [file for file in folder.glob("*@*.json") if os.path.lexists(file.with_suffix(""))]
         own_folders = (schedule.STATE_FOLDER, schedule.EARLIER_FOLDER, schedule.INCOMPLETE_FOLDER)
         for entry in [*accounts, *(file.with_suffix("") for file in accounts), *map(folder.joinpath, own_folders)]:
-            machine.attempt(*chown, "-RP", str(entry))
+            machine.try_run(*chown, "-RP", str(entry))
     # Change the folder itself last, so that an interrupted run is retried.
-    machine.attempt(*chown, str(folder))
+    machine.try_run(*chown, str(folder))
 
 
-def _plan_ntfs_driver(plan: machine.Plan, config: Config, destination: Destination | None) -> None:
+def _plan_ntfs_driver(plan: machine.SetupPlan, config: Config, destination: ExportDestination | None) -> None:
     """Plan to install the driver that Debian 12 needs to mount NTFS.
 
     Servers that don't sell storage get it in advance, because the admin has to mount the export disk before any of our
     commands can see it.
     """
-    has_ntfs = destination is not None and disks.mount_of(destination.folder).kind in {"ntfs", "ntfs3"}
+    has_ntfs = destination is not None and disks.find_mount(destination.folder).kind in {"ntfs", "ntfs3"}
     if (has_ntfs or not config.site.sells) and not shutil.which("mount.ntfs"):
-        plan.optional_package(
+        plan.add_optional_package(
             NTFS_PACKAGE, tr("add support for Windows disks with the {package} package", package=NTFS_PACKAGE)
         )
 
 
-def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int, int]) -> None:
+def _plan_mounting(plan: machine.SetupPlan, mount: disks.MountedFileSystem, owner_ids: tuple[int, int]) -> None:
     """Plan to let the export mount its disk after a reboot or after being unplugged, or warn that it can't."""
     if not fstab.plan_mount(plan, mount, owner_ids if owner_ids[0] else None):
         print(
@@ -269,7 +273,7 @@ def _plan_mounting(plan: machine.Plan, mount: disks.Mount, owner_ids: tuple[int,
 
 def _remove() -> None:
     for unit in (TIMER, SERVICE):
-        machine.attempt("systemctl", "disable", "--now", unit)
+        machine.try_run("systemctl", "disable", "--now", unit)
         (machine.UNITS / unit).unlink(missing_ok=True)
     (RECORDS / TIMER).unlink(missing_ok=True)
     OWNER_RECORD.unlink(missing_ok=True)

@@ -18,21 +18,21 @@ from typing import TYPE_CHECKING
 from dotenv import dotenv_values
 
 from cloudgrpc.config import GIB, env_file
-from cloudgrpc.core.accounts.shared_quotas import MEASURED, SHARE_OF_FREE, is_measured_capacity
+from cloudgrpc.core.accounts.shared_quotas import FREE_SPACE_FRACTION, MEASURED_VARIABLE, is_measured_capacity
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.doctor.checks_ports import listening_program
 from cloudgrpc.errors import JoinCodeUnreadable, SetupFailed
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.node import joining, own_disk
+from cloudgrpc.servers.node import joining, mount_check
 from cloudgrpc.setup import disks, machine, settings_file
-from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES, USER, as_user, process_options
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, UPGRADES_VARIABLE, USER, as_user, process_options
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.terminal import render, terminal, yes_no
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import numbers
-from cloudgrpc.trust.join_record import IS_LOCAL, LOOPBACK, read_joined
+from cloudgrpc.trust.join_record import IS_LOCAL_ENV_VAR, LOOPBACK, read_join_record
 
 if TYPE_CHECKING:
     import argparse
@@ -43,57 +43,57 @@ if TYPE_CHECKING:
 UNIT = "cloudgrpc-node@.service"
 DATA = HOME / "cloudgrpc-data"
 # The prefix of a node's folder name, which is followed by the node ID.
-STORE = "node_storage_"
+STORE_PREFIX = "node_storage_"
 SYSTEM_FOLDERS = frozenset({"/", "/media", "/mnt", "/opt", "/run", "/srv", "/usr", "/var", "/var/lib"})
 FIRST_PORT = 9001
-DIRECT_OFFSET = 200
-JOIN_S = 90.0
+DIRECT_PORT_OFFSET = 200
+JOIN_TIMEOUT_S = 90.0
 CONNECT_S = 20.0
 
 
 def set_up(args: argparse.Namespace) -> None:
     """Add the node named in a join code, and update every node on this machine.
 
-    `known` maps each node ID to its service's environment variables. The folder and capacity flags apply to the joining
-    node, or to the only node. If a join code was given, only that node's failure to start is an error. Raises:
+    `node_envs` maps each node ID to its service's environment variables. The folder and capacity flags apply to the
+    joining node, or to the only node. If a join code was given, only that node's failure to start is an error. Raises:
     SetupFailed, JoinCodeUnreadable.
     """
-    known = installed()
-    code = _code(args, len(known))
+    node_envs = installed()
+    code = _read_join_code(args, len(node_envs))
     settings = SettingsFile(machine.read(settings_file.PATH), machine.read(HOME / ".env"))
-    settings.put_typed(args.set)
+    settings.put_assignments(args.set)
     gateways = settings.load().node.gateways
-    node_id = next(iter(known), "")
+    node_id = next(iter(node_envs), "")
     if code:
-        node_id = _check_code(join_code.decoded(code), gateways)
+        node_id = _check_code(join_code.decode(code), gateways)
 
-    plan = machine.Plan()
-    plan.program()
-    if code or len(known) == 1:
-        known[node_id] = known.get(node_id) or first_values(known)
-        _plan_chosen_disk(plan, args, node_id, known[node_id])
+    plan = machine.SetupPlan()
+    plan.add_program()
+    if code or len(node_envs) == 1:
+        node_envs[node_id] = node_envs.get(node_id) or initial_env(node_envs)
+        _plan_chosen_disk(plan, args, node_id, node_envs[node_id])
     elif args.folder or args.capacity is not None:
         raise SetupFailed(
-            reason=tr("this machine has more than one node; provide a join code, or edit {path}", path=_options("ID"))
+            reason=tr("this machine has more than one node; provide a join code, or edit {path}", path=_env_path("ID"))
         )
-    for name in known.keys() - ({node_id} if code or len(known) == 1 else set()):
-        plan_disk(plan, name, disk_of(name))
-    upgrades = _upgrades(args, {values.get(UPGRADES, "") for values in known.values()})
-    for name, values in known.items():
-        plan_options(plan, name, values | {UPGRADES: upgrades})
+    for name in node_envs.keys() - ({node_id} if code or len(node_envs) == 1 else set()):
+        plan_disk(plan, name, get_disk(name))
+    upgrades = _choose_upgrades(args, {values.get(UPGRADES_VARIABLE, "") for values in node_envs.values()})
+    for name, values in node_envs.items():
+        plan_env_file(plan, name, values | {UPGRADES_VARIABLE: upgrades})
     plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
-    plan.unit(UNIT)
+    plan.add_unit(UNIT)
     later = [tr("join the cluster as {node}", node=node_id)] if code else []
     plan.summary += [*settings.change_summary(), *later]
     if not plan.confirm(args, later, is_brief=True):
         return
-    machine.note_begun("setup node")
+    machine.mark_started("setup node")
     plan.apply()
     if code:
-        join(node_id, known[node_id], code)
+        join(node_id, node_envs[node_id], code)
     # A node that its owner has disabled stays disabled, unless all the nodes are disabled.
-    names = [name for name in known if is_enabled(name) or (code and name == node_id)] or known
-    faults = _start_all(settings.load(), {name: known[name] for name in names})
+    names = [name for name in node_envs if is_enabled(name) or (code and name == node_id)] or node_envs
+    errors = _start_all(settings.load(), {name: node_envs[name] for name in names})
     if upgrades == "yes":
         print(
             tr(
@@ -101,20 +101,20 @@ def set_up(args: argparse.Namespace) -> None:
                 "setup node --upgrades no"
             )
         )
-    if faults and (not code or node_id in faults):
-        raise SetupFailed(reason="; ".join(faults.values()))
-    machine.note_finished("setup node")
+    if errors and (not code or node_id in errors):
+        raise SetupFailed(reason="; ".join(errors.values()))
+    machine.mark_finished("setup node")
 
 
 def _start_all(config: Config, nodes: dict[str, dict[str, str]]) -> dict[str, str]:
     """Start the nodes, given their environment variables, and return any errors by node ID."""
-    faults = {}
+    errors = {}
     for node_id, values in nodes.items():
-        if fault := start(node_id, int(values["PORT"])):
-            faults[node_id] = fault
+        if error := start(node_id, int(values["PORT"])):
+            errors[node_id] = error
         else:
             _report_started(config, node_id, values)
-    return faults
+    return errors
 
 
 def installed() -> dict[str, dict[str, str]]:
@@ -125,25 +125,25 @@ def installed() -> dict[str, dict[str, str]]:
     }
 
 
-def plan_options(plan: machine.Plan, node_id: str, values: dict[str, str]) -> None:
-    lines = [env_file.line(key, value) for key, value in values.items()]
-    plan.file(_options(node_id), "".join(f"{line}\n" for line in lines), details=lines)
+def plan_env_file(plan: machine.SetupPlan, node_id: str, values: dict[str, str]) -> None:
+    lines = [env_file.format_assignment(key, value) for key, value in values.items()]
+    plan.file(_env_path(node_id), "".join(f"{line}\n" for line in lines), details=lines)
 
 
 def is_enabled(node_id: str) -> bool:
-    return machine.is_enabled(_service(node_id))
+    return machine.is_enabled(_service_name(node_id))
 
 
 def has_run(node_id: str) -> bool:
     """Return whether `setup` has ever started a node's service."""
-    return (RECORDS / _service(node_id)).exists()
+    return (RECORDS / _service_name(node_id)).exists()
 
 
 def has_joined(node_id: str) -> bool:
     return (DATA / "certs" / f"{node_id}.crt").exists()
 
 
-def _code(args: argparse.Namespace, nodes: int) -> str:
+def _read_join_code(args: argparse.Namespace, nodes: int) -> str:
     if args.join or not nodes:
         # Turn empty input into a space, so that it's reported as an invalid code.
         return joining.read_code(args.join or "-") or " "
@@ -161,34 +161,34 @@ def _check_code(code: JoinCode, gateways: str) -> str:
         raise JoinCodeUnreadable(reason=tr("it doesn't contain a node ID"))
     if code.cluster_place and not gateways:
         host, port = code.cluster_place
-        if fault := _fault_of_port(host, port):
+        if error := _probe_port(host, port):
             raise SetupFailed(
                 reason=tr(
                     "this machine can't reach {host} on port {port} ({reason}). Make sure every firewall and proxy in "
                     "between allows this port, not just 443. Your join code is still valid",
                     port=port,
                     host=host,
-                    reason=fault,
+                    reason=error,
                 )
             )
     return code.node_id
 
 
-def _plan_chosen_disk(plan: machine.Plan, args: argparse.Namespace, node_id: str, values: dict[str, str]) -> None:
+def _plan_chosen_disk(plan: machine.SetupPlan, args: argparse.Namespace, node_id: str, values: dict[str, str]) -> None:
     """Plan to use the disk the admin chooses, and set its capacity in `values`, the service's environment."""
-    disk = _disk(args, DATA / f"{STORE}{node_id}", disk_of(node_id))
+    disk = _choose_disk(args, DATA / f"{STORE_PREFIX}{node_id}", get_disk(node_id))
     plan_disk(plan, node_id, disk)
-    earlier = values.get("CAPACITY_GB", "")
-    chosen = _capacity(args, earlier, disk.parent if disk else HOME.parent)
+    previous = values.get("CAPACITY_GB", "")
+    chosen = _choose_capacity(args, previous, disk.parent if disk else HOME.parent)
     if is_measured_capacity(values):
-        is_kept = args.capacity is None and float(chosen) == float(earlier)
-        values[MEASURED] = chosen if is_kept else ""
+        is_kept = args.capacity is None and float(chosen) == float(previous)
+        values[MEASURED_VARIABLE] = chosen if is_kept else ""
     values["CAPACITY_GB"] = chosen
-    if chosen != earlier:
+    if chosen != previous:
         plan.announce(tr("store up to {size} GB in {folder}", size=chosen, folder=disk.parent if disk else HOME))
 
 
-def plan_disk(plan: machine.Plan, node_id: str, disk: Path | None) -> None:
+def plan_disk(plan: machine.SetupPlan, node_id: str, disk: Path | None) -> None:
     """Plan to store a node's chunks in the folder `disk`.
 
     The node's folder in the data folder becomes a symlink to the disk, and a drop-in file lets the service write there.
@@ -196,11 +196,11 @@ def plan_disk(plan: machine.Plan, node_id: str, disk: Path | None) -> None:
     """
     if disk is None:
         return
-    store = DATA / f"{STORE}{node_id}"
+    store = DATA / f"{STORE_PREFIX}{node_id}"
     # A replacement disk doesn't have the folder, so recreate it, but never under an empty mount point.
     if not (store.is_symlink() and os.path.isdir(disk)) and not missing_mount(disk.parent):  # noqa: PTH112 - never raises
-        plan.add(tr("store chunks in {disk}", disk=disk), partial(_link, store, disk))
-    plan.file(_drop_in(node_id), drop_in_text(disk))
+        plan.add(tr("store chunks in {disk}", disk=disk), partial(_link_store, store, disk))
+    plan.file(_drop_in_path(node_id), drop_in_text(disk))
 
 
 def drop_in_text(disk: Path) -> str:
@@ -212,7 +212,7 @@ def drop_in_text(disk: Path) -> str:
 
     A disk that's mounted while systemd is building the sandbox would be read-only inside it. To prevent this, the
     possible mount points, which exist before the disk is mounted, are also made writable. They're on a separate line
-    because `disk_of` reads the first one.
+    because `get_disk` reads the first one.
     """
     mounts = " ".join(disks.mount_unit(folder) for folder in disk.parents[:-1])
     points = [disk.parent, *(folder for folder in disk.parent.parents if str(folder) not in SYSTEM_FOLDERS)]
@@ -220,39 +220,39 @@ def drop_in_text(disk: Path) -> str:
     return f"[Unit]\nWants={mounts}\n\n[Service]\nReadWritePaths=-{disk}\nReadWritePaths={writable}\n"
 
 
-def disk_of(node_id: str) -> Path | None:
+def get_disk(node_id: str) -> Path | None:
     """Return a node's folder on its own disk, or None if it uses the data folder."""
     # The service user can change the symlink, so root only trusts the drop-in file, which it owns.
-    found = re.search(r"(?m)^ReadWritePaths=-?(.+)", machine.read(_drop_in(node_id)))
-    return Path(found[1]) if found else None
+    match = re.search(r"(?m)^ReadWritePaths=-?(.+)", machine.read(_drop_in_path(node_id)))
+    return Path(match[1]) if match else None
 
 
-def add_units(plan: machine.Plan) -> None:
+def add_units(plan: machine.SetupPlan) -> None:
     """Plan to write this release's version of the node unit and its drop-in files."""
-    plan.unit(UNIT)
+    plan.add_unit(UNIT)
     for path, text in drop_ins().items():
         plan.file(path, text)
 
 
 def drop_ins() -> dict[Path, str]:
     """Return this release's drop-in text for each node that has its own disk, by file path."""
-    return {_drop_in(node_id): drop_in_text(disk) for node_id in installed() if (disk := disk_of(node_id))}
+    return {_drop_in_path(node_id): drop_in_text(disk) for node_id in installed() if (disk := get_disk(node_id))}
 
 
 def missing_mount(folder: Path) -> Path | None:
     """Return the mount point above `folder` where /etc/fstab or a node expects a disk that isn't mounted."""
     with as_user():
-        awaited = own_disk.unmounted(DATA)
+        awaited = mount_check.find_unmounted(DATA)
     return disks.missing_mount(folder) or next((point for point in awaited if folder.is_relative_to(point)), None)
 
 
-def _upgrades(args: argparse.Namespace, earlier: set[str]) -> str:
+def _choose_upgrades(args: argparse.Namespace, previous: set[str]) -> str:
     """Return whether the owner allows upgrades ("yes" or "no").
 
     The choice applies to the whole machine, because all its nodes run as the same user.
     """
-    if args.upgrades or earlier - {""}:
-        return args.upgrades or ("no" if "no" in earlier else "yes")
+    if args.upgrades or previous - {""}:
+        return args.upgrades or ("no" if "no" in previous else "yes")
     is_asking = not args.yes and terminal.can_ask()
     question = tr("Allow the server to upgrade this node?")
     answer = terminal.ask(f"{question} {yes_no.choices(default=True)} ") if is_asking else ""
@@ -269,9 +269,9 @@ def start(node_id: str, port: int) -> str:
         return tr(
             '{node} hasn\'t joined the cluster yet; run setup again with "--join -" and enter a join code', node=node_id
         )
-    service = _service(node_id)
-    disk = disk_of(node_id)
-    inputs = (settings_file.PATH, _options(node_id), _drop_in(node_id), machine.UNITS / UNIT)
+    service = _service_name(node_id)
+    disk = get_disk(node_id)
+    inputs = (settings_file.PATH, _env_path(node_id), _drop_in_path(node_id), machine.UNITS / UNIT)
     machine.start(service, *inputs, must_restart=disk is not None and _is_unlocked(disk))
     point = missing_mount(disk.parent) if disk else None
     if point:
@@ -280,7 +280,7 @@ def start(node_id: str, port: int) -> str:
             node=node_id,
             mount_point=point,
         )
-    if not machine.wait_for_service(service, partial(listening_program, port), JOIN_S):
+    if not machine.wait_for_service(service, partial(listening_program, port), JOIN_TIMEOUT_S):
         return tr(
             "{node} failed to start as a service; for details, run: sudo journalctl -u {service}",
             node=node_id,
@@ -302,7 +302,7 @@ def _is_unlocked(disk: Path) -> bool:
     return True
 
 
-def _announce(node_id: str) -> None:
+def _print_running(node_id: str) -> None:
     print(
         tr(
             "\n{node} is running and will start automatically after a reboot. You don't need to open any ports.",
@@ -317,12 +317,12 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
     An unreachable gateway isn't an error, because the node keeps retrying.
     """
     with as_user():
-        joined = read_joined(DATA / "certs")
-    places = rpc.places(config.node.gateways) if config.node.gateways else []
-    if joined and not places:
-        places = [(LOOPBACK if IS_LOCAL in values else joined.cluster_host, joined.cluster_port)]
-    if not all(_fault_of_port(host, port) for host, port in places):
-        _announce(node_id)
+        joined = read_join_record(DATA / "certs")
+    addresses = rpc.places(config.node.gateways) if config.node.gateways else []
+    if joined and not addresses:
+        addresses = [(LOOPBACK if IS_LOCAL_ENV_VAR in values else joined.cluster_host, joined.cluster_port)]
+    if not all(_probe_port(host, port) for host, port in addresses):
+        _print_running(node_id)
         return
     print(
         tr(
@@ -334,7 +334,7 @@ def _report_started(config: Config, node_id: str, values: dict[str, str]) -> Non
     )
 
 
-def _fault_of_port(host: str, port: int) -> str:
+def _probe_port(host: str, port: int) -> str:
     """Return the reason this machine can't connect to a port, or "" if it can."""
     try:
         socket.create_connection((host.strip("[]"), port), CONNECT_S).close()
@@ -343,42 +343,46 @@ def _fault_of_port(host: str, port: int) -> str:
     return ""
 
 
-def _service(node_id: str) -> str:
+def _service_name(node_id: str) -> str:
     return UNIT.replace("@", f"@{node_id}")
 
 
-def _options(node_id: str) -> Path:
+def _env_path(node_id: str) -> Path:
     return RECORDS.parent / f"{node_id}.env"
 
 
-def _drop_in(node_id: str) -> Path:
-    return machine.UNITS / f"{_service(node_id)}.d/disk.conf"
+def _drop_in_path(node_id: str) -> Path:
+    return machine.UNITS / f"{_service_name(node_id)}.d/disk.conf"
 
 
-def first_values(known: dict[str, dict[str, str]]) -> dict[str, str]:
-    taken = {values.get("PORT") for values in known.values()}
-    port = next(port for port in range(FIRST_PORT, FIRST_PORT + len(known) + 1) if str(port) not in taken)
-    return {"PORT": str(port), "OPTIONS": "--host 0.0.0.0", "CLOUDGRPC_NODE_DIRECT_PORT": str(port + DIRECT_OFFSET)}
+def initial_env(node_envs: dict[str, dict[str, str]]) -> dict[str, str]:
+    taken = {values.get("PORT") for values in node_envs.values()}
+    port = next(port for port in range(FIRST_PORT, FIRST_PORT + len(node_envs) + 1) if str(port) not in taken)
+    return {
+        "PORT": str(port),
+        "OPTIONS": "--host 0.0.0.0",
+        "CLOUDGRPC_NODE_DIRECT_PORT": str(port + DIRECT_PORT_OFFSET),
+    }
 
 
-def _disk(args: argparse.Namespace, store: Path, earlier: Path | None) -> Path | None:
+def _choose_disk(args: argparse.Namespace, store: Path, previous: Path | None) -> Path | None:
     """Return the node's folder on the disk that the admin chooses, or None to use the data folder.
 
-    `store` is the node's folder in the data folder, and `earlier` is its disk from a previous `setup`. A node that
+    `store` is the node's folder in the data folder, and `previous` is its disk from a previous `setup`. A node that
     already has a storage location can't change it, because its chunks would be left behind. Raises: SetupFailed.
     """
     folder = args.folder
-    if folder is None and not (args.yes or earlier or store.exists()) and terminal.can_ask():
+    if folder is None and not (args.yes or previous or store.exists()) and terminal.can_ask():
         folder = terminal.ask(tr("Disk folder to store chunks in, such as /mnt/disk [system disk]: "))
     if not folder:
-        return earlier
+        return previous
     parent = Path(folder).resolve()
     check_folder(parent)
     disk = parent / store.name
-    if disk != (earlier or store.resolve()) and (earlier or store.exists()):
+    if disk != (previous or store.resolve()) and (previous or store.exists()):
         raise SetupFailed(
             reason=tr(
-                "this node stores its chunks in {folder}; drain it before you change its disk", folder=earlier or store
+                "this node stores its chunks in {folder}; drain it before you change its disk", folder=previous or store
             )
         )
     return disk
@@ -396,10 +400,10 @@ def check_folder(folder: Path) -> None:
         )
     # The service user doesn't exist before the first `setup`.
     user = USER if RECORDS.is_dir() else "nobody"
-    is_closed = machine.attempt(
+    is_denied = machine.try_run(
         "test", "-x", str(folder), user=user, group=getpwnam(user).pw_gid, extra_groups=[]
     ).returncode
-    if is_closed or any(folder.is_relative_to(hidden) for hidden in machine.HIDDEN):
+    if is_denied or any(folder.is_relative_to(hidden) for hidden in machine.HIDDEN_FOLDERS):
         raise SetupFailed(
             reason=tr(
                 "system services can't access {folder}; use /etc/fstab to mount the disk under /mnt or /srv",
@@ -408,17 +412,17 @@ def check_folder(folder: Path) -> None:
         )
 
 
-def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
+def _choose_capacity(args: argparse.Namespace, previous: str, folder: Path) -> str:
     """Return the node's capacity in GB, as a string, from the flag, the admin's answer or the default.
 
-    The default is `earlier`, the value from the previous `setup`, or else 90% of the free space at `folder`. Raises:
+    The default is `previous`, the value from the previous `setup`, or else 90% of the free space at `folder`. Raises:
     SetupFailed.
     """
-    default = earlier or f"{max(1, int(shutil.disk_usage(folder).free * SHARE_OF_FREE / GIB))}"
+    default = previous or f"{max(1, int(shutil.disk_usage(folder).free * FREE_SPACE_FRACTION / GIB))}"
     answer = str(args.capacity) if args.capacity is not None else ""
     if not (answer or args.yes) and terminal.can_ask():
         answer = terminal.ask(tr("Maximum storage to use, in GB [{default}]: ", default=default)).replace(",", ".")
-        if doubt := numbers.doubt(answer):
+        if doubt := numbers.ambiguity_reason(answer):
             raise SetupFailed(reason=doubt)
     answer = answer or default
     if not answer.replace(".", "", 1).isdecimal() or not float(answer):
@@ -426,7 +430,7 @@ def _capacity(args: argparse.Namespace, earlier: str, folder: Path) -> str:
     return f"{float(answer):.10g}"
 
 
-def _link(store: Path, disk: Path) -> None:
+def _link_store(store: Path, disk: Path) -> None:
     for folder in (DATA, disk):
         folder.mkdir(mode=0o700, exist_ok=True)
         os.lchown(folder, *getpwnam(USER)[2:4])
@@ -443,17 +447,17 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
     can see a process's arguments. With `is_quiet`, the node's output is only shown on failure. Raises: SetupFailed.
     """
     command = [str(PROGRAM), "node", node_id, values["PORT"], values["CAPACITY_GB"], *values["OPTIONS"].split()]
-    machine.attempt("systemctl", "stop", service := _service(node_id))
+    machine.try_run("systemctl", "stop", service := _service_name(node_id))
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    held_back = []
+    buffered_lines = []
     with subprocess.Popen([*command, "--join", "-"], text=True, **(pipes | process_options())) as node:  # noqa: S603
-        timer = threading.Timer(JOIN_S, node.terminate)
+        timer = threading.Timer(JOIN_TIMEOUT_S, node.terminate)
         timer.start()
         try:
             print("".join(code.split()), file=node.stdin, flush=True)
             for line in node.stdout or ():
                 if is_quiet:
-                    held_back.append(line)
+                    buffered_lines.append(line)
                 else:
                     print(render.printable(line.rstrip()), flush=True)
                 if "joined the gateway" in line:
@@ -461,9 +465,9 @@ def join(node_id: str, values: dict[str, str], code: str, *, is_quiet: bool = Fa
         finally:
             timer.cancel()
             node.terminate()
-    for line in held_back:
+    for line in buffered_lines:
         print(render.printable(line.rstrip()))
     # If the node has run before, it still has its certificate, so start it again.
     if has_run(node_id):
-        machine.attempt("systemctl", "start", service)
+        machine.try_run("systemctl", "start", service)
     raise SetupFailed(reason=tr("the node couldn't join the cluster; see the output above for details"))

@@ -20,11 +20,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc.core.nodes import upgrades as rules
-from cloudgrpc.core.nodes.offer import SCRIPT
-from cloudgrpc.core.nodes.upgrades import Order, Report
+from cloudgrpc.core.nodes.offered_release import SCRIPT
+from cloudgrpc.core.nodes.upgrades import UpgradeInstruction, UpgradeReport
 from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.setup.releases import NAME, Releases
-from cloudgrpc.setup.service_user import HOME, PROGRAM, UPGRADES
+from cloudgrpc.setup.service_user import HOME, PROGRAM, UPGRADES_VARIABLE
 
 if TYPE_CHECKING:
     import argparse
@@ -36,14 +36,14 @@ log = logging.getLogger(__name__)
 # These environment variables are passed from one release to another, so their names must never change.
 #
 # Set for the kept release, so that it doesn't execute itself again.
-KEPT = "NODE_KEPT"
+KEPT_VARIABLE = "NODE_KEPT"
 # The folder of the release being tested. Only set for that release.
-TRIAL = "NODE_TRIAL"
+TEST_RUN_VARIABLE = "NODE_TRIAL"
 # The reason the last test run failed, for the previous release to report.
-FAILURE = "NODE_FAILURE"
+FAILURE_VARIABLE = "NODE_FAILURE"
 
 # The total space needed for the download, its unpacked copy and the installed release.
-NEEDED_MB = 600
+REQUIRED_FREE_MB = 600
 MAX_REASON_CHARS = 200
 
 
@@ -55,40 +55,40 @@ def run(config: Config, args: argparse.Namespace) -> None:
     run, the installed program starts again and executes whichever release is now kept.
     """
     # Code sent by the server must never run as root.
-    is_allowed = os.environ[UPGRADES] == "yes" and os.geteuid() != 0
-    is_kept_release = bool(os.environ.pop(KEPT, ""))
-    trial_folder = os.environ.pop(TRIAL, "")
-    failure = os.environ.pop(FAILURE, "")
+    is_allowed = os.environ[UPGRADES_VARIABLE] == "yes" and os.geteuid() != 0
+    is_kept_release = bool(os.environ.pop(KEPT_VARIABLE, ""))
+    test_folder = os.environ.pop(TEST_RUN_VARIABLE, "")
+    failure = os.environ.pop(FAILURE_VARIABLE, "")
 
     # The folder is named after the installed program's mtime, so when root installs another program, there's no kept
     # release.
     releases = Releases(HOME / "upgrades" / args.node_id / str(PROGRAM.stat().st_mtime_ns))
-    if is_allowed and not is_kept_release and not trial_folder:
-        _hand_over_to_kept(releases, failure)
+    if is_allowed and not is_kept_release and not test_folder:
+        _exec_kept_release(releases, failure)
 
     # This import is slow, and isn't needed if the process executes another release.
     from cloudgrpc.servers.node import role
 
-    stage = _first_stage(is_allowed=is_allowed, is_on_trial=bool(trial_folder), has_failed=bool(failure))
-    upgrader = NodeUpgrader(releases, Report(stage=stage, reason=failure), Path(trial_folder))
+    stage = _initial_stage(is_allowed=is_allowed, is_on_trial=bool(test_folder), has_failed=bool(failure))
+    upgrader = NodeUpgrader(releases, UpgradeReport(stage=stage, reason=failure), Path(test_folder))
     role.run(config, args, upgrader)
 
     if upgrader.may_switch:
-        ending = _try(upgrader.folder, rules.TRIAL_SILENCES * config.cluster.offline_after_s)
+        exit_message = _test_release(upgrader.folder, rules.TEST_TIMEOUT_FACTOR * config.cluster.offline_after_s)
         was_kept = releases.linked() == upgrader.folder
-        _become(PROGRAM, {FAILURE: "" if was_kept else ending})
+        _exec_program(PROGRAM, {FAILURE_VARIABLE: "" if was_kept else exit_message})
 
 
-def _hand_over_to_kept(releases: Releases, failure: str) -> None:
+def _exec_kept_release(releases: Releases, failure: str) -> None:
     """Replace this process with the kept release. Return if there isn't one or it can't be started."""
     kept = releases.linked()
     if kept is not None:
         # This can fail if, for example, that release's Python is no longer installed.
         with suppress(OSError):
-            _become(kept / NAME, {KEPT: "yes", FAILURE: failure})
+            _exec_program(kept / NAME, {KEPT_VARIABLE: "yes", FAILURE_VARIABLE: failure})
 
 
-def _first_stage(*, is_allowed: bool, is_on_trial: bool, has_failed: bool) -> str:
+def _initial_stage(*, is_allowed: bool, is_on_trial: bool, has_failed: bool) -> str:
     if is_on_trial:
         return rules.TRYING
     if has_failed:
@@ -102,18 +102,18 @@ class NodeUpgrader:
     `folder` is the folder of the release that's ready or being tested.
     """
 
-    def __init__(self, releases: Releases, report: Report, folder: Path) -> None:
+    def __init__(self, releases: Releases, report: UpgradeReport, folder: Path) -> None:
         self.report = report
         self.folder = folder
         self.may_switch = False
         self._releases = releases
         self._downloads = releases.root.with_name("downloads")
-        self._order = Order(step="", version="", command="")
+        self._order = UpgradeInstruction(step="", version="", command="")
         self._heard = asyncio.Event()
         self._fetched_version = ""
         self._is_tidy = False
 
-    def hear(self, order: Order) -> None:
+    def hear(self, order: UpgradeInstruction) -> None:
         self._order = order
         self._heard.set()
 
@@ -124,19 +124,19 @@ class NodeUpgrader:
             await self._heard.wait()
             self._heard.clear()
             if self.report.stage == rules.TRYING:
-                must_stop = self._follow_on_trial(self._order)
+                must_stop = self._follow_during_test(self._order)
             elif self._order.step:
                 must_stop = await self._follow(self._order)
             else:
-                await self._rest()
+                await self._reset()
 
-    def _follow_on_trial(self, order: Order) -> bool:
+    def _follow_during_test(self, order: UpgradeInstruction) -> bool:
         """Return whether the test run is over. It continues as long as the gateway repeats its order to switch."""
         if order.step == rules.KEEP:
             self._releases.switch(self.folder)
         return order.step != rules.SWITCH
 
-    async def _follow(self, order: Order) -> bool:
+    async def _follow(self, order: UpgradeInstruction) -> bool:
         """Download the ordered version if necessary, and return whether the node should stop to test it.
 
         This only sets `may_switch`; the test run starts after the node has stopped. Nothing happens if the node's
@@ -146,23 +146,23 @@ class NodeUpgrader:
         stage = self.report.stage
         if stage in {rules.ALLOWED, rules.READY} and order.version != self._fetched_version:
             # Heartbeats continue during the download, and mustn't report the node as ready.
-            self.report = Report(stage=rules.ALLOWED)
+            self.report = UpgradeReport(stage=rules.ALLOWED)
             self._fetched_version = order.version
             self.report = await self._fetch(order.command)
         elif stage == rules.READY and order.step == rules.SWITCH:
             self.may_switch = True
         return self.may_switch
 
-    async def _rest(self) -> None:
+    async def _reset(self) -> None:
         """Reset the upgrade state when the gateway has no orders. By now, it has recorded any failure."""
         is_refused = self.report.stage == rules.REFUSED
-        self.report = Report(stage=rules.REFUSED if is_refused else rules.ALLOWED)
+        self.report = UpgradeReport(stage=rules.REFUSED if is_refused else rules.ALLOWED)
         self._fetched_version = ""
         if not self._is_tidy:
-            await asyncio.to_thread(self._tidy)
+            await asyncio.to_thread(self._clean_up)
             self._is_tidy = True
 
-    async def _fetch(self, command: str) -> Report:
+    async def _fetch(self, command: str) -> UpgradeReport:
         """Download and install a release without running it, and return a report of the result.
 
         `command` is the shell command from the gateway that downloads the install script and verifies its checksum. A
@@ -170,22 +170,22 @@ class NodeUpgrader:
         """
         try:
             self._downloads.mkdir(parents=True, exist_ok=True)
-            if shutil.disk_usage(self._downloads).free < NEEDED_MB * 1_000_000:
-                return _failed(f"{NEEDED_MB} MB of free space is required in {HOME}")
+            if shutil.disk_usage(self._downloads).free < REQUIRED_FREE_MB * 1_000_000:
+                return _failure_report(f"{REQUIRED_FREE_MB} MB of free space is required in {HOME}")
             # The script verifies its download and points the symlink "release" at it.
             script = f"{command} && exec sh {SCRIPT} --fetch"
             shell = await asyncio.create_subprocess_shell(script, cwd=self._downloads, stderr=subprocess.PIPE)
             _, errors = await shell.communicate()
             if shell.returncode:
-                return _failed(_last_line(errors))
+                return _failure_report(_last_line(errors))
             self.folder = await asyncio.to_thread(self._releases.add, (self._downloads / "release").resolve())
         except SetupFailed as error:
-            return _failed(str(error.facts["reason"]))
+            return _failure_report(str(error.facts["reason"]))
         except (OSError, CloudError) as error:
-            return _failed(str(error))
-        return Report(stage=rules.READY)
+            return _failure_report(str(error))
+        return UpgradeReport(stage=rules.READY)
 
-    def _tidy(self) -> None:
+    def _clean_up(self) -> None:
         """Delete downloads, releases that weren't kept, and releases from before root installed this program."""
         for folder in self._releases.root.parent.glob("*"):
             if folder != self._releases.root:
@@ -194,32 +194,32 @@ class NodeUpgrader:
             self._releases.prune()
 
 
-def _try(folder: Path, patience_s: float) -> str:
-    """Run the release in `folder` as this node in a child process, until it exits or `patience_s` elapses.
+def _test_release(folder: Path, timeout_s: float) -> str:
+    """Run the release in `folder` as this node in a child process, until it exits or `timeout_s` elapses.
 
     The returned message always describes a failure. The child also exits after a successful test run, so the caller
     only reports the message if the child didn't make itself the kept release.
     """
     command = [str(folder / NAME), *sys.argv[1:], "--exit-with-parent"]
     # The child exits when its standard input closes. The pipe's write end stays open as long as this program runs.
-    lifeline, _ = os.pipe()
+    stdin_pipe, _ = os.pipe()
     try:
-        done = subprocess.run(  # noqa: S603 - the holder has allowed upgrades from the server
+        result = subprocess.run(  # noqa: S603 - the holder has allowed upgrades from the server
             command,
-            env=_environment({TRIAL: str(folder)}),
-            stdin=lifeline,
+            env=_environment({TEST_RUN_VARIABLE: str(folder)}),
+            stdin=stdin_pipe,
             stderr=subprocess.PIPE,
-            timeout=patience_s,
+            timeout=timeout_s,
             check=False,
         )
     except subprocess.TimeoutExpired as error:
-        return f"the new release didn't reach the gateway within {patience_s:.0f} s: {_last_line(error.stderr or b'')}"
+        return f"the new release didn't reach the gateway within {timeout_s:.0f} s: {_last_line(error.stderr or b'')}"
     except OSError as error:
         return f"the new release failed to start: {error.strerror}"
-    return f"the new release exited with code {done.returncode}: {_last_line(done.stderr)}"
+    return f"the new release exited with code {result.returncode}: {_last_line(result.stderr)}"
 
 
-def _become(program: Path, variables: dict[str, str]) -> NoReturn:
+def _exec_program(program: Path, variables: dict[str, str]) -> NoReturn:
     """Replace this process with another program, passing the same arguments."""
     sys.stdout.flush()
     os.execve(program, [str(program), *sys.argv[1:]], _environment(variables))  # noqa: S606
@@ -230,9 +230,9 @@ def _environment(variables: dict[str, str]) -> dict[str, str]:
     return {**os.environ, **variables, "PYINSTALLER_RESET_ENVIRONMENT": "1"}
 
 
-def _failed(reason: str) -> Report:
+def _failure_report(reason: str) -> UpgradeReport:
     log.warning("upgrade failed: %s", reason)
-    return Report(stage=rules.FAILED, reason=reason)
+    return UpgradeReport(stage=rules.FAILED, reason=reason)
 
 
 def _last_line(output: bytes) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 # This drop-in makes systemd restart Caddy after a crash.
 RESTART_FILE = Path("/etc/systemd/system/caddy.service.d/cloudgrpc.conf")
-RESTART = "[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nRestart=always\nRestartSec=5\n"
+RESTART_DROP_IN = "[Unit]\nStartLimitIntervalSec=0\n\n[Service]\nRestart=always\nRestartSec=5\n"
 
 # Each option's opening words, mapped to the rest of its text. Options already in the Caddyfile are left unchanged.
 OPTIONS = {

@@ -8,13 +8,13 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.admin.commands import node_backups, restored_access
-from cloudgrpc.core.monitoring.concerns import BackupForged, DatabaseEmpty
+from cloudgrpc.core.monitoring.admin_warnings import BackupForged, DatabaseEmpty
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.network import rpc
 from cloudgrpc.setup import machine
 from cloudgrpc.setup.service_user import HOME
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import say, tr
+from cloudgrpc.terminal.language import tr, translate
 from cloudgrpc.trust import secrets_backup
 
 if TYPE_CHECKING:
@@ -23,11 +23,11 @@ if TYPE_CHECKING:
 # The IDs that `setup` gives to nodes on the server's own disks.
 LOCAL_NODE_ID = re.compile(r"local\d+")
 
-NODES_S = 180
-COMPARING_S = 3600
+NODES_TIMEOUT_S = 180
+COMPARE_TIMEOUT_S = 3600
 
 # If the old server is still responding, a node may stay connected to it for this long.
-ARRIVAL_S = rpc.CONNECTION_S + NODES_S
+CONNECT_TIMEOUT_S = rpc.CONNECTION_S + NODES_TIMEOUT_S
 
 
 class MissingNodes:
@@ -42,7 +42,7 @@ class MissingNodes:
         self.is_asking = is_asking
         self._local_ids = set(local_ids)
 
-    def may_arrive(self, node_ids: Iterable[str]) -> bool:
+    def can_connect(self, node_ids: Iterable[str]) -> bool:
         """Return whether any of these nodes is worth waiting for. A local node can only run on this machine."""
         awaited_ids = set(node_ids) - self.lost_ids
         return any(node_id in self._local_ids or not LOCAL_NODE_ID.fullmatch(node_id) for node_id in awaited_ids)
@@ -69,42 +69,44 @@ class MissingNodes:
 
 def status() -> dict[str, Any]:
     """Return the status of this machine's gateway, or {} if it does not answer."""
-    return dict(_admin("--status"))
+    return dict(_run_admin("--status"))
 
 
 def restore_secrets(kit: dict[str, bytes]) -> None:
     """Restore the secrets from a recovery kit, unless the machine has different ones. Raises: SetupFailed."""
-    secrets = {name: content for name, content in kit.items() if name not in secrets_backup.SETTINGS}
+    secrets = {name: content for name, content in kit.items() if name not in secrets_backup.SETTINGS_FILES}
     # Copy the kit to a location that the service user can read.
     copy = HOME / "restored.kit"
-    machine.write(copy, secrets_backup.archive_of(secrets), is_private=True)
+    machine.write(copy, secrets_backup.build_archive(secrets), is_private=True)
     try:
-        machine.own("secrets", "restore", str(copy))
+        machine.run_cli("secrets", "restore", str(copy))
     finally:
         copy.unlink()
 
 
-def restore_drive(moved: str | None, missing: MissingNodes) -> None:
+def restore_server(move_backup: str | None, missing: MissingNodes) -> None:
     """Restore the latest backup, or the final backup of a move, and make the server writable.
 
     Steps that are already done are skipped. The backups are stored on the nodes, so the nodes have to connect first.
-    `moved` is the name of the final backup that `cloudgrpc move` made on the old server, or None if the server was
-    lost. Raises: SetupFailed.
+    `move_backup` is the name of the final backup that `cloudgrpc move` made on the old server, or None if the server
+    was lost. Raises: SetupFailed.
 
-    `machine.own` and `_admin` run `cloudgrpc` commands as the service user.
+    `machine.run_cli` and `_run_admin` run `cloudgrpc` commands as the service user.
     """
-    if not machine.wait_for(tr("Waiting for the nodes…"), lambda: _admin("--nodes"), ARRIVAL_S):
+    if not machine.wait_for(tr("Waiting for the nodes…"), lambda: _run_admin("--nodes"), CONNECT_TIMEOUT_S):
         raise SetupFailed(
             reason=tr(
                 "no nodes connected; check that the domain points to this server and that the port for nodes is open"
             )
         )
     is_empty = DatabaseEmpty.code in status()["warning_codes"]
-    if is_empty and moved:
-        machine.wait_for(tr("Waiting for a node that has the final backup…"), lambda: _made_at(moved), ARRIVAL_S)
-        machine.own("admin", "move", "--from", moved, "--yes")
+    if is_empty and move_backup:
+        machine.wait_for(
+            tr("Waiting for a node that has the final backup…"), lambda: _backup_time(move_backup), CONNECT_TIMEOUT_S
+        )
+        machine.run_cli("admin", "move", "--from", move_backup, "--yes")
     elif is_empty:
-        _restore_newest(missing)
+        _restore_latest(missing)
     if (mode := status()["mode"]) == "moving":
         print(
             tr(
@@ -113,19 +115,19 @@ def restore_drive(moved: str | None, missing: MissingNodes) -> None:
             )
         )
     elif mode == "restored":
-        _open(moved, missing)
+        _allow_writes(move_backup, missing)
 
 
-def _restore_newest(missing: MissingNodes) -> None:
+def _restore_latest(missing: MissingNodes) -> None:
     waiting = tr("Waiting for all nodes, because any of them could have the latest backup…")
-    machine.wait_for(waiting, partial(_is_newest_known, missing), NODES_S)
-    listing = _admin("backups")
+    machine.wait_for(waiting, partial(_is_latest_known, missing), NODES_TIMEOUT_S)
+    listing = _run_admin("backups")
     backups = listing.get("backups", ())
     for backup in backups:
         if backup["gap_until"]:
-            print(node_backups.gap_line(backup["made_at"], backup["gap_until"]))
+            print(node_backups.format_gap(backup["made_at"], backup["gap_until"]))
     for node_id in listing.get("nodes_suspect", ()):
-        print(say(BackupForged(node_id=node_id)))
+        print(translate(BackupForged(node_id=node_id)))
     if backups and not missing.are_lost(listing["nodes_missing"], backups[0]["made_at"]):
         raise SetupFailed(
             reason=tr(
@@ -135,36 +137,38 @@ def _restore_newest(missing: MissingNodes) -> None:
             )
         )
     lost_flags = [f"--lost={node_id}" for node_id in sorted(missing.lost_ids)]
-    with machine.showing(tr("Restoring the latest backup…")):
-        headline, *details = machine.own("admin", "backups", "--restore", "newest", "--yes", *lost_flags).split("\n")
-    revocations = [line for line in details if line.startswith(restored_access.REVOKED)]
+    with machine.show_status(tr("Restoring the latest backup…")):
+        headline, *details = machine.run_cli("admin", "backups", "--restore", "newest", "--yes", *lost_flags).split(
+            "\n"
+        )
+    revocations = [line for line in details if line.startswith(restored_access.REVOCATIONS_LABEL)]
     print(headline, *revocations, sep="\n", flush=True)
 
 
-def _open(moved: str | None, missing: MissingNodes) -> None:
+def _allow_writes(move_backup: str | None, missing: MissingNodes) -> None:
     """Make the restored, read-only server writable once its nodes have been compared with the backup.
 
-    `moved` is the name of the backup for a planned move, or None if the server was lost. `later_chunks` counts the
-    chunks of files stored after the backup. Allowing writes loses those files, so an admin has to confirm it; otherwise
-    the server stays read-only. Raises: SetupFailed.
+    `move_backup` is the name of the backup for a planned move, or None if the server was lost. `later_chunks` counts
+    the chunks of files stored after the backup. Allowing writes loses those files, so an admin has to confirm it;
+    otherwise the server stays read-only. Raises: SetupFailed.
     """
     # A restore marks every node as offline, and the comparison only waits for online nodes.
     machine.wait_for(
         tr("Waiting for the nodes to reconnect…"),
-        lambda: status()["can_write"] if moved else not missing.may_arrive(_offline()),
-        NODES_S,
+        lambda: status()["can_write"] if move_backup else not missing.can_connect(_offline_node_ids()),
+        NODES_TIMEOUT_S,
     )
-    machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARING_S)
-    found = _admin("reconcile")
-    if moved and _made_at(moved) != found.get("backup_made_at"):
+    machine.wait_for(tr("Comparing the nodes with the backup…"), _is_compared, COMPARE_TIMEOUT_S)
+    report = _run_admin("reconcile")
+    if move_backup and _backup_time(move_backup) != report.get("backup_made_at"):
         raise SetupFailed(
             reason=tr(
                 "this server was restored from a backup other than {backup}; start again on an empty server",
-                backup=moved,
+                backup=move_backup,
             )
         )
-    made_at = render.local_time(found.get("backup_made_at") or "")
-    if is_losing := not moved and found.get("later_chunks"):
+    made_at = render.local_time(report.get("backup_made_at") or "")
+    if would_lose_files := not move_backup and report.get("later_chunks"):
         print(
             tr(
                 "Some files were stored after the backup made on {time}. If you allow changes on this server, those "
@@ -177,15 +181,15 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
             "start the recovery again on an empty server."
         )
         print(advice, flush=True)
-    may_open = not is_losing or (
+    may_open = not would_lose_files or (
         missing.is_asking and terminal.confirm_change(tr("Is the old server permanently lost?"))
     )
     # Nothing is missing after a move, so there's no need to wait for any node or payment.
-    force = ["--force"] if moved or (may_open and _waits_only_for_lost_nodes(found, missing)) else []
+    force = ["--force"] if move_backup or (may_open and _is_blocked_by_lost_nodes(report, missing)) else []
     if may_open and machine.wait_for(
-        tr("Waiting for the server to accept changes…"), lambda: _admin("reconcile", "--open", "--yes", *force), 30
+        tr("Waiting for the server to accept changes…"), lambda: _run_admin("reconcile", "--open", "--yes", *force), 30
     ):
-        if moved:
+        if move_backup:
             print(tr("The move to this server is complete."))
         else:
             print(
@@ -195,7 +199,7 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
                     time=made_at,
                 )
             )
-        if _admin("--payments", "--attention").get("payments"):
+        if _run_admin("--payments", "--attention").get("payments"):
             print(
                 tr("Some payments need your decision. To review them, run: sudo cloudgrpc admin --payments --attention")
             )
@@ -208,38 +212,40 @@ def _open(moved: str | None, missing: MissingNodes) -> None:
         )
 
 
-def _waits_only_for_lost_nodes(found: dict[str, Any], missing: MissingNodes) -> bool:
-    """Return whether only lost nodes are keeping the server read-only. `found` is `admin reconcile` output."""
-    unchecked_ids = found.get("nodes_waiting")
-    if not unchecked_ids or not missing.are_lost(set(unchecked_ids) & _offline(), found["backup_made_at"]):
+def _is_blocked_by_lost_nodes(report: dict[str, Any], missing: MissingNodes) -> bool:
+    """Return whether only lost nodes are keeping the server read-only. `report` is `admin reconcile` output."""
+    unchecked_ids = report.get("nodes_waiting")
+    if not unchecked_ids or not missing.are_lost(set(unchecked_ids) & _offline_node_ids(), report["backup_made_at"]):
         return False
 
     def is_rest_checked() -> bool:
         # --force would also skip reconciling the payments.
-        progress = _admin("reconcile")
+        progress = _run_admin("reconcile")
         return (
             bool(progress) and not progress["payments_unchecked"] and {*progress["nodes_waiting"]} <= missing.lost_ids
         )
 
-    return machine.wait_for(tr("Waiting for the server to accept changes…"), is_rest_checked, NODES_S)
+    return machine.wait_for(tr("Waiting for the server to accept changes…"), is_rest_checked, NODES_TIMEOUT_S)
 
 
-def _made_at(name: str) -> str:
-    return next((one["made_at"] for one in _admin("backups").get("backups", ()) if one["name"] == name), "")
+def _backup_time(name: str) -> str:
+    return next(
+        (backup["made_at"] for backup in _run_admin("backups").get("backups", ()) if backup["name"] == name), ""
+    )
 
 
-def _is_newest_known(missing: MissingNodes) -> bool:
-    listing = _admin("backups")
-    return bool(listing and listing["backups"] and not missing.may_arrive(listing["nodes_missing"]))
+def _is_latest_known(missing: MissingNodes) -> bool:
+    listing = _run_admin("backups")
+    return bool(listing and listing["backups"] and not missing.can_connect(listing["nodes_missing"]))
 
 
 def _is_compared() -> bool:
-    return set(_admin("reconcile").get("nodes_waiting", ())) <= _offline()
+    return set(_run_admin("reconcile").get("nodes_waiting", ())) <= _offline_node_ids()
 
 
-def _offline() -> set[str]:
-    return {node["node_id"] for node in _admin("--nodes") if node["status"] == "offline"}
+def _offline_node_ids() -> set[str]:
+    return {node["node_id"] for node in _run_admin("--nodes") if node["status"] == "offline"}
 
 
-def _admin(*words: str) -> Any:
-    return json.loads(machine.ask_own("admin", *words, "--json") or "{}")
+def _run_admin(*words: str) -> Any:
+    return json.loads(machine.try_run_cli("admin", *words, "--json") or "{}")

@@ -20,13 +20,13 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
     country = countries.find(answer("country", tr("Country you sell in (name or code)"), site.country))
     if country is None:
         raise SetupFailed(reason=tr("--country must be a country name or code, such as Kenya or KE"))
-    proposal = site if country.code == site.country else country
+    defaults = site if country.code == site.country else country
 
-    currency = answer("currency", tr("Currency for your prices"), proposal.currency).upper()
+    currency = answer("currency", tr("Currency for your prices"), defaults.currency).upper()
     if not countries.is_currency(currency):
         raise SetupFailed(reason=tr("--currency must be a currency code, such as KES"))
-    time_zone = answer("time_zone", tr("Time zone, such as Africa/Douala"), proposal.time_zone)
-    if time_zone and not locales.is_zone(time_zone):
+    time_zone = answer("time_zone", tr("Time zone, such as Africa/Douala"), defaults.time_zone)
+    if time_zone and not locales.is_known_zone(time_zone):
         raise SetupFailed(reason=tr("--time-zone must be a time zone name, such as Africa/Nairobi"))
 
     if currency != site.currency:
@@ -42,10 +42,10 @@ def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
     settings.put("site", **{key: value for key, value in chosen.items() if value != getattr(site, key)})
 
 
-def take_system_zone(settings: SettingsFile) -> None:
+def use_system_time_zone(settings: SettingsFile) -> None:
     """Default to this machine's time zone when `setup` doesn't ask for a country."""
     time_zone = os.path.realpath("/etc/localtime").partition("/zoneinfo/")[2]
-    if time_zone and locales.is_zone(time_zone):
+    if time_zone and locales.is_known_zone(time_zone):
         settings.put_missing("site", time_zone=time_zone)
 
 

@@ -27,10 +27,10 @@ if TYPE_CHECKING:
 
 # The names of a release's executable and of its folder of downloads for remote nodes.
 NAME = "cloudgrpc"
-OFFERED = "offered"
+DOWNLOADS_FOLDER = "offered"
 
 # The file in a wheel that lists the tested versions of its dependencies, with their hashes.
-LOCK = "cloudgrpc/setup/files/packages.txt"
+LOCK_FILE = "cloudgrpc/setup/files/packages.txt"
 
 # Ask the system's Python, because 32-bit Raspberry Pi OS often runs on a kernel that reports 64 bits.
 REQUIRE_64_BITS = "import sys; sys.maxsize > 2**32 or sys.exit('it needs a 64-bit system, and this one has 32 bits')"
@@ -55,7 +55,7 @@ class Releases:
         store = self.root / "releases"
         if source.is_relative_to(store):
             return store / source.relative_to(store).parts[0]
-        return store / _digest_of(source)
+        return store / _compute_digest(source)
 
     def add(self, source: Path) -> Path:
         """Install a .tar.gz, an unpacked folder, a wheel or an executable without running it. Return its folder."""
@@ -93,7 +93,7 @@ class Releases:
             shutil.rmtree(folder)
 
 
-def _digest_of(source: Path) -> str:
+def _compute_digest(source: Path) -> str:
     """Return a short digest of a file, or of all the files in a folder, to use as the release's folder name.
 
     Releases look up each other's folders, so every release must compute the same digest.
@@ -116,7 +116,7 @@ def _install_wheel(wheel: Path, folder: Path) -> None:
     """Install a wheel and its pinned dependencies into a new virtual environment in `folder`."""
     # Without -I, root would import modules from the current folder.
     _run("python3", "-I", "-c", REQUIRE_64_BITS)
-    lock = _lock_of(wheel)
+    lock = _read_lock_file(wheel)
     _run("python3", "-I", "-m", "venv", folder / "venv")
     # With --only-binary, pip reports a package that has no wheel for this machine, instead of starting a compiler.
     install = (folder / "venv/bin/python", "-I", "-m", "pip", "install", "--quiet", "--only-binary=:all:")
@@ -131,11 +131,11 @@ def _install_wheel(wheel: Path, folder: Path) -> None:
     _link(folder / NAME, folder / "venv/bin" / NAME)
 
 
-def _lock_of(wheel: Path) -> bytes | None:
+def _read_lock_file(wheel: Path) -> bytes | None:
     """Return the wheel's pinned dependencies, or None for releases before 0.5.0, which don't list them."""
     try:
         with zipfile.ZipFile(wheel) as archive:
-            return archive.read(LOCK) if LOCK in archive.namelist() else None
+            return archive.read(LOCK_FILE) if LOCK_FILE in archive.namelist() else None
     except zipfile.BadZipFile as error:
         raise SetupFailed(reason=tr("{file} isn't a CloudGrpc release", file=wheel)) from error
 
@@ -170,7 +170,7 @@ def _link(path: Path, target: Path) -> None:
 
 
 def _run(*words: str | Path) -> None:
-    done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
-    if done.returncode:
-        last_words = done.stderr.strip()[-500:].rstrip(".")
-        raise SetupFailed(reason=tr("couldn't install the release: {reason}", reason=last_words))
+    result = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)  # noqa: S603
+    if result.returncode:
+        stderr_tail = result.stderr.strip()[-500:].rstrip(".")
+        raise SetupFailed(reason=tr("couldn't install the release: {reason}", reason=stderr_tail))

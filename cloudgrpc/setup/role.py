@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.setup import drive, handover, machine, node, takeover, uninstall, upgrade
+from cloudgrpc.setup import handover, machine, node, server_setup, takeover, uninstall, upgrade
 from cloudgrpc.terminal import language, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.text.reasons import system_reason
@@ -14,8 +14,10 @@ from cloudgrpc.text.reasons import system_reason
 if TYPE_CHECKING:
     import argparse
 
-OF_BOTH = frozenset({"role", "module", "parser", "further", "invocation", "part", "yes", "dry_run", "set", "language"})
-OF_NODES = frozenset({"join", "folder", "capacity", "upgrades"})
+COMMON_FLAGS = frozenset(
+    {"role", "module", "parser", "further", "invocation", "part", "yes", "dry_run", "set", "language"}
+)
+NODE_FLAGS = frozenset({"join", "folder", "capacity", "upgrades"})
 
 
 def run(_load: object, args: argparse.Namespace) -> int | None:
@@ -25,8 +27,8 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
     terminal, --yes or --dry-run is required.
     """
     for flag, value in vars(args).items() if args.role == "setup" else ():
-        if value is not None and flag not in OF_BOTH and (flag in OF_NODES) != bool(args.part):
-            command = "setup node" if flag in OF_NODES else "setup"
+        if value is not None and flag not in COMMON_FLAGS and (flag in NODE_FLAGS) != bool(args.part):
+            command = "setup node" if flag in NODE_FLAGS else "setup"
             option = "--" + flag.replace("_", "-")
             raise UsageWrong(
                 reason=tr("{option} can only be used with: cloudgrpc {command}", option=option, command=command)
@@ -46,5 +48,5 @@ def run(_load: object, args: argparse.Namespace) -> int | None:
 
 def _set_up(args: argparse.Namespace) -> None:
     takeover.check()
-    if handover.before_setup(args):
-        (node if args.part else drive).set_up(args)
+    if handover.upgrade_before_setup(args):
+        (node if args.part else server_setup).set_up(args)

@@ -26,15 +26,15 @@ PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
 RECORDS = Path("/etc/cloudgrpc/setup")
 
 # A variable in a node service's environment, set to "yes" or "no".
-UPGRADES = "NODE_UPGRADES"
+UPGRADES_VARIABLE = "NODE_UPGRADES"
 
-OPERATORS_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
+ADMIN_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
 HOME_VARIABLES = ("HOME", "XDG_STATE_HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME")
 
 # Subcommands that use files specified by the admin, which may only be accessible to root (on a USB disk, for example).
-KEEPING_ROOT = frozenset({("secrets", "backup"), ("secrets", "restore"), ("secrets", "code"), ("admin", "import")})
+ROOT_SUBCOMMANDS = frozenset({("secrets", "backup"), ("secrets", "restore"), ("secrets", "code"), ("admin", "import")})
 
-PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
+INHERITED_VARIABLES = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 
 
 def process_options() -> dict[str, Any]:
@@ -57,7 +57,7 @@ def as_user() -> Iterator[None]:
         yield
         return
     language.preload()
-    own_folders = {name: os.environ.pop(name) for name in HOME_VARIABLES if name in os.environ}
+    saved_variables = {name: os.environ.pop(name) for name in HOME_VARIABLES if name in os.environ}
     os.environ["HOME"] = str(HOME)
     os.setegid(HOME.stat().st_gid)
     os.seteuid(HOME.stat().st_uid)
@@ -68,7 +68,7 @@ def as_user() -> Iterator[None]:
         os.seteuid(0)
         os.setegid(0)
         del os.environ["HOME"]
-        os.environ.update(own_folders)
+        os.environ.update(saved_variables)
 
 
 @contextmanager
@@ -78,15 +78,15 @@ def _importing_as_root() -> Iterator[None]:
     `setup` usually runs from the admin's home folder, which the service user can't enter. Any call might import a
     module from there, even if it's just a codec or part of `cryptography`.
     """
-    plain_import = builtins.__import__
+    original_import = builtins.__import__
 
     def import_as_root(*arguments: Any, **options: Any) -> Any:
         if sys.platform == "win32":
-            return plain_import(*arguments, **options)
+            return original_import(*arguments, **options)
         user_id = os.geteuid()
         os.seteuid(0)
         try:
-            return plain_import(*arguments, **options)
+            return original_import(*arguments, **options)
         finally:
             os.seteuid(user_id)
 
@@ -94,10 +94,10 @@ def _importing_as_root() -> Iterator[None]:
     try:
         yield
     finally:
-        builtins.__import__ = plain_import
+        builtins.__import__ = original_import
 
 
-def means_installed_drive(args: argparse.Namespace) -> bool:
+def is_for_installed_server(args: argparse.Namespace) -> bool:
     """Return whether root ran a command on a machine managed by `setup`, without specifying another server."""
     if sys.platform == "win32":
         return False
@@ -109,20 +109,20 @@ def _is_for_this_machine(args: argparse.Namespace) -> bool:
     return not is_elsewhere and os.access(RECORDS, os.F_OK) and os.access(PROGRAM, os.F_OK)
 
 
-def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
+def rerun_as_user(args: argparse.Namespace, argv: Sequence[str]) -> None:
     """Rerun the command as the service user, if root ran it on a machine managed by `setup`.
 
     This lets `sudo cloudgrpc admin` find the server's settings and secrets without leaving root-owned files behind. On
     success, this never returns. It does nothing if the command specifies its own settings, data folder or gateway.
-    Commands in `KEEPING_ROOT` continue as root instead, with an `args.invocation` that switches the user.
+    Commands in `ROOT_SUBCOMMANDS` continue as root instead, with an `args.invocation` that switches the user.
     """
     if sys.platform == "win32":
         return
     if _is_for_this_machine(args) and not os.access(HOME, os.R_OK):
-        _advise_sudo()
-    if not means_installed_drive(args):
+        _suggest_sudo()
+    if not is_for_installed_server(args):
         return
-    if (args.role, *vars(args).get("words", ())[:1]) in KEEPING_ROOT:
+    if (args.role, *vars(args).get("words", ())[:1]) in ROOT_SUBCOMMANDS:
         args.invocation = _enter_home()
         return
     import pwd
@@ -152,7 +152,7 @@ def _enter_home() -> Invocation:
     return invocation
 
 
-def _advise_sudo() -> None:
+def _suggest_sudo() -> None:
     """Tell an unprivileged user that they need sudo to access the server on this machine."""
     advice = tr("To access the server on this machine, run the command with sudo.")
     print(advice, file=sys.stderr, flush=True)
@@ -162,6 +162,6 @@ def _environment() -> dict[str, str]:
     return {
         "HOME": str(HOME),
         "SWITCHED_TO": USER,
-        **language.for_child(),
-        **{name: os.environ[name] for name in PASSED_ON if name in os.environ},
+        **language.child_environment(),
+        **{name: os.environ[name] for name in INHERITED_VARIABLES if name in os.environ},
     }

@@ -17,14 +17,14 @@ from cloudgrpc import config
 from cloudgrpc.about import settings as defaults
 from cloudgrpc.errors import SettingsWrong, UsageWrong
 from cloudgrpc.setup.service_user import HOME, as_user
-from cloudgrpc.terminal.language import say, tr, trn
+from cloudgrpc.terminal.language import tr, translate, trn
 from cloudgrpc.text import numbers
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 PATH = HOME / "config.toml"
-HIDDEN = {*config.SECRET_KEYS, ("alerts", "webhook_url"), ("alerts", "ping_url")}
+REDACTED_KEYS = {*config.SECRET_KEYS, ("alerts", "webhook_url"), ("alerts", "ping_url")}
 MAX_LISTED_CHANGES = 5
 
 
@@ -38,26 +38,26 @@ class SettingsFile:
         self.text = text or defaults.FILE.read_text(encoding="utf-8")
         self.dotenv = dotenv
         self._saved_text = self.text
-        self._before = _values(self.text)
+        self._before = _parse_values(self.text)
 
     def saved(self) -> SettingsFile:
         """Return the settings as they were before any change."""
         return SettingsFile(self._saved_text, self.dotenv)
 
     def has(self, section: str, key: str) -> bool:
-        return (section, key) in _values(self.text)
+        return (section, key) in _parse_values(self.text)
 
     def put(self, section: str, **values: object) -> None:
         """Set keys of a section in the text, keeping all comments and other lines. Raises: SettingsWrong."""
         for key, value in values.items():
-            before = _values(self.text)
-            wanted = before | {(section, key): value}
-            if wanted == before:
+            before = _parse_values(self.text)
+            expected = before | {(section, key): value}
+            if expected == before:
                 continue
             # Only accept an edit if the parser that the services use sees exactly this one change.
             with suppress(SettingsWrong, TOMLKitError, TypeError):
                 text = _with_value(self.text, section, key, value)
-                if _values(text) == wanted:
+                if _parse_values(text) == expected:
                     self.text = text
                     continue
             raise SettingsWrong(
@@ -72,7 +72,7 @@ class SettingsFile:
     def put_missing(self, section: str, **values: object) -> None:
         self.put(section, **{key: value for key, value in values.items() if not self.has(section, key)})
 
-    def put_typed(self, assignments: Iterable[str]) -> None:
+    def put_assignments(self, assignments: Iterable[str]) -> None:
         """Apply the --set assignments. Numbers, booleans and lists are JSON. Raises: UsageWrong, SettingsWrong.
 
         Each assignment has the form SECTION.KEY=VALUE. The type of the setting's default determines whether the value
@@ -100,14 +100,15 @@ class SettingsFile:
             try:
                 return config.load(None, {}, None, folder, tolerated)
             except SettingsWrong as error:
-                raise SettingsWrong.told(say(error).replace(name, str(HOME))) from None
+                raise SettingsWrong.told(translate(error).replace(name, str(HOME))) from None
 
     def changes(self) -> list[str]:
         """Return a line for each changed setting, without secrets."""
         hidden = tr("(hidden)")
         return [
-            f"[{key[0]}] {key[1]} = {hidden if value and key in HIDDEN else json.dumps(value, ensure_ascii=False)}"
-            for key, value in _values(self.text).items()
+            f"[{key[0]}] {key[1]} = "
+            f"{hidden if value and key in REDACTED_KEYS else json.dumps(value, ensure_ascii=False)}"
+            for key, value in _parse_values(self.text).items()
             if self._before.get(key) != value
         ]
 
@@ -125,7 +126,7 @@ def installed() -> config.Config:
         return config.load(None, {}, None, HOME)
 
 
-def _values(text: str) -> dict[config.Key, object]:
+def _parse_values(text: str) -> dict[config.Key, object]:
     try:
         tables = tomllib.loads(text)
     except ValueError as error:
@@ -136,34 +137,34 @@ def _values(text: str) -> dict[config.Key, object]:
 
 
 def _with_value(text: str, section: str, key: str, value: object) -> str:
-    document = tomlkit.parse(_with_default_enabled(text, section, key))
+    document = tomlkit.parse(_uncomment_default(text, section, key))
     if section not in document:
         document[section] = tomlkit.table()
-    document.get(section, {})[key] = _item(value)
+    document.get(section, {})[key] = _to_toml_item(value)
     return document.as_string()
 
 
-def _with_default_enabled(text: str, section: str, key: str) -> str:
+def _uncomment_default(text: str, section: str, key: str) -> str:
     """Uncomment the default of an unset key, so that its value ends up below its explanation."""
-    if (section, key) in _values(text):
+    if (section, key) in _parse_values(text):
         return text
     # Several sections may have a key of this name.
-    for mark in re.finditer(rf"(?m)^# (?={key} = )", text):
-        enabled = text[: mark.start()] + text[mark.end() :]
+    for match in re.finditer(rf"(?m)^# (?={key} = )", text):
+        uncommented = text[: match.start()] + text[match.end() :]
         with suppress(SettingsWrong):
-            if (section, key) in _values(enabled):
-                return enabled
+            if (section, key) in _parse_values(uncommented):
+                return uncommented
     return text
 
 
-def _item(value: object) -> object:
+def _to_toml_item(value: object) -> object:
     """Convert a value for tomlkit. A list of tables, such as the tiers, is written one table per line."""
     if isinstance(value, list):
         array = tomlkit.array()
-        array.extend(map(_item, value))
-        return array.multiline(any(isinstance(one, dict) for one in value))
+        array.extend(map(_to_toml_item, value))
+        return array.multiline(any(isinstance(element, dict) for element in value))
     if isinstance(value, dict):
         table = tomlkit.inline_table()
-        table.update({key: _item(one) for key, one in value.items()})
+        table.update({key: _to_toml_item(element) for key, element in value.items()})
         return table
     return value

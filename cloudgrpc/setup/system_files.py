@@ -29,14 +29,14 @@ def check(path: Path, candidate: Path) -> None:
 
     Only new errors count, so that a mistake in the admin's own lines doesn't block `setup`.
     """
-    find_faults = _parser_for(path)
-    faults = find_faults(candidate) if find_faults else []
-    if find_faults and faults and path.exists():
-        known_faults = find_faults(path)
-        faults = [fault for fault in faults if fault not in known_faults]
-    if faults:
+    find_errors = _parser_for(path)
+    errors = find_errors(candidate) if find_errors else []
+    if find_errors and errors and path.exists():
+        known_errors = find_errors(path)
+        errors = [fault for fault in errors if fault not in known_errors]
+    if errors:
         raise SetupFailed(
-            reason=tr("{path} wasn't changed because the new version is invalid: {fault}", path=path, fault=faults[0])
+            reason=tr("{path} wasn't changed because the new version is invalid: {fault}", path=path, fault=errors[0])
         )
 
 
@@ -44,13 +44,13 @@ def _parser_for(path: Path) -> Callable[[Path], list[str]] | None:
     if path == FSTAB:
         return find_invalid_lines
     if path.is_relative_to(UNITS) and shutil.which("systemd-analyze"):
-        return lambda file: find_unit_faults(path.relative_to(UNITS), file)
+        return lambda file: find_unit_errors(path.relative_to(UNITS), file)
     if path.parent == CADDY and shutil.which("caddy"):
-        return find_caddy_faults
+        return find_caddy_errors
     return None
 
 
-def find_unit_faults(name: Path, file: Path) -> list[str]:
+def find_unit_errors(name: Path, file: Path) -> list[str]:
     """Return the settings that systemd would ignore or reject in a unit or drop-in file.
 
     `name` is the file's path relative to `UNITS`. The exit code is no help: it's 0 for an ignored line, and 1 if a
@@ -66,12 +66,12 @@ def find_unit_faults(name: Path, file: Path) -> list[str]:
     return re.findall(rf"(?im)^{re.escape(str(copy))}:\d+: (.*(?:ignoring|fatal|invalid|unbalanced).*)", report)
 
 
-def find_caddy_faults(file: Path) -> list[str]:
+def find_caddy_errors(file: Path) -> list[str]:
     # `caddy validate` would also create the log files and the certificate store, as root.
-    done = _run("caddy", "adapt", "--adapter", "caddyfile", "--config", str(file))
-    if not done.returncode:
+    result = _run("caddy", "adapt", "--adapter", "caddyfile", "--config", str(file))
+    if not result.returncode:
         return []
-    last_line = done.stderr.strip().rpartition("\n")[2]
+    last_line = result.stderr.strip().rpartition("\n")[2]
     # Remove the file name and line number, so that the same error is still recognised after lines are added.
     return [re.sub(rf"{re.escape(str(file))}(:\d+)?", "Caddyfile", last_line)]
 

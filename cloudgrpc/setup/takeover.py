@@ -19,10 +19,10 @@ NGINX_SITE = Path("/etc/nginx/conf.d/drive.conf")
 
 def check() -> None:
     """Reject an installation that `setup` couldn't stop or back up. Raises: SetupFailed."""
-    has_drive = (HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()
+    has_installation = (HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()
     is_managed_by_setup = RECORDS.is_dir()
-    has_services = machine.is_enabled(gateways.FIRST) or bool(machine.nodes())
-    if has_drive and not is_managed_by_setup and not has_services:
+    has_services = machine.is_enabled(gateways.FIRST_UNIT) or bool(machine.node_ports())
+    if has_installation and not is_managed_by_setup and not has_services:
         raise SetupFailed(
             reason=tr(
                 "the installation in {folder} was set up manually; first enable its systemd units from "
@@ -37,17 +37,17 @@ def has_nginx() -> bool:
     return NGINX_SITE.exists() and listening_program(443).startswith("nginx ")
 
 
-def replace_nginx(plan: machine.Plan) -> bool:
+def replace_nginx(plan: machine.SetupPlan) -> bool:
     """Plan to stop nginx if it's serving CloudGrpc, and return whether it is."""
     if not has_nginx():
         return False
-    words = tr("stop nginx and ALL of its sites, and serve CloudGrpc with Caddy instead")
-    plan.add(words, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
-    plan.announce(words)
+    description = tr("stop nginx and ALL of its sites, and serve CloudGrpc with Caddy instead")
+    plan.add(description, partial(machine.run, "systemctl", "disable", "--now", "nginx.service"))
+    plan.announce(description)
     return True
 
 
-def return_to_nginx() -> None:
+def restore_nginx() -> None:
     """Switch back to nginx, so that the server stays reachable when Caddy fails to get a certificate."""
     machine.run("systemctl", "disable", "--now", "caddy.service")
     machine.run("systemctl", "enable", "--now", "nginx.service")

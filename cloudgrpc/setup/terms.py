@@ -9,9 +9,9 @@ from cloudgrpc.terminal.language import tr
 def ask(answer: Callable[[str, str, str], str], settings: SettingsFile) -> None:
     """Ask each question, defaulting to the current setting. `answer(flag, question, default)` supplies the value."""
     for key, question in _questions().items():
-        earlier = getattr(settings.load([]).site, key)
-        value = answer(key, question, earlier)
-        if value != earlier:
+        current = getattr(settings.load([]).site, key)
+        value = answer(key, question, current)
+        if value != current:
             settings.put("site", **{key: value})
         # No terms are published without the server countries, so the other details aren't needed.
         if key == "server_countries" and not value:

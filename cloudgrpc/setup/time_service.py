@@ -17,12 +17,12 @@ if TYPE_CHECKING:
 PACKAGE = "systemd-timesyncd"
 
 
-def add_step(plan: machine.Plan, config: Config) -> None:
+def add_step(plan: machine.SetupPlan, config: Config) -> None:
     """Plan to install a time service, unless the machine already has one or the admin has masked ours."""
     if config.site.sells:
         return
     packages = machine.run("dpkg-query", "--show", "--showformat=${db:Status-Status} ${Provides}\\n").splitlines()
-    has_one = any(line.startswith("installed ") and "time-daemon" in line for line in packages)
-    if not has_one and not machine.is_masked(f"{PACKAGE}.service"):
-        words = tr("keep the clock accurate with the {package} package", package=PACKAGE)
-        plan.optional_package(PACKAGE, words)
+    has_time_daemon = any(line.startswith("installed ") and "time-daemon" in line for line in packages)
+    if not has_time_daemon and not machine.is_masked(f"{PACKAGE}.service"):
+        description = tr("keep the clock accurate with the {package} package", package=PACKAGE)
+        plan.add_optional_package(PACKAGE, description)

@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import drive, gateways, machine, switching
+from cloudgrpc.setup import gateways, machine, release_switch, server_setup
 from cloudgrpc.setup.proxy import RESTART_FILE
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS
 from cloudgrpc.terminal.language import tr
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def run(args: argparse.Namespace) -> None:
-    if switching.GUARD.exists():
+    if release_switch.GUARD_UNIT.exists():
         raise SetupFailed(reason=tr("an upgrade is in progress; wait for it to finish"))
     if gateways.has_run():
         print(
@@ -30,7 +30,7 @@ def run(args: argparse.Namespace) -> None:
                 "To keep them as regular files, first run: sudo cloudgrpc export FOLDER"
             )
         )
-    plan = _plan()
+    plan = _build_plan()
     if not plan.confirm(args):
         return
     plan.apply()
@@ -52,44 +52,44 @@ def run(args: argparse.Namespace) -> None:
     )
 
 
-def _plan() -> machine.Plan:
+def _build_plan() -> machine.SetupPlan:
     """Plan to stop the services, remove the Caddy site, and delete the units and program, in that order."""
-    plan = machine.Plan()
+    plan = machine.SetupPlan()
     units = sorted(path for path in machine.UNITS.glob("cloudgrpc-*") if path.is_file())
-    for service in _services(units):
+    for service in _services_to_stop(units):
         plan.add(
-            tr("stop {service}", service=service), partial(machine.attempt, "systemctl", "disable", "--now", service)
+            tr("stop {service}", service=service), partial(machine.try_run, "systemctl", "disable", "--now", service)
         )
-    if drive.SITE.exists():
-        plan.add(tr("remove {path} from Caddy", path=drive.SITE), _remove_site)
+    if server_setup.SITE.exists():
+        plan.add(tr("remove {path} from Caddy", path=server_setup.SITE), _remove_site)
     for path in [*units, *_program_paths()]:
         plan.add(tr("delete {path}", path=path), partial(_delete, path))
     return plan
 
 
-def _services(units: list[Path]) -> list[str]:
+def _services_to_stop(units: list[Path]) -> list[str]:
     """Return the services to stop: plain units, and instances of templates such as cloudgrpc-node@.service."""
     plain = {unit.name for unit in units if "@." not in unit.name}
-    instances = {service for service in [*gateways.services(), *machine.nodes()] if "@" in service}
+    instances = {service for service in [*gateways.services(), *machine.node_ports()] if "@" in service}
     return sorted(plain | instances)
 
 
 def _program_paths() -> list[Path]:
     """Return the symlinks to the program, followed by the releases they point to."""
     root = machine.RELEASES.root
-    links = [machine.ON_PATH, PROGRAM, root / "current", root / "previous"]
+    links = [machine.PATH_SYMLINK, PROGRAM, root / "current", root / "previous"]
     existing_links = [path for path in links if path.exists()]
     return [*existing_links, *root.glob("release*")]
 
 
 def _remove_site() -> None:
     """Stop Caddy from serving CloudGrpc. The site file is renamed and kept for a later `setup`."""
-    without_site = machine.read(drive.CADDYFILE).replace(f"\nimport {drive.SITE}\n", "")
-    machine.write(drive.CADDYFILE, without_site.encode())
+    without_site = machine.read(server_setup.CADDYFILE).replace(f"\nimport {server_setup.SITE}\n", "")
+    machine.write(server_setup.CADDYFILE, without_site.encode())
     RESTART_FILE.unlink(missing_ok=True)
-    machine.attempt("systemctl", "reload-or-restart", "caddy.service")
+    machine.try_run("systemctl", "reload-or-restart", "caddy.service")
     (RECORDS / "caddy.service").unlink(missing_ok=True)
-    drive.SITE.replace(drive.REMOVED_SITE)
+    server_setup.SITE.replace(server_setup.REMOVED_SITE)
 
 
 def _delete(path: Path) -> None:

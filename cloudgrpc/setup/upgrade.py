@@ -1,6 +1,6 @@
 """The `cloudgrpc upgrade` command: plan the switch to an installed release, confirm it with the admin, and clean up.
 
-`handover` installs the release beforehand, and `switching` performs the switch.
+`handover` installs the release beforehand, and `release_switch` performs the switch.
 """
 
 from __future__ import annotations
@@ -10,12 +10,22 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup import drive, fstab, machine, recovery, reserve, settings_file, sheet, switching, upgrade_words
-from cloudgrpc.setup.handover import hand_over, is_due, schema_facts, upgrade_lock
+from cloudgrpc.setup import (
+    fstab,
+    machine,
+    recovery,
+    recovery_sheet,
+    release_switch,
+    rollback_space,
+    server_setup,
+    settings_file,
+    upgrade_messages,
+)
+from cloudgrpc.setup.handover import hand_over, is_upgrade_due, read_schema_report, upgrade_lock
 from cloudgrpc.setup.machine import RELEASES
+from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch
 from cloudgrpc.setup.releases import NAME
 from cloudgrpc.setup.service_user import HOME, PROGRAM, as_user
-from cloudgrpc.setup.switching import BACKUPS, Switch
 from cloudgrpc.terminal import terminal
 from cloudgrpc.terminal.language import tr, trn
 
@@ -24,35 +34,35 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-KEPT_BACKUPS = 2
+BACKUPS_TO_KEEP = 2
 
 
 def run(args: argparse.Namespace) -> int | None:
     """Run `cloudgrpc upgrade`. Return the exit code if another release did the work, or None otherwise.
 
     A release that isn't installed yet is installed first, and then runs the upgrade itself. `--back` switches to the
-    previous release. The `GUARD` service passes `--resume`, which only finishes or rolls back an interrupted upgrade.
-    `setup` passes `--revive-gateway` to include an uninstalled gateway. Raises: SetupFailed, UpgradeUndone.
+    previous release. The `GUARD_UNIT` service passes `--resume`, which only finishes or rolls back an interrupted
+    upgrade. `setup` passes `--revive-gateway` to include an uninstalled gateway. Raises: SetupFailed, UpgradeUndone.
     """
     revives_gateway = args.revive_gateway
-    if not (switching.serves_drive(revives_gateway=revives_gateway) or machine.nodes()):
+    if not (release_switch.has_server(revives_gateway=revives_gateway) or machine.node_ports()):
         raise SetupFailed(
             reason=tr("no CloudGrpc services are installed on this machine; to get started, run: sudo cloudgrpc setup")
         )
 
     if args.back or args.resume:
-        source = machine.own_release()
+        source = machine.running_release()
     else:
-        source = args.release.resolve(strict=True) if args.release else machine.own_release()
+        source = args.release.resolve(strict=True) if args.release else machine.running_release()
         is_installed_release = source.is_relative_to(RELEASES.root / "releases")
         if not is_installed_release:
             return hand_over(source, args, revives_gateway=revives_gateway)
 
     # Paths in the settings are relative to this folder.
     os.chdir(HOME)
-    with reserve.naming_full_disk(), upgrade_lock():
+    with rollback_space.explain_full_disk(), upgrade_lock():
         # An earlier upgrade may have been interrupted.
-        switching.settle()
+        release_switch.finalise()
         if not args.resume:
             target = RELEASES.linked("previous") if args.back else RELEASES.folder_for(source)
             _switch_to(target, args)
@@ -69,41 +79,41 @@ def _switch_to(target: Path | None, args: argparse.Namespace) -> None:
     if target is None:
         raise SetupFailed(reason=tr("there's no previous release on this machine"))
     earlier = machine.adopt_program(target)
-    repairs = machine.Plan()
+    repairs = machine.SetupPlan()
     fstab.plan_repair(repairs)
-    if not args.back and target == earlier and not is_due(revives_gateway=args.revive_gateway):
+    if not args.back and target == earlier and not is_upgrade_due(revives_gateway=args.revive_gateway):
         print(tr("This release is already installed."))
         if repairs.steps and repairs.confirm(args):
             repairs.apply()
         return
 
-    if switching.serves_drive(revives_gateway=args.revive_gateway):
+    if release_switch.has_server(revives_gateway=args.revive_gateway):
         switch = _plan_with_gateway(earlier, target, is_back=args.back)
     else:
         # Validate the settings: this program is the target, and may reject a setting that the previous release ignored.
         if not args.back:
             settings_file.installed()
-        switch = Switch(earlier, target, is_back=args.back, has_gateway=False)
-    if repairs.confirm(args, upgrade_words.consequences(switch)):
+        switch = ReleaseSwitch(earlier, target, is_back=args.back, has_gateway=False)
+    if repairs.confirm(args, upgrade_messages.describe_switch(switch)):
         repairs.apply()
-        switching.carry_out(switch)
-        _conclude(switch)
+        release_switch.perform(switch)
+        _finish(switch)
         # `setup` passes --revive-gateway, and offers a recovery code itself.
         if switch.has_gateway and not (switch.is_back or args.revive_gateway):
             _offer_recovery_code(is_asking=not args.yes)
 
 
-def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
+def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> ReleaseSwitch:
     """Check that the target can run this server, and find the backup it needs, if any. Raises: SetupFailed.
 
     `earlier` and `target` are the folders of the current and target releases. `facts["here"]` is the database's last
     migration, and `facts["known"]` is the target's. Migration names sort chronologically. A target that's older than
     the database needs the backup from before the migration, which only `--back` (`is_back`) is allowed to restore.
     """
-    facts = schema_facts(target / NAME)
+    facts = read_schema_report(target / NAME)
     if "fault" in facts:
-        fault = facts["fault"].rstrip(".")
-        raise SetupFailed(reason=tr("the selected release can't run on this machine: {reason}", reason=fault))
+        reason = facts["fault"].rstrip(".")
+        raise SetupFailed(reason=tr("the selected release can't run on this machine: {reason}", reason=reason))
     config = settings_file.installed()
     if not (config.data_folder / "certs").is_dir():
         raise SetupFailed(
@@ -112,7 +122,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
 
     step = facts["here"] or ""
     if step <= facts["known"]:
-        return Switch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
+        return ReleaseSwitch(earlier, target, is_back=is_back, has_gateway=True, schema_step=step)
 
     if not is_back:
         raise SetupFailed(
@@ -120,7 +130,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
                 "the database is too new for the selected release; to roll back, run: sudo cloudgrpc upgrade --back"
             )
         )
-    backup = switching.backup_of(facts["known"])
+    backup = release_switch.backup_path(facts["known"])
     if not backup.exists():
         raise SetupFailed(
             reason=trn(
@@ -128,7 +138,7 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
                 "there are only kept for {n} day)",
                 "the database is too new for the selected release, and {folder} has no compatible backup (backups "
                 "there are only kept for {n} days)",
-                upgrade_words.retention_days(config),
+                upgrade_messages.retention_days(config),
                 folder=BACKUPS,
             )
         )
@@ -140,49 +150,49 @@ def _plan_with_gateway(earlier: Path, target: Path, *, is_back: bool) -> Switch:
                 "cloudgrpc move --cancel"
             )
         )
-    return Switch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
+    return ReleaseSwitch(earlier, target, is_back=True, has_gateway=True, schema_step=step, backup_to_restore=backup)
 
 
-def _conclude(switch: Switch) -> None:
+def _finish(switch: ReleaseSwitch) -> None:
     """Clean up after a committed switch, and tell the admin what to do next.
 
-    Only the current and previous releases are kept, along with the `KEPT_BACKUPS` backups with the newest schemas. A
+    Only the current and previous releases are kept, along with the `BACKUPS_TO_KEEP` backups with the newest schemas. A
     server that was restored from a backup is read-only until this function makes it writable.
     """
     RELEASES.prune()
     with as_user():
-        for path in sorted(BACKUPS.glob("*.backup"))[:-KEPT_BACKUPS]:
+        for path in sorted(BACKUPS.glob("*.backup"))[:-BACKUPS_TO_KEEP]:
             path.unlink()
     if switch.backup_to_restore:
         _allow_writes_after_restore()
     # Only the target release's own `setup` can write its version of the Caddy site.
-    if drive.SITE.exists() and machine.attempt(str(PROGRAM), "setup", "--yes").returncode:
+    if server_setup.SITE.exists() and machine.try_run(str(PROGRAM), "setup", "--yes").returncode:
         print(tr("The proxy may still be using its previous settings. Run: sudo cloudgrpc setup"))
     # A release can't read backups that a newer release stored on the nodes, so it needs its own backup.
     if switch.has_gateway:
-        machine.ask_own("admin", "backups", "--now")
+        machine.try_run_cli("admin", "backups", "--now")
 
-    version = switching.version_of(switch.target)
+    version = release_switch.get_version(switch.target)
     print(tr("\nAll services on this machine are running {version}.", version=version))
-    for line in upgrade_words.next_steps(switch):
+    for line in upgrade_messages.next_steps(switch):
         print(line)
 
 
 def _offer_recovery_code(*, is_asking: bool) -> None:
     config = settings_file.installed()
-    if sheet.has_code(config):
+    if recovery_sheet.has_code(config):
         return
     question = tr(
         "You don't have a recovery code, which lets you unlock your files if this machine fails. Create one now?"
     )
     if is_asking and terminal.confirm(question):
-        sheet.offer(config, is_asking=True)
-    sheet.remind(config)
+        recovery_sheet.offer_code(config, is_asking=True)
+    recovery_sheet.warn_if_no_code(config)
 
 
 def _allow_writes_after_restore() -> None:
-    allow_writes = partial(machine.ask_own, "admin", "reconcile", "--open", "--yes", "--json")
-    if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_S):
+    allow_writes = partial(machine.try_run_cli, "admin", "reconcile", "--open", "--yes", "--json")
+    if not machine.wait_for(tr("Comparing the nodes with the backup…"), allow_writes, recovery.NODES_TIMEOUT_S):
         print(
             tr("The server is still read-only. To find out why and allow changes, run: sudo cloudgrpc admin reconcile")
         )

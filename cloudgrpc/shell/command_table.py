@@ -52,10 +52,10 @@ class CommandTable(Mapping[str, "Command"]):
 
     def groups(self) -> dict[str, list[Command]]:
         """Load all commands and return them by group heading."""
-        found: dict[str, list[Command]] = {}
+        by_title: dict[str, list[Command]] = {}
         for name, group in self._groups.items():
-            found.setdefault(group.title, []).append(self[name])
-        return found
+            by_title.setdefault(group.title, []).append(self[name])
+        return by_title
 
     def __getitem__(self, name: str) -> Command:
         if name not in self._loaded:

@@ -6,8 +6,8 @@ import signal
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.access_key import given_key
-from cloudgrpc.client.gateway_choice import gateway_address, usual_address
+from cloudgrpc.client.access_key import load_key
+from cloudgrpc.client.gateway_choice import choose_address, validate_address
 from cloudgrpc.client.session import Gateway, SessionStore, config_folder
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import (
@@ -15,7 +15,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.shell.shell import Shell
 from cloudgrpc.system import console
-from cloudgrpc.system.executable import once
+from cloudgrpc.system.executable import debounce_signal
 from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
@@ -29,15 +29,15 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
     If `args.words` is given, run it as a single command. Otherwise, run a script from stdin or start the prompt.
     """
-    for number in console.ENDING_SIGNALS:
-        signal.signal(number, once(_end_on_signal))
+    for number in console.TERMINATION_SIGNALS:
+        signal.signal(number, debounce_signal(_exit_on_signal))
     store = SessionStore(config_folder().absolute())
-    address = gateway_address(args.gateway) if args.gateway else config.gateway_address
-    key = given_key(getattr(args, "key_file", None))
+    address = validate_address(args.gateway) if args.gateway else config.gateway_address
+    key = load_key(getattr(args, "key_file", None))
     # Don't default to the last gateway used if there's an access key: signing in to another gateway must not cause the
     # key to be sent there.
     if not args.gateway and not args.is_gateway_set and not key:
-        address = usual_address(store, address, is_terminal=sys.stdin.isatty())
+        address = choose_address(store, address, is_terminal=sys.stdin.isatty())
     # `gateways` makes no requests, and must work even if connecting to the gateway isn't allowed.
     is_offline = args.words[:1] == ["gateways"]
     with Gateway(address) if is_offline else connect(config, address, wants_system=args.tls) as gateway:
@@ -46,16 +46,16 @@ def run(config: Config, args: argparse.Namespace) -> int:
             shell.run(args.words)
             return shell.exit_code
         if not sys.stdin.isatty():
-            return shell.run_script(text_files.adapted(sys.stdin))
+            return shell.run_script(text_files.configure_stream(sys.stdin))
         # Import the prompt lazily, because cmd2 takes 0.2 s to load.
-        from cloudgrpc.shell.prompt.line_history import PastLines
-        from cloudgrpc.shell.prompt.prompt import Prompt
+        from cloudgrpc.shell.prompt.line_history import CommandHistory
+        from cloudgrpc.shell.prompt.prompt import ShellPrompt
 
         shell.is_prompting = True
-        Prompt(shell, PastLines(config_folder())).cmdloop()
+        ShellPrompt(shell, CommandHistory(config_folder())).cmdloop()
         return Exit.OK
 
 
-def _end_on_signal(number: int, _frame: object) -> None:
+def _exit_on_signal(number: int, _frame: object) -> None:
     """Exit by raising an exception so that running transfers clean up their temporary files."""
     sys.exit(128 + number)

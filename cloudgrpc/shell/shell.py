@@ -1,6 +1,6 @@
 """Run shell commands for one user on one gateway.
 
-Every command goes through `Shell._reporting`, which reports errors and sets the exit code.
+Every command goes through `Shell._run_and_report`, which reports errors and sets the exit code.
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
-from cloudgrpc.client.patient_session import PatientSession
+from cloudgrpc.client.outages import DEFAULT_RETRY_S, OutageWaiter, resolve_retry_s
+from cloudgrpc.client.patient_session import RetryingSession
 from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn
 from cloudgrpc.errors import (
     CallTooSlow,
@@ -32,12 +32,12 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.network import rpc
 from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
-from cloudgrpc.shell.lines import LOCAL, split_line
+from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_line
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import COMMAND
-from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.parser import Command, CommandParser
 from cloudgrpc.terminal.sign_in import SignInFlow
-from cloudgrpc.terminal.terminal import AtStdin, can_ask
+from cloudgrpc.terminal.terminal import StdinPrompts, can_ask
 
 if TYPE_CHECKING:
     import argparse
@@ -54,14 +54,14 @@ HELP_TIMEOUT_S = 2.0
 PAY_HEADING = "Buy storage"
 
 # The length above which the prompt shortens the current folder's path.
-PROMPT_LETTERS = 40
+MAX_PROMPT_PATH_LENGTH = 40
 
 # Commands that are blocked with an access key. They would send a code or use the saved sign-in before the gateway could
 # reject the key.
-NOT_FOR_KEYS = (*NAMES["session"], "account", "pay")
+SESSION_ONLY_COMMANDS = (*NAMES["session"], "account", "pay")
 
 # The label shown in the prompt instead of an email address when using an access key.
-KEY_HOLDER = "access key"
+ACCESS_KEY_LABEL = "access key"
 
 
 class Shell:
@@ -76,25 +76,27 @@ class Shell:
         # The current line number in the script, or 0 if no script is running.
         self._line = 0
         self._store = store
-        self._key = SignIn(KEY_HOLDER, key) if key else None
-        self._user = AtStdin()
-        self._outages = Outages(gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
+        self._key = SignIn(ACCESS_KEY_LABEL, key) if key else None
+        self._user = StdinPrompts()
+        self._outages = OutageWaiter(
+            gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S
+        )
         self._sign_in = SignInFlow(gateway, store, self._user)
         # Each user's current folder, keyed by email address.
         self._folders: dict[str, WorkingFolder] = {}
-        self.commands = CommandTable(self._parts())
+        self.commands = CommandTable(self._command_groups())
 
     @property
     def who(self) -> str:
-        known = self._known()
-        return render.printable(known.email) if known else "not signed in"
+        saved = self._find_sign_in()
+        return render.printable(saved.email) if saved else "not signed in"
 
     @property
     def where(self) -> str:
         """The current folder's path, shortened if necessary, or "" if no one is signed in."""
-        known = self._known()
-        path = self._working(known.email).path if known else ""
-        return render.printable(path if len(path) <= PROMPT_LETTERS else f"...{path[-PROMPT_LETTERS:]}")
+        saved = self._find_sign_in()
+        path = self._working_folder(saved.email).path if saved else ""
+        return render.printable(path if len(path) <= MAX_PROMPT_PATH_LENGTH else f"...{path[-MAX_PROMPT_PATH_LENGTH:]}")
 
     def places(self, *, is_patient: bool = True) -> Places:
         """Return the signed-in user's drive, with relative paths resolved against the current folder.
@@ -103,28 +105,28 @@ class Shell:
         """
         from cloudgrpc.client.places import Places
 
-        sign_in = self._signed_in()
+        sign_in = self._require_sign_in()
         session = self._session() if is_patient else Session(self.gateway, sign_in.session_token)
-        return Places(session, self._working(sign_in.email))
+        return Places(session, self._working_folder(sign_in.email))
 
     def _retry_s(self) -> float | None:
         """Return how long to keep retrying, even if the gateway hasn't responded yet.
 
         A saved sign-in proves that the address is correct, so the gateway is worth waiting for.
         """
-        chosen_s = chosen_retry_s()
-        is_known_line = not self._key and self._known() and not rpc.are_loopback(self.gateway.address)
-        return math.inf if chosen_s is None and can_ask() and is_known_line else chosen_s
+        chosen_s = resolve_retry_s()
+        is_known_gateway = not self._key and self._find_sign_in() and not rpc.are_loopback(self.gateway.address)
+        return math.inf if chosen_s is None and can_ask() and is_known_gateway else chosen_s
 
-    def _working(self, email: str) -> WorkingFolder:
+    def _working_folder(self, email: str) -> WorkingFolder:
         from cloudgrpc.client.places import WorkingFolder
 
         return self._folders.setdefault(email, WorkingFolder())
 
-    def _signed_in(self) -> SignIn:
+    def _require_sign_in(self) -> SignIn:
         return self._key or self._store.signed_in(self.gateway.address)
 
-    def _known(self) -> SignIn | None:
+    def _find_sign_in(self) -> SignIn | None:
         try:
             return self._key or self._store.known(self.gateway.address)
         except CloudError:
@@ -132,23 +134,23 @@ class Shell:
 
     def run(self, words: list[str]) -> bool:
         """Run a command, report any error and set the exit code. Return True if the shell should exit."""
-        return self._reporting(partial(self._run_signed_in, words))
+        return self._run_and_report(partial(self._run_signed_in, words))
 
     def run_line(self, line: str) -> bool:
         """Run a line from the prompt or a script, in the same way as `run`."""
-        return self._reporting(partial(self._run_line, line))
+        return self._run_and_report(partial(self._run_line, line))
 
     def _run_line(self, line: str) -> None:
         if "\0" in line:
             raise UsageWrong(reason="the line contains a NUL character; save scripts as UTF-8")
-        if line.lstrip().startswith(LOCAL):
+        if line.lstrip().startswith(LOCAL_PREFIX):
             from cloudgrpc.shell.commands.local import run_local
 
-            run_local(line.strip().removeprefix(LOCAL), is_prompting=self.is_prompting)
+            run_local(line.strip().removeprefix(LOCAL_PREFIX), is_prompting=self.is_prompting)
         elif words := split_line(line):
             self._run_signed_in(words)
 
-    def _reporting(self, command: Callable[[], None]) -> bool:
+    def _run_and_report(self, command: Callable[[], None]) -> bool:
         """Call `command`, print any error and set the exit code. Return True only if the user exits the shell."""
         self.exit_code = Exit.OK
         try:
@@ -156,7 +158,7 @@ class Shell:
             sys.stdout.flush()
         except CloudError as error:
             self.fail(error)
-        except Leaving:
+        except ShellExit:
             return True
         except KeyboardInterrupt:
             print("Interrupted.", file=sys.stderr)
@@ -190,17 +192,17 @@ class Shell:
     def fail(self, error: CloudError) -> None:
         """Print an error with its hint (and its line number, in a script), and set the exit code."""
         self.exit_code = error.exit_code
-        where = f"line {self._line}: " if self._line else ""
+        prefix = f"line {self._line}: " if self._line else ""
         if self._key and isinstance(error, TransferStopped) and not self.is_prompting:
             # The usual hint suggests a command without the access key, where / would mean the whole drive.
             print(
-                render.printable(f"{where}{error}"),
+                render.printable(f"{prefix}{error}"),
                 "To resume, run the command again with the same access key.",
                 sep="\n",
                 file=sys.stderr,
             )
             return
-        render.print_failure(error, self.is_prompting, where)
+        render.print_failure(error, self.is_prompting, prefix)
 
     def _run_signed_in(self, words: list[str]) -> None:
         """Run a command. If the session is no longer valid, sign in again and retry.
@@ -211,19 +213,19 @@ class Shell:
             self._run(words)
         except NotOffered:
             # The server is either an older gateway or not a gateway at all (a node, for example).
-            if self._known() is None:
+            if self._find_sign_in() is None:
                 self._check_gateway()
             raise
         except SessionEnded as error:
             if self._key:
                 raise SessionEnded.told("This gateway is too old to support access keys.") from error
-            known = self._store.known(self.gateway.address)
-            if known is None:
+            saved = self._store.known(self.gateway.address)
+            if saved is None:
                 self._check_gateway()
-            if known is None or error.is_disabled or not self._user.is_there:
+            if saved is None or error.is_disabled or not self._user.is_interactive:
                 raise
             self._user.tell("You've been signed out. Sign in again to continue.")
-            self._sign_in.login(known.email)
+            self._sign_in.login(saved.email)
             self._run(words)
 
     def _check_gateway(self) -> None:
@@ -238,30 +240,30 @@ class Shell:
 
     def _run(self, words: list[str]) -> None:
         """Parse and run a command. With an access key, reject commands that need a signed-in user."""
-        command = self._command(words[0])
+        command = self._get_command(words[0])
         try:
             args = command.parser.parse_args(words[1:])
         except SystemExit:
-            # argparse has printed the --help text. For invalid arguments, `Parser` raises UsageWrong instead.
+            # argparse has printed the --help text. For invalid arguments, `CommandParser` raises UsageWrong instead.
             return
-        if self._key and command.name in NOT_FOR_KEYS:
+        if self._key and command.name in SESSION_ONLY_COMMANDS:
             raise SessionNeeded
         command.run(args)
 
-    def _command(self, name: str) -> Command:
+    def _get_command(self, name: str) -> Command:
         command = self.commands.get(name)
         if command:
             return command
         import difflib
 
-        close = difflib.get_close_matches(name, self.commands, n=1)
-        raise CommandUnknown(command=name, guess=f"; did you mean {close[0]}?" if close else ".")
+        suggestions = difflib.get_close_matches(name, self.commands, n=1)
+        raise CommandUnknown(command=name, guess=f"; did you mean {suggestions[0]}?" if suggestions else ".")
 
     def _session(self) -> Session:
         """Return the current session. Raises: SessionEnded if no one is signed in."""
-        return PatientSession(self.gateway, self._signed_in().session_token, self._outages)
+        return RetryingSession(self.gateway, self._require_sign_in().session_token, self._outages)
 
-    def _parts(self) -> list[CommandGroup]:
+    def _command_groups(self) -> list[CommandGroup]:
         """Return the command groups and their `help` headings. Each group is imported lazily."""
         return [
             CommandGroup("Your account", NAMES["session"], self._session_commands),
@@ -278,7 +280,7 @@ class Shell:
             CommandGroup(PAY_HEADING, NAMES["pay"], self._pay_commands),
             CommandGroup("This computer", NAMES["local"], self._local_commands),
             CommandGroup("This computer", NAMES["gateway"], self._gateway_commands),
-            CommandGroup("This shell", NAMES["own"], self._own_commands),
+            CommandGroup("This shell", NAMES["own"], self._builtin_commands),
         ]
 
     def _session_commands(self) -> list[Command]:
@@ -297,9 +299,9 @@ class Shell:
         return KeyCommands(self._session).commands()
 
     def _look_commands(self) -> list[Command]:
-        from cloudgrpc.shell.commands.look import LookCommands
+        from cloudgrpc.shell.commands.browse import BrowseCommands
 
-        return LookCommands(self._session, self.places).commands()
+        return BrowseCommands(self._session, self.places).commands()
 
     def _find_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.find import FindCommands
@@ -351,7 +353,7 @@ class Shell:
 
         return GatewayCommands(self._store, self.gateway.address).commands()
 
-    def _own_commands(self) -> list[Command]:
+    def _builtin_commands(self) -> list[Command]:
         return [
             Command("List all commands.", _help_parser(), self._help),
             Command("Exit the shell.", _exit_parser("exit"), self._exit),
@@ -360,10 +362,10 @@ class Shell:
 
     def _help(self, args: argparse.Namespace) -> None:
         if args.command:
-            self._command(args.command).parser.print_help()
+            self._get_command(args.command).parser.print_help()
             return
         groups = self.commands.groups()
-        if self._has_nothing_to_pay():
+        if self._should_hide_pay():
             del groups[PAY_HEADING]
         name_width = max(len(command.name) for group in groups.values() for command in group)
         for title, group in groups.items():
@@ -374,33 +376,33 @@ class Shell:
         print("To run a local command, start the line with !, for example: !ls")
         print("For a command's details and examples, type: COMMAND --help")
 
-    def _has_nothing_to_pay(self) -> bool:
+    def _should_hide_pay(self) -> bool:
         """Return whether the server is known not to sell storage and the user has none from past purchases."""
         from cloudgrpc.client.payments import is_without_purchases, tiers
 
-        known = self._known()
-        if known is None:
+        saved = self._find_sign_in()
+        if saved is None:
             return False
         try:
             # Access keys can only read the public price list.
-            offer = tiers(self.gateway, "" if self._key else known.session_token, HELP_TIMEOUT_S)
+            offer = tiers(self.gateway, "" if self._key else saved.session_token, HELP_TIMEOUT_S)
         except CloudError:
             return False
         return is_without_purchases(offer)
 
     def _exit(self, _: argparse.Namespace) -> None:
-        raise Leaving
+        raise ShellExit
 
 
-class Leaving(Exception):
+class ShellExit(Exception):
     """Raised by a command to exit the shell."""
 
 
-def _help_parser() -> Parser:
-    parser = Parser("help", "List all commands, or show help for one.", "help\nhelp upload")
-    COMMAND.on(parser.add_argument("command", metavar="COMMAND", nargs="?", help="command to show help for"))
+def _help_parser() -> CommandParser:
+    parser = CommandParser("help", "List all commands, or show help for one.", "help\nhelp upload")
+    COMMAND.apply_to(parser.add_argument("command", metavar="COMMAND", nargs="?", help="command to show help for"))
     return parser
 
 
-def _exit_parser(name: str) -> Parser:
-    return Parser(name, "Exit the shell. You can also press Ctrl-D.", name)
+def _exit_parser(name: str) -> CommandParser:
+    return CommandParser(name, "Exit the shell. You can also press Ctrl-D.", name)

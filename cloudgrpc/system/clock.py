@@ -13,13 +13,13 @@ from cloudgrpc.system.machine_clocks import MachineClocks
 _clocks = MachineClocks()
 
 
-def use(clocks: MachineClocks) -> None:
+def set_source(clocks: MachineClocks) -> None:
     """Replace this process's clocks. The caller must also make them drive the event loop's timers."""
     global _clocks  # noqa: PLW0603 - one for each process, like the event loop's time, with which it must agree
     _clocks = clocks
 
 
-def source() -> MachineClocks:
+def get_source() -> MachineClocks:
     """Return the clocks that this process uses."""
     return _clocks
 

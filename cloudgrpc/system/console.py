@@ -17,22 +17,22 @@ T = TypeVar("T")
 if sys.platform == "win32":
     from cloudgrpc.system import windows
 
-    ENDING_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
-    READER_ENDED = frozenset({errno.EPIPE, errno.EINVAL})
+    TERMINATION_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
+    BROKEN_PIPE_ERRNOS = frozenset({errno.EPIPE, errno.EINVAL})
     # Windows has no escape character, because the backslash is the path separator.
-    ESCAPE = ""
+    ESCAPE_CHAR = ""
 else:
-    ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
-    READER_ENDED = frozenset({errno.EPIPE, errno.ESHUTDOWN})
-    ESCAPE = "\\"
+    TERMINATION_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
+    BROKEN_PIPE_ERRNOS = frozenset({errno.EPIPE, errno.ESHUTDOWN})
+    ESCAPE_CHAR = "\\"
 
 # Whether the system shell expands wildcards before passing arguments to a program.
 EXPANDS_WILDCARDS = sys.platform != "win32"
 
-SIGNAL_S = 0.1
+SIGNAL_POLL_S = 0.1
 
 
-def adapt_streams() -> bool:
+def configure_streams() -> bool:
     """Set up the Windows streams, and return whether stdout is a console, which doesn't accept raw bytes.
 
     This enables UTF-8 and ANSI escape sequences. If stdin is NUL, it is replaced with an empty pipe so that the program
@@ -55,13 +55,13 @@ def adapt_streams() -> bool:
     return False
 
 
-def result_of(future: Future[T]) -> T:
+def wait_for_result(future: Future[T]) -> T:
     """Wait for a future in a way that Ctrl-C can interrupt. Windows only delivers Ctrl-C between waits."""
     if sys.platform == "win32":
         from concurrent.futures import wait
 
         while not future.done():
-            wait([future], SIGNAL_S)
+            wait([future], SIGNAL_POLL_S)
     return future.result()
 
 

@@ -30,25 +30,25 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
 # build.spec uses the same file name.
-MARK = "cloudgrpc-unpacked"
+MARKER_FILE = "cloudgrpc-unpacked"
 
-LOCK = "cloudgrpc-running"
-NAME = re.compile(r"_MEI([0-9A-Fa-f]{8})\w{6}")
-LIBRARIES = "LD_LIBRARY_PATH"
+LOCK_FILE = "cloudgrpc-running"
+FOLDER_PATTERN = re.compile(r"_MEI([0-9A-Fa-f]{8})\w{6}")
+LIBRARY_PATH_VAR = "LD_LIBRARY_PATH"
 
 # The environment variable that tells our child processes that they share their parent's unpacked folder.
-UNPACKED_AT = "_CLOUDGRPC_UNPACKED_AT"
+UNPACKED_FOLDER_VAR = "_CLOUDGRPC_UNPACKED_AT"
 
 # PR_SET_PDEATHSIG, from linux/prctl.h.
-DEATH_SIGNAL = 1
+PR_SET_PDEATHSIG = 1
 
 # A folder modified within this time may still be being unpacked by its loader.
-UNPACKING_S = 60.0
+UNPACK_GRACE_S = 60.0
 
 # A signal repeated within this time is treated as a duplicate forwarded by the loader.
 SAME_S = 0.5
 
-LOOK_S = 0.5
+LOADER_POLL_S = 0.5
 
 
 def settle_in() -> None:
@@ -63,30 +63,30 @@ def settle_in() -> None:
         return
     _restore_library_path()
     folder = Path(getattr(sys, "_MEIPASS", ""))
-    loader = loader_of(folder)
+    loader = get_loader_pid(folder)
     # A one-folder build doesn't need unpacking, so it has no loader.
     if loader is None:
         return
     # A child process running from its parent's folder only needs to keep that folder from being removed.
-    if os.environ.get(UNPACKED_AT) == str(folder):
+    if os.environ.get(UNPACKED_FOLDER_VAR) == str(folder):
         _lock_shared_folder(folder)
         return
-    _end_with_loader(loader)
-    os.environ[UNPACKED_AT] = str(folder)
+    _exit_with_loader(loader)
+    os.environ[UNPACKED_FOLDER_VAR] = str(folder)
     _lock_own_folder(folder)
     if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
-        signal.signal(signal.SIGINT, once(signal.default_int_handler))
+        signal.signal(signal.SIGINT, debounce_signal(signal.default_int_handler))
     atexit.register(_ignore_signals)
-    sweep(folder.parent, own=folder)
+    remove_leftovers(folder.parent, own=folder)
 
 
-def once(handle: Callable[..., Any]) -> Callable[..., Any]:
+def debounce_signal(handle: Callable[..., Any]) -> Callable[..., Any]:
     """Wrap a signal handler to ignore repeats within `SAME_S` seconds, if a loader started this process.
 
     Ctrl-C in a terminal signals both this process and the loader, which forwards the signal to this process. The
     duplicate would interrupt the work started by the first signal, such as stopping child processes.
     """
-    if loader_of(Path(getattr(sys, "_MEIPASS", ""))) is None:
+    if get_loader_pid(Path(getattr(sys, "_MEIPASS", ""))) is None:
         return handle
     handled_at: dict[int, float] = {}
 
@@ -109,13 +109,13 @@ def _ignore_signals() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
-def loader_of(folder: Path) -> int | None:
+def get_loader_pid(folder: Path) -> int | None:
     """Return the process ID of the loader that unpacked `folder`, or None if it isn't an unpacked folder."""
-    found = NAME.fullmatch(folder.name)
-    return int(found[1], 16) if found else None
+    match = FOLDER_PATTERN.fullmatch(folder.name)
+    return int(match[1], 16) if match else None
 
 
-def start_own(words: Sequence[str], environment: Mapping[str, str], **options: Any) -> subprocess.Popen[Any]:
+def spawn_self(words: Sequence[str], environment: Mapping[str, str], **options: Any) -> subprocess.Popen[Any]:
     """Start this program as a subprocess with the given arguments, passing `options` to `subprocess.Popen`.
 
     The child gets `environment`, plus the variables it needs to find this code, none of which are secret. It doesn't
@@ -123,19 +123,19 @@ def start_own(words: Sequence[str], environment: Mapping[str, str], **options: A
     """
     import subprocess
 
-    names = ("_PYI_", UNPACKED_AT, "PYTHON", LIBRARIES, "TMPDIR")
-    own = {name: value for name, value in os.environ.items() if name.startswith(names)}
+    prefixes = ("_PYI_", UNPACKED_FOLDER_VAR, "PYTHON", LIBRARY_PATH_VAR, "TMPDIR")
+    inherited = {name: value for name, value in os.environ.items() if name.startswith(prefixes)}
     if getattr(sys, "frozen", False):
         command = [sys.executable]
-        own = own | library_path()
+        inherited = inherited | library_path_env()
     else:
         folders = os.pathsep.join(filter(None, [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH")]))
         command = [sys.executable, "-m", "cloudgrpc"]
-        own = own | {"PYTHONPATH": folders, "PYTHONSAFEPATH": "1"}
-    return subprocess.Popen([*command, *words], env={**environment, **own}, **options)  # noqa: S603 - our own program
+        inherited = inherited | {"PYTHONPATH": folders, "PYTHONSAFEPATH": "1"}
+    return subprocess.Popen([*command, *words], env={**environment, **inherited}, **options)  # noqa: S603 - our own program
 
 
-def library_path() -> dict[str, str]:
+def library_path_env() -> dict[str, str]:
     """Return the environment variable that points our own child processes to the bundled libraries.
 
     Never pass it to other programs, because they need the system libraries.
@@ -143,42 +143,42 @@ def library_path() -> dict[str, str]:
     folder = getattr(sys, "_MEIPASS", "")
     if not folder or sys.platform != "linux":
         return {}
-    return {LIBRARIES: os.pathsep.join(filter(None, [folder, os.environ.get(LIBRARIES)]))}
+    return {LIBRARY_PATH_VAR: os.pathsep.join(filter(None, [folder, os.environ.get(LIBRARY_PATH_VAR)]))}
 
 
-def sweep(parent: Path, own: Path) -> list[Path]:
+def remove_leftovers(parent: Path, own: Path) -> list[Path]:
     """Remove the folders in `parent` that killed processes left behind, and return their paths."""
     with contextlib.suppress(OSError):
-        found = [Path(entry.path) for entry in os.scandir(parent) if NAME.fullmatch(entry.name)]
-        return [folder for folder in found if folder != own and _remove_leftover(folder, loader_of(own))]
+        folders = [Path(entry.path) for entry in os.scandir(parent) if FOLDER_PATTERN.fullmatch(entry.name)]
+        return [folder for folder in folders if folder != own and _remove_leftover(folder, get_loader_pid(own))]
     return []
 
 
 def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
     """Remove a folder if it belongs to this program and is unused. Return whether it was removed.
 
-    The `MARK` file identifies the folder as ours. A folder is unused if its loader has exited and no process holds its
-    `LOCK`. `own_loader` is the process ID of the current loader.
+    The `MARKER_FILE` file identifies the folder as ours. A folder is unused if its loader has exited and no process
+    holds its `LOCK_FILE`. `own_loader` is the process ID of the current loader.
     """
     with contextlib.suppress(OSError), contextlib.ExitStack() as files:
         status = folder.lstat()
-        mark = (folder / MARK).lstat()
+        marker = (folder / MARKER_FILE).lstat()
         if status.st_uid != os.geteuid() or folder.is_symlink():
             return False
-        loader = loader_of(folder) or 0
+        loader = get_loader_pid(folder) or 0
         # Containers reuse process IDs, so another folder named after the current loader's ID is left over from an
         # earlier launch.
-        if loader != own_loader and not _is_gone(loader, mark.st_mtime):
+        if loader != own_loader and not _has_loader_exited(loader, marker.st_mtime):
             return False
         try:
-            lock = files.enter_context((folder / LOCK).open("rb"))
+            lock = files.enter_context((folder / LOCK_FILE).open("rb"))
         except FileNotFoundError:
             # The program in this folder hasn't started yet. Its loader may be running in another container, where this
             # process can't see it.
-            if abs(time.time() - status.st_mtime) < UNPACKING_S:
+            if abs(time.time() - status.st_mtime) < UNPACK_GRACE_S:
                 return False
         else:
-            if not _is_free(lock.fileno()):
+            if not _try_lock(lock.fileno()):
                 return False
         # Hold the lock until the folder is removed, so that no other process removes it at the same time.
         shutil.rmtree(folder, ignore_errors=True)
@@ -186,7 +186,7 @@ def _remove_leftover(folder: Path, own_loader: int | None) -> bool:
     return False
 
 
-def _is_free(lock: int) -> bool:
+def _try_lock(lock: int) -> bool:
     import fcntl
 
     try:
@@ -196,7 +196,7 @@ def _is_free(lock: int) -> bool:
     return True
 
 
-def _is_gone(loader: int, unpacked_at: float) -> bool:
+def _has_loader_exited(loader: int, unpacked_at: float) -> bool:
     """Return whether a folder's loader has exited.
 
     A zombie counts as exited. A process that is newer than the folder is a different program reusing the process ID.
@@ -213,8 +213,8 @@ def _is_gone(loader: int, unpacked_at: float) -> bool:
         # macOS has no /proc.
         return False
     # `fields[18]` is the process's start time, in clock ticks since boot.
-    began_at = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(fields[18]) / os.sysconf("SC_CLK_TCK")
-    return state in "ZX" or began_at > unpacked_at + 1
+    started_at = time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) + int(fields[18]) / os.sysconf("SC_CLK_TCK")
+    return state in "ZX" or started_at > unpacked_at + 1
 
 
 def _lock_own_folder(folder: Path) -> None:
@@ -222,19 +222,19 @@ def _lock_own_folder(folder: Path) -> None:
 
     If the file system doesn't support locks, other launches only check whether the loader is still running.
     """
-    new = folder / f"{LOCK}-new"
+    new = folder / f"{LOCK_FILE}-new"
     with contextlib.suppress(OSError):
         new.touch(mode=0o600)
         _lock(new)
         # Rename the file after locking it, so that it never exists unlocked under its final name.
-        new.rename(folder / LOCK)
+        new.rename(folder / LOCK_FILE)
         # This lock keeps systemd-tmpfiles from deleting old files in the folder.
         _lock(folder)
 
 
 def _lock_shared_folder(folder: Path) -> None:
     with contextlib.suppress(OSError):
-        _lock(folder / LOCK)
+        _lock(folder / LOCK_FILE)
         _lock(folder)
 
 
@@ -244,7 +244,7 @@ def _lock(path: Path) -> None:
     fcntl.flock(os.open(path, os.O_RDONLY | os.O_CLOEXEC), fcntl.LOCK_SH | fcntl.LOCK_NB)
 
 
-def _end_with_loader(loader: int) -> None:
+def _exit_with_loader(loader: int) -> None:
     """Make this process exit when its loader dies, so that `kill -9` on the loader also stops the program.
 
     Our child processes detect the exit through their standard input.
@@ -252,17 +252,17 @@ def _end_with_loader(loader: int) -> None:
     if sys.platform == "linux":
         import ctypes
 
-        ctypes.CDLL(None).prctl(DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
+        ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
     else:
-        threading.Thread(target=_watch, args=(loader,), name="loader", daemon=True).start()
+        threading.Thread(target=_watch_loader, args=(loader,), name="loader", daemon=True).start()
     # The loader may have exited before the code above took effect.
     if os.getppid() != loader:
         os.kill(os.getpid(), signal.SIGKILL)
 
 
-def _watch(loader: int) -> None:
+def _watch_loader(loader: int) -> None:
     while os.getppid() == loader:
-        time.sleep(LOOK_S)
+        time.sleep(LOADER_POLL_S)
     os.kill(os.getpid(), signal.SIGKILL)
 
 
@@ -271,7 +271,7 @@ def _restore_library_path() -> None:
 
     This process has already loaded the bundled libraries, and any programs it starts need the system libraries.
     """
-    before = os.environ.pop(f"{LIBRARIES}_ORIG", None)
-    os.environ.pop(LIBRARIES, None)
-    if before is not None:
-        os.environ[LIBRARIES] = before
+    original = os.environ.pop(f"{LIBRARY_PATH_VAR}_ORIG", None)
+    os.environ.pop(LIBRARY_PATH_VAR, None)
+    if original is not None:
+        os.environ[LIBRARY_PATH_VAR] = original

@@ -28,12 +28,12 @@ HAS_MODES = sys.platform != "win32"
 HAS_LINKS = HAS_MODES
 TIME_STEP_NS = 100 if sys.platform == "win32" else 1
 SEPARATORS = ("/", os.sep)
-SHORT_NAME = "is the short name of another file or folder on this disk"
+SHORT_NAME_REASON = "is the short name of another file or folder on this disk"
 
 # The bit in a Windows reparse tag that marks symlinks and junctions.
 NAME_SURROGATE = 0x2000_0000
 
-OWN_DESCRIPTORS = Path("/proc/self/fd")
+PROC_FD_FOLDER = Path("/proc/self/fd")
 
 
 def config_folder() -> Path:
@@ -48,7 +48,7 @@ def cache_folder() -> Path:
 def open_for_reading(path: Path) -> int:
     """Open any kind of file without blocking, while letting other programs write, rename or delete it."""
     if sys.platform == "win32":
-        return windows.open_file(path, windows.READ, windows.SHARE_ALL, flags=windows.ALSO_FOLDERS)
+        return windows.open_file(path, windows.READ, windows.SHARE_ALL, flags=windows.ALLOW_FOLDERS)
     # Without O_NONBLOCK, opening a FIFO would block until there's a writer.
     return os.open(path, os.O_RDONLY | os.O_NONBLOCK)
 
@@ -56,17 +56,17 @@ def open_for_reading(path: Path) -> int:
 def create(path: str, mode: int) -> int:
     """Create a file that must not already exist. It can be renamed or deleted while it is open."""
     if sys.platform == "win32":
-        return _open_alone(path, windows.CREATE_NEW)
+        return _open_exclusive(path, windows.CREATE_NEW)
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, mode)
 
 
 def create_unnamed(folder: Path, mode: int) -> int | None:
-    """Create a file that disappears when this process exits, unless `give_name` is called (Linux only).
+    """Create a file that disappears when this process exits, unless `link_unnamed` is called (Linux only).
 
     Return None if this fails for any reason. The caller then falls back to `create`, which reports any real error.
     """
     flag = getattr(os, "O_TMPFILE", None)
-    if flag is None or not OWN_DESCRIPTORS.is_dir():
+    if flag is None or not PROC_FD_FOLDER.is_dir():
         return None
     try:
         return os.open(folder, os.O_WRONLY | flag, mode)
@@ -74,10 +74,10 @@ def create_unnamed(folder: Path, mode: int) -> int | None:
         return None
 
 
-def give_name(descriptor: int, path: Path) -> None:
+def link_unnamed(descriptor: int, path: Path) -> None:
     """Link a file from `create_unnamed` to `path`, which must not already exist."""
     # Python only follows the symlink to the open file if it is given a directory descriptor.
-    descriptors = os.open(OWN_DESCRIPTORS, os.O_RDONLY)
+    descriptors = os.open(PROC_FD_FOLDER, os.O_RDONLY)
     try:
         os.link(str(descriptor), path, src_dir_fd=descriptors, follow_symlinks=True)
     finally:
@@ -98,7 +98,7 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
             file.writelines(pieces)
             file.flush()
             if unnamed is not None:
-                give_name(unnamed, temporary)
+                link_unnamed(unnamed, temporary)
             flush(handle)
         replace(temporary, path)
     except BaseException:
@@ -115,28 +115,28 @@ def open_locked(path: str, mode: int) -> int | None:
     """
     try:
         if sys.platform == "win32":
-            descriptor = _open_alone(path, windows.OPEN_ALWAYS)
+            descriptor = _open_exclusive(path, windows.OPEN_ALWAYS)
         else:
             descriptor = os.open(path, LOCKED_FLAGS, mode)
     except OSError as error:
         if error.errno in {errno.ELOOP, errno.EISDIR, errno.ENXIO, errno.EACCES} and os.path.lexists(path):
             return None
         raise
-    is_gone = False
+    was_removed = False
     with suppress(OSError):
-        state = os.fstat(descriptor)
-        if stat.S_ISREG(state.st_mode) and not is_link(state):
+        file_stat = os.fstat(descriptor)
+        if stat.S_ISREG(file_stat.st_mode) and not is_link(file_stat):
             if sys.platform != "win32":
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 # Another process may have just finished with the file and removed it.
-                is_gone = not is_at(path, descriptor)
-            if not is_gone:
+                was_removed = not is_same_file(path, descriptor)
+            if not was_removed:
                 return descriptor
     os.close(descriptor)
-    return open_locked(path, mode) if is_gone else None
+    return open_locked(path, mode) if was_removed else None
 
 
-def is_at(path: str, descriptor: int) -> bool:
+def is_same_file(path: str, descriptor: int) -> bool:
     """Return whether `path` still refers to the open file."""
     try:
         return os.path.samestat(os.lstat(path), os.fstat(descriptor))
@@ -172,7 +172,7 @@ def replace(source: str | Path, target: Path) -> None:
     """Rename a file atomically, replacing the target if it exists."""
     if sys.platform == "win32":
         if is_short_name(target):
-            raise OSError(errno.EEXIST, SHORT_NAME, os.fspath(target))
+            raise OSError(errno.EEXIST, SHORT_NAME_REASON, os.fspath(target))
         windows.replace(source, target)
     else:
         os.replace(source, target)  # noqa: PTH105 - may be text
@@ -208,10 +208,10 @@ def changed_ns(path: Path, state: os.stat_result) -> int:
 def is_link(what: Path | os.stat_result) -> bool:
     """Return whether this is a symlink or a Windows junction, which otherwise looks like a folder."""
     try:
-        state = what.lstat() if isinstance(what, Path) else what
+        file_stat = what.lstat() if isinstance(what, Path) else what
     except (OSError, ValueError):
         return False
-    return stat.S_ISLNK(state.st_mode) or bool(getattr(state, "st_reparse_tag", 0) & NAME_SURROGATE)
+    return stat.S_ISLNK(file_stat.st_mode) or bool(getattr(file_stat, "st_reparse_tag", 0) & NAME_SURROGATE)
 
 
 def is_in_use(error: BaseException) -> bool:
@@ -221,16 +221,16 @@ def is_in_use(error: BaseException) -> bool:
     return False
 
 
-def spare_length(path: Path) -> int:
+def remaining_path_length(path: Path) -> int:
     """Return how much longer a path could be before it exceeds the system's length limit."""
     if sys.platform == "win32":
-        whole = os.path.abspath(path)  # noqa: PTH100 - Windows counts it without ".."
-        is_long = windows.has_long_paths() or whole.startswith("\\\\?\\")
-        return (32_000 if is_long else 259) - len(whole.encode("utf-16-le", "surrogatepass")) // 2
+        absolute = os.path.abspath(path)  # noqa: PTH100 - Windows counts it without ".."
+        is_long = windows.has_long_paths() or absolute.startswith("\\\\?\\")
+        return (32_000 if is_long else 259) - len(absolute.encode("utf-16-le", "surrogatepass")) // 2
     return (1023 if sys.platform == "darwin" else 4095) - len(os.fsencode(path))
 
 
-def _user_folder(variable: str, usual: str, on_windows: str) -> Path:
+def _user_folder(variable: str, default: str, windows_subfolder: str) -> Path:
     configured = Path(os.environ.get(variable, ""))
     # The XDG specification says that a relative path must be ignored.
     if configured.is_absolute():
@@ -238,14 +238,14 @@ def _user_folder(variable: str, usual: str, on_windows: str) -> Path:
     if sys.platform == "win32":
         import platformdirs
 
-        return platformdirs.user_config_path("cloudgrpc", appauthor=False) / on_windows
+        return platformdirs.user_config_path("cloudgrpc", appauthor=False) / windows_subfolder
     # Use this path on macOS too, where platformdirs would choose a different one.
-    return Path(usual).expanduser() / "cloudgrpc"
+    return Path(default).expanduser() / "cloudgrpc"
 
 
 if sys.platform == "win32":
 
-    def _open_alone(path: str, creation: int) -> int:
+    def _open_exclusive(path: str, creation: int) -> int:
         """Open a file with exclusive write access, which serves as a lock."""
         share = windows.SHARE_READ | windows.SHARE_DELETE
         return windows.open_file(path, windows.READ | windows.WRITE, share, creation, windows.NO_FOLLOW)

@@ -13,12 +13,12 @@ if TYPE_CHECKING:
 
 # Errors meaning that a file system, such as a network share, doesn't support this kind of flush. Any other error means
 # that data may be lost.
-UNSUPPORTED = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL, errno.ENOSYS})
+UNSUPPORTED_ERRNOS = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOTTY, errno.EINVAL, errno.ENOSYS})
 
 
 def flush(descriptor: int, *, with_times: bool = True) -> None:
     """Flush a file's contents and size. Skipping its timestamps is faster on Linux."""
-    if _flush_drive(descriptor):
+    if _flush_disk_cache(descriptor):
         return
     if sys.platform == "linux" and not with_times:
         os.fdatasync(descriptor)
@@ -30,8 +30,8 @@ def flush_each(descriptors: Sequence[int]) -> None:
     for descriptor in descriptors:
         os.fsync(descriptor)
     # Flushing a disk's cache is slow, but a single flush covers every file that fsync has sent to that disk.
-    for descriptor in {os.fstat(each).st_dev: each for each in descriptors}.values():
-        _flush_drive(descriptor)
+    for descriptor in {os.fstat(fd).st_dev: fd for fd in descriptors}.values():
+        _flush_disk_cache(descriptor)
 
 
 def flush_folder(folder: Path) -> None:
@@ -46,13 +46,13 @@ def flush_folder(folder: Path) -> None:
     try:
         flush(descriptor)
     except OSError as error:
-        if error.errno not in UNSUPPORTED:
+        if error.errno not in UNSUPPORTED_ERRNOS:
             raise
     finally:
         os.close(descriptor)
 
 
-def _flush_drive(descriptor: int) -> bool:
+def _flush_disk_cache(descriptor: int) -> bool:
     """On macOS, flush a file and the disk's cache, which fsync skips there. Return whether it was flushed."""
     if sys.platform != "darwin":
         return False
@@ -61,7 +61,7 @@ def _flush_drive(descriptor: int) -> bool:
     try:
         fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
     except OSError as error:
-        if error.errno not in UNSUPPORTED:
+        if error.errno not in UNSUPPORTED_ERRNOS:
             raise
         return False
     return True

@@ -24,7 +24,7 @@ class Invocation:
     # The user and group IDs of the user who ran sudo.
     owner: tuple[int, int] | None = None
 
-    def rights_for(self, path: Path) -> AbstractContextManager[None]:
+    def permissions_for(self, path: Path) -> AbstractContextManager[None]:
         """Return a context manager that applies the right permissions for accessing `path`.
 
         Root must not follow symlinks that the service user could have planted.

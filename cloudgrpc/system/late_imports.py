@@ -11,46 +11,46 @@ import sys
 import threading
 from types import ModuleType
 
-UNUSED = ("asyncio", "grpc.aio", "google.protobuf.internal.python_message")
+DEFERRED_MODULES = ("asyncio", "grpc.aio", "google.protobuf.internal.python_message")
 
 
-class _StandIn(ModuleType):
+class _LazyModule(ModuleType):
     def __getattr__(self, name: str) -> object:
         # The import system looks up dunder attributes, which must not trigger the real import.
         if name.startswith("__"):
             raise AttributeError(name)
-        return getattr(self._real(), name)
+        return getattr(self._import_real(), name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        setattr(self._real(), name, value)
+        setattr(self._import_real(), name, value)
 
     def __delattr__(self, name: str) -> None:
-        delattr(self._real(), name)
+        delattr(self._import_real(), name)
 
     def __dir__(self) -> list[str]:
-        return dir(self._real())
+        return dir(self._import_real())
 
-    def _real(self) -> ModuleType:
-        self.withdraw()
+    def _import_real(self) -> ModuleType:
+        self.unregister()
         return importlib.import_module(self.__name__)
 
-    def withdraw(self) -> None:
+    def unregister(self) -> None:
         if sys.modules.get(self.__name__) is self:
             del sys.modules[self.__name__]
 
 
 def import_grpc() -> None:
-    """Import the gRPC stubs with placeholders for the modules in `UNUSED`, to speed up startup.
+    """Import the gRPC stubs with placeholders for the modules in `DEFERRED_MODULES`, to speed up startup.
 
     The placeholders are removed afterwards, so later imports get the real modules. Do nothing if another thread is
     running, because it could import a placeholder.
     """
     if threading.active_count() > 1:
         return
-    stand_ins = {name: _StandIn(name) for name in UNUSED if name not in sys.modules}
-    sys.modules.update(stand_ins)
+    placeholders = {name: _LazyModule(name) for name in DEFERRED_MODULES if name not in sys.modules}
+    sys.modules.update(placeholders)
     try:
         importlib.import_module("cloudgrpc.pb.cloud_storage_pb2_grpc")
     finally:
-        for stand_in in stand_ins.values():
-            stand_in.withdraw()
+        for placeholder in placeholders.values():
+            placeholder.unregister()

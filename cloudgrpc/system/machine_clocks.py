@@ -17,7 +17,7 @@ TIME_ERROR = 5
 # An option defined in prctl(2).
 PR_SET_DUMPABLE = 4
 
-TRIAL_S = 10
+PROBE_TIMEOUT_S = 10
 
 
 class _Timex(ctypes.Structure):
@@ -45,25 +45,25 @@ class MachineClocks:
 
         Setting the clock clears the synchronised state.
         """
-        state, at = kernel_clock()
-        return None if state in (None, TIME_ERROR) else at
+        state, time_us = kernel_clock()
+        return None if state in (None, TIME_ERROR) else time_us
 
 
 def kernel_clock() -> tuple[int | None, int]:
     """Return the clock state reported by Linux (None if unknown) and the kernel's time."""
-    if sys.platform != "linux" or not may_ask_kernel():
+    if sys.platform != "linux" or not can_call_adjtimex():
         return None, 0
     return _adjtimex()
 
 
 @functools.cache
-def may_ask_kernel() -> bool:
+def can_call_adjtimex() -> bool:
     """Return whether calling adjtimex is safe. This may fork, so call it before starting any threads.
 
     A systemd system call filter may allow the call, reject it, or kill the caller. The only way to find out is to try
     it in a child process.
     """
-    if not _is_filtered():
+    if not _has_syscall_filter():
         return True
     try:
         child = os.fork()
@@ -71,7 +71,7 @@ def may_ask_kernel() -> bool:
         return False
     if not child:
         try:
-            signal.alarm(TRIAL_S)
+            signal.alarm(PROBE_TIMEOUT_S)
             ctypes.CDLL(None).prctl(PR_SET_DUMPABLE, 0, 0, 0, 0)
             _adjtimex()
         finally:
@@ -86,7 +86,7 @@ def _adjtimex() -> tuple[int | None, int]:
     return (state if state >= 0 else None), timex.seconds * 1_000_000
 
 
-def _is_filtered() -> bool:
+def _has_syscall_filter() -> bool:
     try:
         return "INVOCATION_ID" in os.environ and b"Seccomp:\t2" in Path("/proc/self/status").read_bytes()
     except OSError:

@@ -8,16 +8,16 @@ from prometheus_client import CollectorRegistry, Counter, Histogram, disable_cre
 
 PREFIX = "cloudgrpc"
 # Upper bounds of the histogram buckets. Most requests take milliseconds, but transfers can take minutes.
-SECONDS = (0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60, 600)
+DURATION_BUCKETS_S = (0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 60, 600)
 
 
-class Meters:
+class ProcessMetrics:
     """All of this process's counters. Updates are thread-safe."""
 
     def __init__(self) -> None:
         disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the series of each counter
         self.registry = CollectorRegistry()
-        counter = self._counter
+        counter = self._create_counter
         self.requests = counter("requests", "Completed requests, by method and gRPC status.", "method", "code")
         self.request_seconds = Histogram(
             "request_seconds",
@@ -25,7 +25,7 @@ class Meters:
             ["method"],
             PREFIX,
             registry=self.registry,
-            buckets=SECONDS,
+            buckets=DURATION_BUCKETS_S,
         )
         self._requests_of = cache(self.requests.labels)
         self._seconds_of = cache(self.request_seconds.labels)
@@ -51,5 +51,5 @@ class Meters:
         counts = {sample.labels["direction"]: sample.value for sample in metric.samples}
         return counts.get("in", 0.0), counts.get("out", 0.0)
 
-    def _counter(self, name: str, words: str, *labels: str) -> Counter:
+    def _create_counter(self, name: str, words: str, *labels: str) -> Counter:
         return Counter(name, words, labels, PREFIX, registry=self.registry)

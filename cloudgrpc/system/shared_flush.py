@@ -22,13 +22,13 @@ MIN_FILES = 4
 MAX_UNWRITTEN_KIB = 16 << 10
 
 # Before this version, `syncfs` didn't report all errors.
-OLDEST_LINUX = (5, 17)
+MIN_LINUX_VERSION = (5, 17)
 
 # Other file systems may ignore `syncfs`, as FUSE does.
-FILE_SYSTEMS = {b"ext4", b"xfs"}
+SYNCFS_FILE_SYSTEMS = {b"ext4", b"xfs"}
 
-MEMORY = Path("/proc/meminfo")
-MOUNTS = Path("/proc/self/mountinfo")
+MEMINFO = Path("/proc/meminfo")
+MOUNTINFO = Path("/proc/self/mountinfo")
 
 
 def flush_all(handles: Sequence[int]) -> None:
@@ -37,7 +37,7 @@ def flush_all(handles: Sequence[int]) -> None:
     Where it's safe, a single `syncfs` flushes all the files. It only reports errors that occurred since the first file
     was opened. Otherwise, each file is flushed separately.
     """
-    if flush_at_once(handles):
+    if try_syncfs(handles):
         return
     if sys.platform == "linux":
         with suppress(OSError):
@@ -47,7 +47,7 @@ def flush_all(handles: Sequence[int]) -> None:
     flush_each(handles)
 
 
-def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KIB) -> bool:
+def try_syncfs(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KIB) -> bool:
     """Flush all the files with a single `syncfs`, or do nothing and return False if that's unsafe or slow.
 
     `handles` must be in the order they were opened. `syncfs` flushes the whole file system, so it's only used if the
@@ -55,7 +55,7 @@ def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN
 
     Raises: OSError.
     """
-    if len(handles) < MIN_FILES or not _suits_syncfs(handles, max_unwritten_kib):
+    if len(handles) < MIN_FILES or not _can_use_syncfs(handles, max_unwritten_kib):
         return False
     # This reports write errors on any file since the first one was opened.
     _syncfs(handles[0])
@@ -64,7 +64,7 @@ def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN
     return True
 
 
-def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
+def _can_use_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
     """Return whether a single `syncfs` would flush these files reliably and quickly.
 
     The files must all be on the same file system, which must support `syncfs`. The call also waits for other programs'
@@ -74,11 +74,13 @@ def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
         return False
     device, *others = {os.fstat(handle).st_dev for handle in handles}
     try:
-        unwritten_kib = sum(map(int, re.findall(rb"\n(?:Dirty|Writeback): +(\d+)", MEMORY.read_bytes())))
-        mount = re.search(rb"(?m)^\d+ \d+ %d:%d .* - (\S+)" % (os.major(device), os.minor(device)), MOUNTS.read_bytes())
+        unwritten_kib = sum(map(int, re.findall(rb"\n(?:Dirty|Writeback): +(\d+)", MEMINFO.read_bytes())))
+        mount = re.search(
+            rb"(?m)^\d+ \d+ %d:%d .* - (\S+)" % (os.major(device), os.minor(device)), MOUNTINFO.read_bytes()
+        )
     except OSError:
         return False
-    return not others and unwritten_kib <= max_unwritten_kib and mount is not None and mount[1] in FILE_SYSTEMS
+    return not others and unwritten_kib <= max_unwritten_kib and mount is not None and mount[1] in SYNCFS_FILE_SYSTEMS
 
 
 @functools.cache
@@ -93,7 +95,7 @@ def _libc() -> Any:
         return None
     version = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
     libc = ctypes.CDLL(None, use_errno=True)
-    return libc if version >= OLDEST_LINUX and hasattr(libc, "syncfs") else None
+    return libc if version >= MIN_LINUX_VERSION and hasattr(libc, "syncfs") else None
 
 
 def _syncfs(handle: int) -> None:

@@ -14,15 +14,15 @@ import time
 from collections.abc import Callable, Collection
 
 # An IP address and a port.
-Place = tuple[str, int]
+Address = tuple[str, int]
 
-Peers = Callable[[], Collection[Place]]
+Peers = Callable[[], Collection[Address]]
 
 # tcpi_bytes_acked and tcpi_bytes_received in `struct tcp_info`, since Linux 4.1. See tcp(7).
 TCP_INFO = struct.Struct("=120xQQ")
 
 # The minimum interval between scans of all open file descriptors.
-SEARCH_S = 1.0
+SCAN_INTERVAL_S = 1.0
 
 RESOLVE_S = 60.0
 
@@ -56,8 +56,8 @@ class TcpCounters:
 
         # Scanning all open file descriptors is expensive, so only do it if the known connections were idle.
         descriptors = [descriptor for descriptor, _ in self._counts]
-        if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
-            descriptors = self._search()
+        if self._was_still and time.monotonic() - self._searched_at >= SCAN_INTERVAL_S:
+            descriptors = self._scan_descriptors()
         peers = self._carriers() or {(address, self._port) for address in self._addresses}
 
         earlier_counts = self._counts
@@ -81,7 +81,7 @@ class TcpCounters:
         self._was_still = True
         self._searched_at = -RESOLVE_S
 
-    def _search(self) -> list[int]:
+    def _scan_descriptors(self) -> list[int]:
         """Return all of this process's open file descriptors, for the caller to search for its connections.
 
         Also resolve the hostname again, at most once every `RESOLVE_S` seconds. Previous addresses are kept, because
@@ -91,13 +91,13 @@ class TcpCounters:
         with contextlib.suppress(OSError):
             if self._searched_at - self._resolved_at >= RESOLVE_S:
                 self._resolved_at = self._searched_at
-                self._addresses |= {str(found[4][0]) for found in socket.getaddrinfo(self._host, self._port)}
+                self._addresses |= {str(info[4][0]) for info in socket.getaddrinfo(self._host, self._port)}
         try:
             return [int(name) for name in os.listdir("/proc/self/fd")]  # noqa: PTH208 - faster without Path objects
         except OSError:
             return []
 
-    def _read(self, descriptor: int, peers: Collection[Place]) -> tuple[tuple[int, int], tuple[int, int]] | None:
+    def _read(self, descriptor: int, peers: Collection[Address]) -> tuple[tuple[int, int], tuple[int, int]] | None:
         """Return a connection's key and its total bytes received and acknowledged, read from TCP_INFO.
 
         Return None unless the descriptor is a TCP connection to one of `peers`. The key includes both ports, because a

@@ -33,7 +33,7 @@ SHARE_ALL = SHARE_READ | SHARE_WRITE | SHARE_DELETE
 CREATE_NEW = 1
 OPEN_EXISTING = 3
 OPEN_ALWAYS = 4
-ALSO_FOLDERS = 0x200_0000
+ALLOW_FOLDERS = 0x200_0000
 NO_FOLLOW = 0x20_0000
 SHARING_VIOLATION = 32
 LOCK_VIOLATION = 33
@@ -48,7 +48,7 @@ TICK_NS = 100
 EPOCH_TICKS = 116_444_736_000_000_000
 
 # Delays between rename attempts. Virus scanners and the search indexer briefly open new files.
-RENAME_PAUSES_S = (0.01, 0.03, 0.1, 0.3)
+RENAME_RETRY_DELAYS_S = (0.01, 0.03, 0.1, 0.3)
 
 _kernel = ctypes.WinDLL("kernel32", use_last_error=True)
 _kernel.CreateFileW.restype = wintypes.HANDLE
@@ -75,8 +75,8 @@ def open_file(path: str | Path, access: int, share: int, creation: int = OPEN_EX
 def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
     count = wintypes.DWORD()
     memory = (ctypes.c_char * len(buffer)).from_buffer(buffer)
-    where = ctypes.byref(_Overlapped(offset=offset))
-    is_read = _kernel.ReadFile(_handle(descriptor), memory, len(buffer), ctypes.byref(count), where)
+    overlapped = ctypes.byref(_Overlapped(offset=offset))
+    is_read = _kernel.ReadFile(_handle(descriptor), memory, len(buffer), ctypes.byref(count), overlapped)
     if not is_read and ctypes.get_last_error() != END_OF_FILE:
         raise _last_error()
     return count.value
@@ -92,7 +92,7 @@ def set_time(what: Path | int, modified_ns: int) -> None:
 
 def changed_ns(path: Path) -> int:
     info = _BasicInfo()
-    with _opened(path, READ_ATTRIBUTES) as descriptor:
+    with _open_temporarily(path, READ_ATTRIBUTES) as descriptor:
         if not _kernel.GetFileInformationByHandleEx(_handle(descriptor), 0, ctypes.byref(info), ctypes.sizeof(info)):
             raise _last_error(os.fspath(path))
     return int(info.changed - EPOCH_TICKS) * TICK_NS
@@ -100,13 +100,13 @@ def changed_ns(path: Path) -> int:
 
 def replace(source: str | Path, target: Path) -> None:
     """Rename a file over another, retrying briefly while a virus scanner or the search indexer has it open."""
-    for pause_s in (*RENAME_PAUSES_S, 0):
+    for pause_s in (*RENAME_RETRY_DELAYS_S, 0):
         try:
             os.replace(source, target)  # noqa: PTH105 - may be text
         except PermissionError:
             if not pause_s:
                 # Windows reports "access is denied" if the target is open. Opening it ourselves raises the real error.
-                with suppress(FileNotFoundError), _opened(target, DELETE, share=0):
+                with suppress(FileNotFoundError), _open_temporarily(target, DELETE, share=0):
                     pass
                 raise
             time.sleep(pause_s)
@@ -118,16 +118,16 @@ def is_short_name(path: Path) -> bool:
     """Return whether the name is a short name, such as PROGRA~1, for a file or folder with a different name."""
     if "~" not in path.name:
         return False
-    whole = ctypes.create_unicode_buffer(1 << 15)
-    is_found = _kernel.GetLongPathNameW(os.fspath(path), whole, len(whole))
-    return bool(is_found) and os.path.basename(whole.value).upper() != path.name.upper()  # noqa: PTH119 - text
+    long_path = ctypes.create_unicode_buffer(1 << 15)
+    is_found = _kernel.GetLongPathNameW(os.fspath(path), long_path, len(long_path))
+    return bool(is_found) and os.path.basename(long_path.value).upper() != path.name.upper()  # noqa: PTH119 - text
 
 
 @functools.cache
 def has_long_paths() -> bool:
     # This function was added in Windows 10 version 1607.
-    ask = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)
-    return ask is not None and bool(ask() & 0xFF)
+    is_enabled = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)
+    return is_enabled is not None and bool(is_enabled() & 0xFF)
 
 
 def is_console(descriptor: int) -> bool:
@@ -142,8 +142,8 @@ def allow_escape_sequences(descriptor: int) -> None:
 
 
 @contextmanager
-def _opened(path: Path, access: int, share: int = SHARE_ALL) -> Iterator[int]:
-    descriptor = open_file(path, access, share, flags=ALSO_FOLDERS | NO_FOLLOW)
+def _open_temporarily(path: Path, access: int, share: int = SHARE_ALL) -> Iterator[int]:
+    descriptor = open_file(path, access, share, flags=ALLOW_FOLDERS | NO_FOLLOW)
     try:
         yield descriptor
     finally:

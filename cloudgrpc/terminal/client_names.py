@@ -30,5 +30,5 @@ def client_name(client: str) -> str:
     """Return a name such as "Chrome, Android" for a browser, or the user agent itself for other clients."""
     if not client.startswith("Mozilla/"):
         return printable(client)
-    parts = [next((name for mark, name in names.items() if mark in client), "") for names in (BROWSERS, SYSTEMS)]
+    parts = [next((name for token, name in names.items() if token in client), "") for names in (BROWSERS, SYSTEMS)]
     return ", ".join([parts[0] or "Browser", *([parts[1]] if parts[1] else [])])

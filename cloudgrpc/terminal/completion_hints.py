@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-class Completes(Enum):
+class CompletionKind(Enum):
     """The kinds of value that tab completion can offer for an argument.
 
     The kind is stored in the argument's `completes` attribute.
@@ -36,33 +36,33 @@ class Completes(Enum):
     # The user's payment IDs.
     PAYMENT = auto()
 
-    def on(self, action: argparse.Action) -> None:
+    def apply_to(self, action: argparse.Action) -> None:
         """Use this kind of tab completion for an argument."""
-        _mark(action, self)
+        _set_hint(action, self)
 
 
-REMOTE = Completes.REMOTE
-REMOTE_FOLDER = Completes.REMOTE_FOLDER
-LOCAL = Completes.LOCAL
-LOCAL_FOLDER = Completes.LOCAL_FOLDER
-LOCAL_TO_REMOTE = Completes.LOCAL_TO_REMOTE
-REMOTE_TO_LOCAL = Completes.REMOTE_TO_LOCAL
-SIDE = Completes.SIDE
-COMMAND = Completes.COMMAND
-TRASH = Completes.TRASH
-TIER = Completes.TIER
-PAYMENT = Completes.PAYMENT
+REMOTE = CompletionKind.REMOTE
+REMOTE_FOLDER = CompletionKind.REMOTE_FOLDER
+LOCAL = CompletionKind.LOCAL
+LOCAL_FOLDER = CompletionKind.LOCAL_FOLDER
+LOCAL_TO_REMOTE = CompletionKind.LOCAL_TO_REMOTE
+REMOTE_TO_LOCAL = CompletionKind.REMOTE_TO_LOCAL
+SIDE = CompletionKind.SIDE
+COMMAND = CompletionKind.COMMAND
+TRASH = CompletionKind.TRASH
+TIER = CompletionKind.TIER
+PAYMENT = CompletionKind.PAYMENT
 
 
 def suggest(action: argparse.Action, words: Sequence[str]) -> None:
     """Offer these values as tab completions for an argument. The user can still type any other value."""
-    _mark(action, tuple(words))
+    _set_hint(action, tuple(words))
 
 
-def mark_of(action: argparse.Action) -> Completes | tuple[str, ...] | None:
-    mark: Completes | tuple[str, ...] | None = getattr(action, "completes", None)
-    return mark
+def get_completion_hint(action: argparse.Action) -> CompletionKind | tuple[str, ...] | None:
+    hint: CompletionKind | tuple[str, ...] | None = getattr(action, "completes", None)
+    return hint
 
 
-def _mark(action: argparse.Action, mark: Completes | tuple[str, ...]) -> None:
-    action.completes = mark  # type: ignore[attr-defined]  # argparse ignores additional attributes
+def _set_hint(action: argparse.Action, hint: CompletionKind | tuple[str, ...]) -> None:
+    action.completes = hint  # type: ignore[attr-defined]  # argparse ignores additional attributes

@@ -18,13 +18,13 @@ ALONE = {"--tls"}
 
 def add_trust_flags(role: argparse.ArgumentParser) -> None:
     """Add --ca and --tls, which choose the certificate authorities that the client trusts."""
-    choice = role.add_mutually_exclusive_group()
-    choice.add_argument(
+    group = role.add_mutually_exclusive_group()
+    group.add_argument(
         "--ca",
         metavar="FILE",
         help="use TLS and trust the certificate authority in FILE, provided by the admin (saved for next time)",
     )
-    choice.add_argument(
+    group.add_argument(
         "--tls",
         action="store_true",
         help="use TLS and trust this system's certificate authorities (saved for next time)",
@@ -47,14 +47,14 @@ def flags_among(words: Sequence[str]) -> tuple[list[str], list[str]]:
     """Split the arguments after a subcommand into its own flags and everything else."""
     flags: list[str] = []
     others: list[str] = []
-    left = list(words)
-    while left:
-        word = left.pop(0)
-        name, is_joined, _ = word.partition("=")
-        if word in ALONE or (name in VALUED and is_joined):
-            flags.append(word)
-        elif word in VALUED and left and not left[0].startswith("-"):
-            flags += [word, left.pop(0)]
+    remaining = list(words)
+    while remaining:
+        arg = remaining.pop(0)
+        name, is_joined, _ = arg.partition("=")
+        if arg in ALONE or (name in VALUED and is_joined):
+            flags.append(arg)
+        elif arg in VALUED and remaining and not remaining[0].startswith("-"):
+            flags += [arg, remaining.pop(0)]
         else:
-            others.append(word)
+            others.append(arg)
     return flags, others

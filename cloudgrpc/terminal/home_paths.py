@@ -7,33 +7,33 @@ import re
 from pathlib import Path
 
 # Shells don't expand the ~ in --flag=~/x.
-JOINED = re.compile(r"(--(?:config|ca|data-dir|join|to|from|backup|output)=)(~(?:/.*)?)", re.DOTALL)
+FLAG_WITH_HOME_PATH = re.compile(r"(--(?:config|ca|data-dir|join|to|from|backup|output)=)(~(?:/.*)?)", re.DOTALL)
 
 
-def expand_home(word: str) -> str:
+def expand_home(arg: str) -> str:
     """Expand a leading `~` or `~user`.
 
     Unlike `Path.expanduser`, this leaves `./~user` and unknown usernames unchanged.
     """
     try:
-        return os.path.expanduser(word)  # noqa: PTH111 - see above
+        return os.path.expanduser(arg)  # noqa: PTH111 - see above
     except ValueError:
         # This isn't a valid username.
-        return word
+        return arg
 
 
-def expand_joined(word: str) -> str:
+def expand_flag_value(arg: str) -> str:
     """Expand the home folder in `--flag=~/path`, and return any other argument unchanged."""
-    found = JOINED.fullmatch(word)
-    return found[1] + expand_home(found[2]) if found else word
+    match = FLAG_WITH_HOME_PATH.fullmatch(arg)
+    return match[1] + expand_home(match[2]) if match else arg
 
 
-def setting_path(word: str) -> str:
+def setting_path(arg: str) -> str:
     """Return the path given in a flag that overrides a setting, in a form that won't be expanded later.
 
     `~/data` means the same as it does in the settings file. Service managers pass it on without shell expansion, and a
     server must not start with an empty data folder.
     """
-    if not str(Path(word)).startswith("~"):
-        return word
-    return str(Path(expand_home(word) if word == "~" or "/" in word else word).absolute())
+    if not str(Path(arg)).startswith("~"):
+        return arg
+    return str(Path(expand_home(arg) if arg == "~" or "/" in arg else arg).absolute())

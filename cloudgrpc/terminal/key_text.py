@@ -15,32 +15,32 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from datetime import datetime
 
-STATES = {"expired": "expired", "blocked": "the account is closed or disabled"}
+STATE_LABELS = {"expired": "expired", "blocked": "the account is closed or disabled"}
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("name", metavar="NAME", help="what the key is for")
-    words = "limit access to this folder, which becomes the key's root; created if the key has write access"
-    REMOTE.on(parser.add_argument("--folder", metavar="PATH", default="/", help=words))
+    help_text = "limit access to this folder, which becomes the key's root; created if the key has write access"
+    REMOTE.apply_to(parser.add_argument("--folder", metavar="PATH", default="/", help=help_text))
     access = parser.add_mutually_exclusive_group()
     access.add_argument("--read-only", action="store_true", help="don't allow changes")
-    words = (
+    help_text = (
         "for tools that keep their own history, such as restic; anything the key deletes or replaces is removed "
         "immediately and can't be restored"
     )
-    access.add_argument("--for-backups", action="store_true", help=words)
+    access.add_argument("--for-backups", action="store_true", help=help_text)
     parser.add_argument(
         "--until", metavar="DATE", default="never", help="when the key expires: 2027-12-31, 90d or never (default)"
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
-def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
+def parse_options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
     """Build the key options from the arguments defined by `add_options`. Raises: UsageWrong."""
     # An empty variable in a script must not grant access to the whole drive.
     if not args.folder.startswith("/"):
         raise UsageWrong(reason="--folder requires a path that starts with /, such as /backup")
-    until = "" if args.until == "never" else dates.end(args.until, now())
+    until = "" if args.until == "never" else dates.parse_expiry(args.until, now())
     return pb.AccessKeyOptions(
         name=args.name, folder=args.folder, read_only=args.read_only, until=until, for_backups=args.for_backups
     )
@@ -49,54 +49,56 @@ def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessK
 def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_json: bool) -> None:
     """Print a new key. Only the key goes to stdout, so that it can be redirected to a file."""
     if is_json:
-        render.print_json({**_facts(added.info), "key": added.key})
+        render.print_json({**_key_to_json(added.info), "key": added.key})
         return
     print(render.printable(added.key))
-    print(f"This key won't be shown again. It can {_terms(added.info)}.", file=sys.stderr)
+    print(f"This key won't be shown again. It can {_describe_access(added.info)}.", file=sys.stderr)
     print("To use it in the shell, set CLOUDGRPC_KEY or pass --key-file FILE.", file=sys.stderr)
 
 
-def print_all(keys: Sequence[pb.AccessKeyInfo], otherwise: str, *, is_json: bool) -> None:
+def print_all(keys: Sequence[pb.AccessKeyInfo], empty_message: str, *, is_json: bool) -> None:
     if is_json:
-        render.print_json_list(map(_facts, keys))
+        render.print_json_list(map(_key_to_json, keys))
     else:
-        print("\n".join(map(_block, keys)) or otherwise)
+        print("\n".join(map(_describe_key, keys)) or empty_message)
 
 
-def _facts(key: pb.AccessKeyInfo) -> dict[str, object]:
-    backup = _fields(key.backup) | {"missing": [_fields(one) for one in key.backup.missing]}
-    return _fields(key) | {"backup": backup if key.HasField("backup") else None}
+def _key_to_json(key: pb.AccessKeyInfo) -> dict[str, object]:
+    backup = _message_to_dict(key.backup) | {"missing": [_message_to_dict(file) for file in key.backup.missing]}
+    return _message_to_dict(key) | {"backup": backup if key.HasField("backup") else None}
 
 
-def _fields(message: pb.AccessKeyInfo | pb.DeviceBackup | pb.MissingFile) -> dict[str, object]:
-    found = {name: getattr(message, name) for name in message.DESCRIPTOR.fields_by_name}
-    return {name: None if value == "" else value for name, value in found.items()}
+def _message_to_dict(message: pb.AccessKeyInfo | pb.DeviceBackup | pb.MissingFile) -> dict[str, object]:
+    fields = {name: getattr(message, name) for name in message.DESCRIPTOR.fields_by_name}
+    return {name: None if value == "" else value for name, value in fields.items()}
 
 
-def _terms(key: pb.AccessKeyInfo) -> str:
-    place = {"/": "the entire drive", "": "a deleted folder"}.get(key.folder, render.printable(key.folder))
+def _describe_access(key: pb.AccessKeyInfo) -> str:
+    scope = {"/": "the entire drive", "": "a deleted folder"}.get(key.folder, render.printable(key.folder))
     until = f" until {render.local_time(key.until)}" if key.until else ""
-    loss = "; anything it deletes or replaces is removed immediately and can't be restored" if key.for_backups else ""
-    return f"{'read' if key.read_only else 'read and write'} {place}{until}{loss}"
+    warning = (
+        "; anything it deletes or replaces is removed immediately and can't be restored" if key.for_backups else ""
+    )
+    return f"{'read' if key.read_only else 'read and write'} {scope}{until}{warning}"
 
 
-def _block(key: pb.AccessKeyInfo) -> str:
+def _describe_key(key: pb.AccessKeyInfo) -> str:
     """Describe an access key in a few lines.
 
     If a device uses this key to back up photos, `key.backup` gives its last photo and the files that were rejected and
     are still missing from the drive.
     """
-    state = f" ({STATES[key.state]})" if key.state in STATES else ""
-    made = f"created {render.local_time(key.created_at)}{' by an admin' if key.by_operator else ''}"
+    state = f" ({STATE_LABELS[key.state]})" if key.state in STATE_LABELS else ""
+    created = f"created {render.local_time(key.created_at)}{' by an admin' if key.by_operator else ''}"
     source = f" from {render.printable(key.peer)}" if key.peer else ""
     used = f"last used {render.local_time(key.last_used_at)}{source}" if key.last_used_at else "never used"
-    lines = [f"{render.printable(key.name)}{state}: {_terms(key)}", f"{made}, {used}"]
+    lines = [f"{render.printable(key.name)}{state}: {_describe_access(key)}", f"{created}, {used}"]
     backup = key.backup
     if backup.last_photo_at:
         lines.append(f"last photo {render.local_time(backup.last_photo_at)}: {render.printable(backup.last_photo)}")
     if backup.missing:
         lines.append(f"rejected and still missing: {render.count(backup.missing_files, 'file')}")
-    for one in backup.missing:
-        why = "not enough storage" if one.lacks_storage else "name or folder not allowed"
-        lines.append(f"  {render.printable(one.name)} ({why})")
+    for file in backup.missing:
+        reason = "not enough storage" if file.lacks_storage else "name or folder not allowed"
+        lines.append(f"  {render.printable(file.name)} ({reason})")
     return "\n  ".join(lines)

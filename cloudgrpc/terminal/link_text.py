@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.link_terms import ACCESS, JOINS
+from cloudgrpc.core.files.link_policy import ACCESS, INVITATION_PERMISSIONS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-STATES = {
+STATE_LABELS = {
     "expired": "expired",
     "used_up": "limit reached",
     "trashed": "in the trash",
@@ -20,34 +20,34 @@ STATES = {
     "all_suspended": "an admin has suspended this account's links",
     "blocked": "the account is closed or disabled",
 }
-OPTIONAL = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
+OPTIONAL_FIELDS = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
 
 
-def facts(link: pb.LinkInfo) -> dict[str, object]:
+def to_json(link: pb.LinkInfo) -> dict[str, object]:
     """Return a link as JSON data, with null for unset fields."""
-    found = {name: getattr(link, name) for name in link.DESCRIPTOR.fields_by_name}
-    return found | {name: None for name in OPTIONAL if not found[name]}
+    fields = {name: getattr(link, name) for name in link.DESCRIPTOR.fields_by_name}
+    return fields | {name: None for name in OPTIONAL_FIELDS if not fields[name]}
 
 
-def title(link: pb.LinkInfo) -> str:
+def format_title(link: pb.LinkInfo) -> str:
     label = f' "{render.printable(link.label)}"' if link.label else ""
-    state = f" ({STATES[link.state]})" if link.state in STATES else ""
+    state = f" ({STATE_LABELS[link.state]})" if link.state in STATE_LABELS else ""
     return f"{render.path_words(link.path or link.name, link.is_folder)}{label}{state}"
 
 
-def terms(link: pb.LinkInfo) -> str:
-    end = f"until {render.local_time(link.until)}" if link.until else "no expiry"
-    more = ["password" if link.has_password else "", "location hidden" if link.hide_position else ""]
-    return ", ".join(filter(None, [ACCESS.get(link.access, link.access), end, *more]))
+def describe_access(link: pb.LinkInfo) -> str:
+    expiry = f"until {render.local_time(link.until)}" if link.until else "no expiry"
+    extras = ["password" if link.has_password else "", "location hidden" if link.hide_position else ""]
+    return ", ".join(filter(None, [ACCESS.get(link.access, link.access), expiry, *extras]))
 
 
-def use(link: pb.LinkInfo) -> str:
+def describe_usage(link: pb.LinkInfo) -> str:
     """Describe a link's usage, showing only the counters that apply to its access type.
 
-    The types in `JOINS` are invitations to a shared folder. "drop" links are upload-only, and "read" links are
-    download-only.
+    The types in `INVITATION_PERMISSIONS` are invitations to a shared folder. "drop" links are upload-only, and "read"
+    links are download-only.
     """
-    if link.access in JOINS:
+    if link.access in INVITATION_PERMISSIONS:
         return f"{link.visits:,} joined"
     parts = [render.count(link.visits, "visit")]
     if link.access != "drop":

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
-from cloudgrpc.core.payments.phone import OPERATORS
+from cloudgrpc.core.payments.phone import NETWORKS
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -15,31 +15,31 @@ if TYPE_CHECKING:
 PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}
 
 # Descriptions of the modes (`PaymentRecord.mode`) in which no real sale takes place.
-NO_SALE = {
+TEST_MODE_LABELS = {
     "demo": "Demo mode: purchases aren't real",
     "sandbox": "Sandbox: Campay is simulated and no money is charged",
 }
 
 
-def duration(days: int) -> str:
+def format_validity(days: int) -> str:
     return f"for {render.count(days, 'day')}" if days else "forever"
 
 
-def operator(provider: str) -> str:
-    return OPERATORS.get(provider, render.printable(provider))
+def network_name(provider: str) -> str:
+    return NETWORKS.get(provider, render.printable(provider))
 
 
-def mode_words(mode: str, max_xaf: int) -> str:
+def describe_mode(mode: str, max_xaf: int) -> str:
     """Describe what is actually charged in this mode, or return "" for real sales.
 
     `max_xaf` is the maximum charge.
     """
     if mode == "demo":
         return (
-            f"{NO_SALE[mode]}. You'll be charged at most {format_money(max_xaf, DEFAULT_CURRENCY)}, regardless of the "
-            "price."
+            f"{TEST_MODE_LABELS[mode]}. You'll be charged at most {format_money(max_xaf, DEFAULT_CURRENCY)}, "
+            "regardless of the price."
         )
-    return f"{NO_SALE[mode]}." if mode in NO_SALE else ""
+    return f"{TEST_MODE_LABELS[mode]}." if mode in TEST_MODE_LABELS else ""
 
 
 def tier_title(tier: pb.StorageTier) -> str:
@@ -47,10 +47,15 @@ def tier_title(tier: pb.StorageTier) -> str:
     return tier.title or tier.name
 
 
-def place_words(place: pb.PaymentPlace) -> str:
-    return render.printable(f"{place.name} {place.number} ({place.holder})")
+def format_payment_number(payment_number: pb.PaymentPlace) -> str:
+    return render.printable(f"{payment_number.name} {payment_number.number} ({payment_number.holder})")
 
 
-def place_facts(place: pb.PaymentPlace) -> dict[str, str]:
+def payment_number_to_json(payment_number: pb.PaymentPlace) -> dict[str, str]:
     """Return a payment number as JSON data."""
-    return {"name": place.name, "number": place.number, "holder": place.holder, "instruction": place.instruction}
+    return {
+        "name": payment_number.name,
+        "number": payment_number.number,
+        "holder": payment_number.holder,
+        "instruction": payment_number.instruction,
+    }

@@ -20,26 +20,28 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 # The width of help text.
-COLUMNS = 79
+HELP_WIDTH = 79
 
 
-class Parser(argparse.ArgumentParser):
+class CommandParser(argparse.ArgumentParser):
     """An argument parser that raises UsageWrong where argparse would exit. The caller reports the error."""
 
     def __init__(self, name: str, description: str, examples: str) -> None:
         """Create a parser. `examples` has one example per line, as typed at the shell's prompt."""
         super().__init__(
             prog=name,
-            description=_filled(description),
-            epilog=f"examples:\n{_indented(examples)}",
+            description=_wrap_paragraphs(description),
+            epilog=f"examples:\n{_indent(examples)}",
             formatter_class=argparse.RawDescriptionHelpFormatter,
             allow_abbrev=False,
         )
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # argparse declares overloads
         """Parse arguments, allowing options between positional arguments unless the command has subcommands."""
-        sized = {option for action in self._actions if action.type is sizes.size for option in action.option_strings}
-        args = args and sizes.with_units(args, sized)
+        size_options = {
+            option for action in self._actions if action.type is sizes.parse_size for option in action.option_strings
+        }
+        args = args and sizes.join_units(args, size_options)
         # In Python 3.11, `parse_intermixed_args` drops a "--" between arguments, so avoid it if there is one.
         if self._subparsers is not None or "--" in (args or ()):
             return super().parse_args(args, namespace)
@@ -51,7 +53,7 @@ class Parser(argparse.ArgumentParser):
 
 class Command(Struct, frozen=True):
     summary: str
-    parser: Parser
+    parser: CommandParser
     run: Callable[[argparse.Namespace], None]
 
     @property
@@ -59,43 +61,45 @@ class Command(Struct, frozen=True):
         return self.parser.prog
 
 
-def version_number(word: str) -> int:
+def version_number(value: str) -> int:
     """Convert an argument to a version number, which is at least 1."""
-    number = int(word) if word.isascii() and word.isdigit() else 0
+    number = int(value) if value.isascii() and value.isdigit() else 0
     if not 1 <= number < 1 << 31:
-        raise argparse.ArgumentTypeError(f"{word} isn't a valid version number")
+        raise argparse.ArgumentTypeError(f"{value} isn't a valid version number")
     return number
 
 
-def version_or_none(word: str) -> int:
+def version_or_none(value: str) -> int:
     """Convert an argument to a version number, or to 0, which means that no version exists."""
-    return 0 if word == "0" else version_number(word)
+    return 0 if value == "0" else version_number(value)
 
 
-def whole_number(word: str) -> int:
-    number = int(word) if word.isascii() and word.isdigit() else -1
+def whole_number(value: str) -> int:
+    number = int(value) if value.isascii() and value.isdigit() else -1
     if not 0 <= number < 1 << 31:
-        raise argparse.ArgumentTypeError(f"{word} isn't a whole number")
+        raise argparse.ArgumentTypeError(f"{value} isn't a whole number")
     return number
 
 
-def small_number(word: str) -> int:
+def positive_int32(value: str) -> int:
     """Parse a count that fits in a 32-bit field. The gateway enforces the actual limit."""
-    if not 1 <= (number := whole_number(word)) < 1 << 31:
+    if not 1 <= (number := whole_number(value)) < 1 << 31:
         raise argparse.ArgumentTypeError("must be at least 1" if number < 1 else "is too large")
     return number
 
 
-def _filled(text: str) -> str:
+def _wrap_paragraphs(text: str) -> str:
     """Wrap paragraphs to the help text width, leaving those with indented lines unchanged."""
     paragraphs = inspect.cleandoc(text).split("\n\n")
-    return "\n\n".join(each if "\n " in each else textwrap.fill(each, COLUMNS) for each in paragraphs)
+    return "\n\n".join(
+        paragraph if "\n " in paragraph else textwrap.fill(paragraph, HELP_WIDTH) for paragraph in paragraphs
+    )
 
 
-def _indented(text: str) -> str:
+def _indent(text: str) -> str:
     return "\n".join(f"  {line}" for line in inspect.cleandoc(text).splitlines())
 
 
-def add_if_version(parser: Parser, meaning: str, number: Callable[[str], int] = version_number) -> None:
+def add_if_version(parser: CommandParser, help_text: str, number: Callable[[str], int] = version_number) -> None:
     """Add the --if-version option. `number` is its converter: `version_number` or `version_or_none`."""
-    parser.add_argument("--if-version", metavar="N", type=number, help=meaning)
+    parser.add_argument("--if-version", metavar="N", type=number, help=help_text)

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
-from cloudgrpc.terminal.language import reader, size_words, tr
+from cloudgrpc.terminal.language import current_locale, size_words, tr
 from cloudgrpc.terminal.render import duration_text, printable
 
 if TYPE_CHECKING:
@@ -34,8 +34,8 @@ def metered(title: str, size: int, files: int = 1) -> Iterator[Meter]:
         yield Unwatched()
         return
     speed_meter = SpeedMeter()
-    with _progress(speed_meter) as progress:
-        yield _Bar(progress, speed_meter, printable(title), size, files)
+    with _create_progress(speed_meter) as progress:
+        yield _ProgressBar(progress, speed_meter, printable(title), size, files)
 
 
 class SpeedMeter:
@@ -63,19 +63,21 @@ class SpeedMeter:
         self._samples.append((now, self._moved))
         while now - self._samples[0][0] > WINDOW_S:
             self._samples.popleft()
-        then, before = self._samples[0]
-        took_s = now - then
-        return (self._moved - before) / took_s if took_s >= MIN_WINDOW_S and self._moved > before else None
+        start_s, start_bytes = self._samples[0]
+        elapsed_s = now - start_s
+        return (
+            (self._moved - start_bytes) / elapsed_s if elapsed_s >= MIN_WINDOW_S and self._moved > start_bytes else None
+        )
 
 
-class _Bar:
+class _ProgressBar:
     def __init__(self, progress: Progress, speed_meter: SpeedMeter, title: str, size: int, files: int) -> None:
         self._progress = progress
         self._speed_meter = speed_meter
         self._files = files
         self._done = 0
         self._title = title
-        self._task = progress.add_task(self._words(), total=size)
+        self._task = progress.add_task(self._description(), total=size)
 
     def moved(self, count: int) -> None:
         self._speed_meter.moved(count)
@@ -87,15 +89,15 @@ class _Bar:
     def file_done(self) -> None:
         self._done += 1
         if self._files > 1:
-            self._progress.update(self._task, description=self._words())
+            self._progress.update(self._task, description=self._description())
 
-    def _words(self) -> str:
+    def _description(self) -> str:
         if self._files == 1:
             return self._title
-        return f"{self._title} {reader().number(self._done)}/{reader().number(self._files)}"
+        return f"{self._title} {current_locale().number(self._done)}/{current_locale().number(self._files)}"
 
 
-def _progress(speed_meter: SpeedMeter) -> Progress:
+def _create_progress(speed_meter: SpeedMeter) -> Progress:
     from rich.console import Console
     from rich.progress import BarColumn, Progress, ProgressColumn, TaskProgressColumn, TextColumn
     from rich.table import Column

@@ -14,7 +14,7 @@ BLACK_ON_WHITE = "\x1b[30;107m"
 RESET = "\x1b[0m"
 
 
-def for_terminal(text: str, *, has_colors: bool = True) -> str:
+def render_for_terminal(text: str, *, has_colors: bool = True) -> str:
     """Render `text` as a QR code, or return "" if it is too long."""
     # The library is slow to import, and few commands draw a code.
     import segno

@@ -7,33 +7,33 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
-from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.money import NO_SALE, operator
+from cloudgrpc.terminal.money import TEST_MODE_LABELS, network_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_LETTERS = 13
-TITLES = ["ID", "Date", "Plan", "Storage", "Amount", "Status", "From"]
-FIGURES = ["Storage", "Amount"]
-UNCLEAR = "We don't know yet whether you were charged. Don't pay again."
+LABEL_WIDTH = 13
+COLUMN_TITLES = ["ID", "Date", "Plan", "Storage", "Amount", "Status", "From"]
+NUMERIC_COLUMNS = ["Storage", "Amount"]
+UNCLEAR_MESSAGE = "We don't know yet whether you were charged. Don't pay again."
 
 
 def show(payment: pb.PaymentRecord) -> None:
-    for label, words in _lines(payment):
-        print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{render.printable(words)}")
+    for label, value in _receipt_lines(payment):
+        print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{render.printable(value)}")
 
 
-def status_words(payment: pb.PaymentRecord) -> str:
+def format_status(payment: pb.PaymentRecord) -> str:
     return "unclear" if payment.is_unclear and payment.status in OPEN else payment.status
 
 
-def confirm_words(payment: pb.PaymentRecord) -> str:
+def confirmation_message(payment: pb.PaymentRecord) -> str:
     """Return the message that tells the customer how to confirm the payment."""
     code = payment.ussd_code or USSD.get(payment.provider, "")
     dial = f". If you don't get a prompt, dial {code}" if code else ""
@@ -43,32 +43,32 @@ def confirm_words(payment: pb.PaymentRecord) -> str:
     )
 
 
-def period_words(payment: pb.PaymentRecord) -> str:
+def format_period(payment: pb.PaymentRecord) -> str:
     return f"{render.local_time(payment.valid_from)} to {render.local_time(payment.valid_until)}"
 
 
-def one_line(payment: pb.PaymentRecord) -> str:
-    who = f"from {payment.phone_number} ({operator(payment.provider)})"
+def format_summary(payment: pb.PaymentRecord) -> str:
+    party = f"from {payment.phone_number} ({network_name(payment.provider)})"
     if payment.mode == TRANSFER:
-        who = f"to {payment.place_name}"
-    started = f"started {render.local_time(payment.created_at)}, {status_words(payment)}"
+        party = f"to {payment.place_name}"
+    started = f"started {render.local_time(payment.created_at)}, {format_status(payment)}"
     amount = format_money(payment.amount_xaf, payment.currency)
-    return f"{short(payment)}: {payment.tier_name}, {amount} {who}, {started}"
+    return f"{short(payment)}: {payment.tier_name}, {amount} {party}, {started}"
 
 
-def row(payment: pb.PaymentRecord) -> list[str]:
+def format_row(payment: pb.PaymentRecord) -> list[str]:
     return [
         short(payment),
         render.local_time(payment.created_at),
-        render.printable(_tier(payment)),
+        render.printable(_format_tier(payment)),
         format_size(payment.storage_bytes),
         format_money(payment.amount_xaf, payment.currency),
-        status_words(payment),
-        render.printable(payment.place_name or f"{payment.phone_number} {operator(payment.provider)}".strip()),
+        format_status(payment),
+        render.printable(payment.place_name or f"{payment.phone_number} {network_name(payment.provider)}".strip()),
     ]
 
 
-def facts(payment: pb.PaymentRecord) -> dict[str, object]:
+def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
     """Return the payment as JSON data.
 
     "amount" is the amount charged, and "price" is the tier's price at the time of purchase, both in whole units of
@@ -116,7 +116,7 @@ def facts(payment: pb.PaymentRecord) -> dict[str, object]:
     }
 
 
-def _heading(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+def _heading_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
     if payment.receipt_number:
         yield "Receipt", f"No. {payment.receipt_number}"
     if payment.completed_at and payment.seller_name:
@@ -125,18 +125,18 @@ def _heading(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
             yield "Tax number", payment.seller_tax_id
 
 
-def _lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
-    yield from _heading(payment)
+def _receipt_lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+    yield from _heading_lines(payment)
     yield "Payment", payment.payment_id
-    yield "Status", status_words(payment)
-    yield "Plan", f"{_tier(payment)}, {format_size(payment.storage_bytes)}"
+    yield "Status", format_status(payment)
+    yield "Plan", f"{_format_tier(payment)}, {format_size(payment.storage_bytes)}"
     if payment.valid_until:
-        yield "Period", period_words(payment)
+        yield "Period", format_period(payment)
     elif payment.days:
         yield "Period", render.count(payment.days, "day")
     elif payment.storage_added:
         yield "Storage", f"{format_size(payment.storage_added)} added"
-    yield _charged_label(payment), _charged(payment)
+    yield _charged_label(payment), _format_amount(payment)
     if payment.provider == VOUCHER:
         yield "From", "a voucher"
     elif payment.mode == TRANSFER:
@@ -145,18 +145,18 @@ def _lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
         if payment.received_amount > payment.amount_xaf:
             yield "Received", format_money(payment.received_amount, payment.currency)
     else:
-        yield "From", f"{payment.phone_number}, {operator(payment.provider)}"
+        yield "From", f"{payment.phone_number}, {network_name(payment.provider)}"
         yield "Reference", payment.transaction_ref or "none yet"
     yield "Started", render.local_time(payment.created_at)
     if payment.completed_at:
         yield "Completed", render.local_time(payment.completed_at)
     if payment.refunded_at:
         yield "Refunded", f"{render.local_time(payment.refunded_at)}: {payment.refund_reason}"
-    if payment.mode in NO_SALE:
-        yield "Mode", NO_SALE[payment.mode]
+    if payment.mode in TEST_MODE_LABELS:
+        yield "Mode", TEST_MODE_LABELS[payment.mode]
 
 
-def _tier(payment: pb.PaymentRecord) -> str:
+def _format_tier(payment: pb.PaymentRecord) -> str:
     tier = f"{payment.quantity} x {payment.tier_name}" if payment.quantity > 1 else payment.tier_name
     if not payment.is_gift:
         return tier
@@ -164,13 +164,13 @@ def _tier(payment: pb.PaymentRecord) -> str:
 
 
 def _charged_label(payment: pb.PaymentRecord) -> str:
-    return "Charged" if payment.status in {State.COMPLETED, State.REFUNDED} else "Amount"
+    return "Charged" if payment.status in {PaymentState.COMPLETED, PaymentState.REFUNDED} else "Amount"
 
 
-def _charged(payment: pb.PaymentRecord) -> str:
-    less = (
+def _format_amount(payment: pb.PaymentRecord) -> str:
+    price_note = (
         f" instead of {format_money(payment.price_xaf, payment.currency)}"
         if payment.price_xaf != payment.amount_xaf
         else ""
     )
-    return f"{format_money(payment.amount_xaf, payment.currency)}{less}"
+    return f"{format_money(payment.amount_xaf, payment.currency)}{price_note}"

@@ -18,9 +18,9 @@ from cloudgrpc.errors import (
     SealedKitMissing,
 )
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.language import say, tr
+from cloudgrpc.terminal.language import tr, translate
 from cloudgrpc.text.reasons import system_reason
-from cloudgrpc.trust import kit_sealing, sealed_kit, secrets_backup
+from cloudgrpc.trust import recovery_kit_sealing, sealed_recovery_kit, secrets_backup
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -32,18 +32,18 @@ if TYPE_CHECKING:
 MAX_DEPTH = 7
 
 
-def open_kit(place: Path) -> dict[str, bytes]:
+def open_kit(search_path: Path) -> dict[str, bytes]:
     """Return a recovery kit's files, keyed by name.
 
-    `place` is a kit file, a sealed kit, or a folder that has node folders somewhere beneath it.
+    `search_path` is a kit file, a sealed kit, or a folder that has node folders somewhere beneath it.
 
     Raises: LocalFile, SecretsBackupWrong, and any error from `open_newest`.
     """
     try:
-        is_sealed = place.is_dir() or sealed_kit.read(place).startswith(sealed_kit.MAGIC)
+        is_sealed = search_path.is_dir() or sealed_recovery_kit.read(search_path).startswith(sealed_recovery_kit.MAGIC)
     except OSError as error:
-        raise LocalFile(path=place, reason=system_reason(error)) from error
-    return open_newest([place]) if is_sealed else secrets_backup.read(place)
+        raise LocalFile(path=search_path, reason=system_reason(error)) from error
+    return open_newest([search_path]) if is_sealed else secrets_backup.read(search_path)
 
 
 def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
@@ -51,65 +51,65 @@ def open_newest(places: Sequence[Path]) -> dict[str, bytes]:
 
     Raises: SealedKitMissing (before prompting), and any error from `ask_code`.
     """
-    kits = sorted(_intact_kits(places), reverse=True)
+    kits = sorted(_read_intact_kits(places), reverse=True)
     if not kits:
         raise SealedKitMissing(places=", ".join(map(str, places)))
 
     def unseal_newest(code: str) -> dict[str, bytes]:
         for index, (_, _, sealed) in enumerate(kits):
-            if files := kit_sealing.unseal(sealed, code):
+            if files := recovery_kit_sealing.unseal(sealed, code):
                 for _, path, _ in kits[:index]:
-                    _warn_of_newer(path)
+                    _warn_about_newer_kit(path)
                 return files
         raise RecoveryCodeWrong
 
     return ask_code(unseal_newest)
 
 
-def ask_code(use: Callable[[str], T]) -> T:
-    """Read the recovery code from standard input, pass it to `use`, and return the result.
+def ask_code(callback: Callable[[str], T]) -> T:
+    """Read the recovery code from standard input, pass it to `callback`, and return the result.
 
     At a terminal, the user can retry until they enter an empty line.
 
-    Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, and RecoveryCodeWrong from `use`.
+    Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped, and RecoveryCodeWrong from `callback`.
     """
     while True:
         prompt = tr("Enter the code from your recovery sheet: ")
         typed = terminal.ask(prompt if sys.stdin.isatty() else "")
         try:
-            return use(recovery_code.parsed(typed))
+            return callback(recovery_code.parsed(typed))
         except (RecoveryCodeIncomplete, RecoveryCodeMistyped, RecoveryCodeWrong) as error:
             if not (typed and sys.stdin.isatty()):
                 raise
-            _warn(say(error))
+            _warn(translate(error))
 
 
-def _intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_kit.Label, Path, bytes]]:
-    for path in dict.fromkeys(path for place in places for path in _find(place)):
+def _read_intact_kits(places: Sequence[Path]) -> Iterator[tuple[sealed_recovery_kit.RecoveryKitLabel, Path, bytes]]:
+    for path in dict.fromkeys(path for search_path in places for path in _find_sealed_kits(search_path)):
         try:
-            sealed = sealed_kit.read(path)
+            sealed = sealed_recovery_kit.read(path)
         except OSError as error:
-            _warn(say(LocalFile(path=path, reason=system_reason(error))))
+            _warn(translate(LocalFile(path=path, reason=system_reason(error))))
             continue
-        if label := sealed_kit.label_of(sealed):
+        if label := sealed_recovery_kit.parse_label(sealed):
             yield label, path, sealed
         else:
             _warn(tr("Warning: {path} is damaged.", path=path))
 
 
-def _find(place: Path) -> Iterator[Path]:
-    if os.path.isfile(place):  # noqa: PTH113 - never raises
-        yield place
+def _find_sealed_kits(search_path: Path) -> Iterator[Path]:
+    if os.path.isfile(search_path):  # noqa: PTH113 - never raises
+        yield search_path
     # Follow symlinks, because a data folder links to its nodes' disks.
-    for folder, subfolders, names in os.walk(place, followlinks=True):
-        path = Path(folder, sealed_kit.NAME)
+    for folder, subfolders, names in os.walk(search_path, followlinks=True):
+        path = Path(folder, sealed_recovery_kit.FILE_NAME)
         if path.name in names and os.path.isfile(path):  # noqa: PTH113 - Path.is_file raises on a damaged disk
             yield path
-        if "identity.json" in names or len(path.relative_to(place).parts) > MAX_DEPTH:
+        if "identity.json" in names or len(path.relative_to(search_path).parts) > MAX_DEPTH:
             subfolders.clear()
 
 
-def _warn_of_newer(path: Path) -> None:
+def _warn_about_newer_kit(path: Path) -> None:
     _warn(
         tr(
             "Warning: {path} appears to be a newer recovery kit, but this code can't unlock it. If you have a newer "

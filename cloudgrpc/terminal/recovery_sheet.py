@@ -11,16 +11,16 @@ from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.language import tr
 
 # The alternate screen has no scrollback, so the code does not stay in the terminal.
-ENTER_SCREEN = "\x1b[?1049h\x1b[H\x1b[2J"
-LEAVE_SCREEN = "\x1b[H\x1b[2J\x1b[?1049l"
+ENTER_ALT_SCREEN = "\x1b[?1049h\x1b[H\x1b[2J"
+LEAVE_ALT_SCREEN = "\x1b[H\x1b[2J\x1b[?1049l"
 
-GROUPS_ASKED = 2
+GROUPS_TO_VERIFY = 2
 
 
 def text(code: str, address: str) -> str:
     """Return the recovery sheet for the server at `address`. It fits in an 80x24 terminal."""
     groups = code.replace("-", "  ")
-    numbers = "  ".join(f"({number})".center(recovery_code.GROUP_LENGTH) for number in _numbers())
+    numbers = "  ".join(f"({number})".center(recovery_code.GROUP_LENGTH) for number in _group_numbers())
     title = render.printable(f"{time.strftime('%Y-%m-%d')}  {address}")
     return tr(
         """CLOUDGRPC SERVER RECOVERY CODE
@@ -42,22 +42,22 @@ from a node, and run:  sudo ./cloudgrpc setup --recover recovery.sealed
     )
 
 
-def is_copied(code: str, address: str) -> bool:
+def confirm_copied(code: str, address: str) -> bool:
     """Show the recovery sheet, hide it, and ask for some of the code's groups until they are correct.
 
     Return False if the admin chooses to do this later.
     """
-    remark = tr("To print this recovery sheet instead, run:  sudo cloudgrpc secrets code --sheet FILE")
+    footer = tr("To print this recovery sheet instead, run:  sudo cloudgrpc secrets code --sheet FILE")
     while True:
-        _show(f"{text(code, address)}{remark}")
-        for number in sorted(secrets.SystemRandom().sample(_numbers(), GROUPS_ASKED)):
+        _show(f"{text(code, address)}{footer}")
+        for number in sorted(secrets.SystemRandom().sample(_group_numbers(), GROUPS_TO_VERIFY)):
             typed = terminal.ask(
                 tr("Type group {number} from your recovery sheet (or press Enter to do this later): ", number=number)
             )
             if not typed:
                 return False
-            if not recovery_code.is_group(code, number, typed):
-                remark = tr(
+            if not recovery_code.matches_group(code, number, typed):
+                footer = tr(
                     "That doesn't match group {number}. Check the whole code you wrote down against the one above.",
                     number=number,
                 )
@@ -69,12 +69,12 @@ def is_copied(code: str, address: str) -> bool:
 def _show(sheet: str) -> None:
     # Show the sheet on stderr, because stdout may be copied to a log.
     sys.stdout.flush()
-    print(ENTER_SCREEN + sheet, file=sys.stderr)
+    print(ENTER_ALT_SCREEN + sheet, file=sys.stderr)
     try:
         terminal.ask(tr("Write down the code, then press Enter. "))
     finally:
-        print(LEAVE_SCREEN, end="", file=sys.stderr, flush=True)
+        print(LEAVE_ALT_SCREEN, end="", file=sys.stderr, flush=True)
 
 
-def _numbers() -> range:
+def _group_numbers() -> range:
     return range(1, recovery_code.GROUPS + 1)

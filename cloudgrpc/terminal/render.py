@@ -13,9 +13,9 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
-from cloudgrpc.terminal.language import advice_of, say
-from cloudgrpc.text.letters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
-from cloudgrpc.text.letters import as_seen, is_showable
+from cloudgrpc.terminal.language import translate, translate_advice
+from cloudgrpc.text.invisible_characters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
+from cloudgrpc.text.invisible_characters import is_displayable, visible_form
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -42,20 +42,20 @@ def printable(text: str) -> str:
     """
     if text.isprintable():
         return text
-    return "".join(letter if is_showable(letter) else "\N{REPLACEMENT CHARACTER}" for letter in as_seen(text) or text)
+    return "".join(char if is_displayable(char) else "\N{REPLACEMENT CHARACTER}" for char in visible_form(text) or text)
 
 
 def local_time(rfc3339: str) -> str:
     """Convert an RFC 3339 timestamp to local time. Any other text is just made printable."""
     try:
-        moment = datetime.fromisoformat(rfc3339)
+        parsed = datetime.fromisoformat(rfc3339)
     except ValueError:
         return printable(rfc3339)
     try:
-        return moment.astimezone().strftime(LOCAL_TIME)
+        return parsed.astimezone().strftime(LOCAL_TIME)
     except OSError:
         # Windows can't look up the time zone for times before 1970.
-        return moment.astimezone(datetime.now().astimezone().tzinfo).strftime(LOCAL_TIME)
+        return parsed.astimezone(datetime.now().astimezone().tzinfo).strftime(LOCAL_TIME)
 
 
 def count(number: int, noun: str) -> str:
@@ -78,8 +78,8 @@ def speed_text(size: int, seconds: float) -> str:
 
 def styled(text: str, style: str) -> str:
     """Return `text` in an ANSI style such as BOLD, if stdout is a terminal and the user wants colours."""
-    is_wanted = style and text and sys.stdout.isatty() and "NO_COLOR" not in os.environ
-    return f"\x1b[{style}m{text}\x1b[0m" if is_wanted else text
+    use_color = style and text and sys.stdout.isatty() and "NO_COLOR" not in os.environ
+    return f"\x1b[{style}m{text}\x1b[0m" if use_color else text
 
 
 def print_failure(error: CloudError, is_in_shell: bool = False, where: str = "") -> None:
@@ -88,30 +88,30 @@ def print_failure(error: CloudError, is_in_shell: bool = False, where: str = "")
     `is_in_shell` means that the user is at the shell's prompt, so `cloudgrpc shell` is removed from the hint. `where`
     is a prefix for the error, such as a line number.
     """
-    advice = advice_of(error)
+    advice = translate_advice(error)
     if is_in_shell:
         advice = advice.replace("cloudgrpc shell ", "").replace("cloudgrpc pay ", "pay ")
-    words = printable(f"{where}{say(error)}")
+    message = printable(f"{where}{translate(error)}")
     if sys.stderr.isatty() and "NO_COLOR" not in os.environ:
-        words = f"\x1b[31m{words}\x1b[0m"
-    print(f"{words}\n{advice}", file=sys.stderr)
+        message = f"\x1b[31m{message}\x1b[0m"
+    print(f"{message}\n{advice}", file=sys.stderr)
 
 
 def print_json(document: object) -> None:
     """Print a JSON document to stdout."""
-    print(_json(document))
+    print(_encode_json(document))
 
 
 def print_json_list(documents: Iterable[object]) -> None:
     """Print a JSON list to stdout, writing each item as soon as it is available."""
-    before = "[\n"
+    separator = "[\n"
     for document in documents:
-        print(f"{before}{textwrap.indent(_json(document), '  ')}", end="")
-        before = ",\n"
-    print("[]" if before == "[\n" else "\n]")
+        print(f"{separator}{textwrap.indent(_encode_json(document), '  ')}", end="")
+        separator = ",\n"
+    print("[]" if separator == "[\n" else "\n]")
 
 
-def _json(document: object) -> str:
+def _encode_json(document: object) -> str:
     """Encode as JSON. Escape only characters that a terminal cannot show or would interpret."""
     import json
 
@@ -140,10 +140,10 @@ def print_table(columns: Sequence[str], rows: Sequence[Sequence[str]], right: Se
     _print(table)
 
 
-def _print(drawn: RenderableType) -> None:
+def _print(renderable: RenderableType) -> None:
     console = console_on(sys.stdout.isatty())
     with console.capture() as captured:
-        console.print(drawn)
+        console.print(renderable)
     for line in captured.get().splitlines():
         print(line.rstrip())
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.client.session import MAIL_TIMEOUT_S, SignIn
-from cloudgrpc.core.accounts.operator_links import code_in
+from cloudgrpc.core.accounts.sign_in_links import extract_code
 from cloudgrpc.errors import (
     AccountUnknown,
     AlreadyEnrolled,
@@ -27,7 +27,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import yes_no
-from cloudgrpc.terminal.language import of_system
+from cloudgrpc.terminal.language import detect_system_language
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, SessionStore
@@ -38,14 +38,14 @@ CODE_DIGITS = 6
 NEW_CODE = ""
 
 NEW_CODE_WORDS = {"", "resend"}
-LEAVING_WORDS = {"exit", "quit"}
+EXIT_WORDS = {"exit", "quit"}
 
 
 class SignInPrompts(Protocol):
     """The interface that the sign-in flow uses to prompt the user and report results."""
 
     @property
-    def is_there(self) -> bool:
+    def is_interactive(self) -> bool:
         """Whether a user can answer questions. False in a script."""
 
     def ask(self, prompt: str) -> str:
@@ -69,18 +69,18 @@ class SignInFlow:
         """
         # Show the terms first, because a code would expire while the user is reading them.
         version = self._ask_for_terms()
-        return self._accept(self._enroll(email, full_name, self.prove(email)), version)
+        return self._accept_terms(self._enroll(email, full_name, self.verify_email(email)), version)
 
     def _ask_for_terms(self) -> str:
         """Show the terms of use, and return the version that the user accepts. Raises: TermsDeclined.
 
         Return "" without prompting in a script, or if the gateway has no terms or is too old to support them.
         """
-        language = of_system(os.environ)
+        language = detect_system_language(os.environ)
         terms = pb.TermsResponse()
         with suppress(NotOffered):
             terms = self._gateway.call(self._gateway.auth.GetTerms, pb.GetTermsRequest(language=language))
-        if not terms.version or not self._user.is_there:
+        if not terms.version or not self._user.is_interactive:
             return ""
         # Gateways up to 0.5.0 send only English and French.
         text = terms.text or (terms.french if language == "fr" else terms.english)
@@ -92,7 +92,7 @@ class SignInFlow:
                 return terms.version
         raise TermsDeclined
 
-    def _accept(self, sign_in: SignIn, version: str) -> SignIn:
+    def _accept_terms(self, sign_in: SignIn, version: str) -> SignIn:
         if version:
             request = pb.AcceptTermsRequest(session_token=sign_in.session_token, version=version)
             # If the terms have just changed, the user is asked again at their next sign-in.
@@ -114,21 +114,21 @@ class SignInFlow:
 
         Raises: SignInLeft if the user cancelled, AccountUnknown, and other gateway errors.
         """
-        request = pb.LoginRequest(email=email, verification_token=self.prove(email))
+        request = pb.LoginRequest(email=email, verification_token=self.verify_email(email))
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
         except AccountUnknown as error:
-            if may_enroll and self._user.is_there:
-                new = self._offer_account(email, request.verification_token)
-                if new:
-                    return new
+            if may_enroll and self._user.is_interactive:
+                new_sign_in = self._offer_account(email, request.verification_token)
+                if new_sign_in:
+                    return new_sign_in
             raise AccountUnknown(email=email) from error
         sign_in = self._store_session(email, reply.session_token)
         auth = self._gateway.auth
         # Declining the terms doesn't lock the user out.
         with suppress(TermsDeclined):
             if self._gateway.call(auth.WhoAmI, pb.WhoAmIRequest(session_token=reply.session_token)).terms_due:
-                self._accept(sign_in, self._ask_for_terms())
+                self._accept_terms(sign_in, self._ask_for_terms())
         return sign_in
 
     def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
@@ -137,10 +137,10 @@ class SignInFlow:
         while True:
             try:
                 full_name = self._user.ask("Your name: ")
-                if not full_name or full_name in LEAVING_WORDS:
+                if not full_name or full_name in EXIT_WORDS:
                     return None
                 version = self._ask_for_terms()
-                return self._accept(self._enroll(email, full_name, verification_token), version)
+                return self._accept_terms(self._enroll(email, full_name, verification_token), version)
             except EOFError:
                 return None
             except InvalidField as error:
@@ -153,12 +153,12 @@ class SignInFlow:
         """
         request = pb.ChangeEmailRequest(session_token=session_token, new_email=new_email)
         self._user.tell(f"Step 1 of 2: verify {email}")
-        request.verification_token = self.prove(email)
+        request.verification_token = self.verify_email(email)
         self._user.tell(f"Step 2 of 2: verify {new_email}")
-        request.new_verification_token = self.prove(new_email)
+        request.new_verification_token = self.verify_email(new_email)
         return self._store_session(self._gateway.call(self._gateway.auth.ChangeEmail, request).email, session_token)
 
-    def prove(self, email: str) -> str:
+    def verify_email(self, email: str) -> str:
         """Send a code to `email`, prompt the user for it, and return a verification token for that address.
 
         Raises: SignInLeft if the user cancelled, MailFailed.
@@ -181,7 +181,7 @@ class SignInFlow:
                 self._user.tell(str(error))
                 self._send_code(email, "After the wait, press Enter to get a new code.")
             except TooManyTries as error:
-                if not self._user.is_there:
+                if not self._user.is_interactive:
                     raise
                 self._user.tell(f"{error} Wait and try again, or press Ctrl-D to cancel.")
             else:
@@ -191,21 +191,21 @@ class SignInFlow:
     def _device_token(self) -> str:
         return self._store.device_token(self._gateway.address)
 
-    def _send_code(self, email: str, meanwhile: str) -> None:
-        """Send a code. `meanwhile` is the advice to show if the gateway won't send another code yet."""
+    def _send_code(self, email: str, wait_advice: str) -> None:
+        """Send a code. `wait_advice` is the advice to show if the gateway won't send another code yet."""
         request = pb.SendOTPRequest(email=email, accept_recent=True, device_token=self._device_token())
         try:
             reply = self._gateway.call(self._gateway.auth.SendOTP, request, MAIL_TIMEOUT_S)
         except TooManyCodes as error:
-            self._user.tell(f"{error} {meanwhile}")
+            self._user.tell(f"{error} {wait_advice}")
             return
         except NoCodeByMail as error:
             self._user.tell(f"{error} {error.advice}")
             return
         if reply.wait_s:
-            how = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
-            self._user.tell(f"A code was {how} a moment ago.")
-            self._user.tell(f"You can request another code in {reply.wait_s} s. {meanwhile}")
+            delivery = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
+            self._user.tell(f"A code was {delivery} a moment ago.")
+            self._user.tell(f"You can request another code in {reply.wait_s} s. {wait_advice}")
         elif reply.accounts_only:
             self._user.tell(reply.message)
         elif reply.is_printed:
@@ -223,16 +223,16 @@ class SignInFlow:
                 typed = self._user.ask("Code: ")
             except EOFError:
                 raise SignInLeft from None
-            word = "".join(typed.split()).lower()
-            if word in LEAVING_WORDS:
+            answer = "".join(typed.split()).lower()
+            if answer in EXIT_WORDS:
                 raise SignInLeft
-            if word in NEW_CODE_WORDS:
+            if answer in NEW_CODE_WORDS:
                 return NEW_CODE
-            if code_in(word):
-                return word
+            if extract_code(answer):
+                return answer
             # Check the format here, because the gateway only allows a few attempts and a typo would waste one.
-            if len(word) == CODE_DIGITS and word.isascii() and word.isdigit():
-                return word
+            if len(answer) == CODE_DIGITS and answer.isascii() and answer.isdigit():
+                return answer
             self._user.tell(
                 f"The code must be {CODE_DIGITS} digits. Press Enter to get a new code, or Ctrl-D to cancel."
             )

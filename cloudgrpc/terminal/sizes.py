@@ -7,8 +7,8 @@ import re
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal.readings import one_of
-from cloudgrpc.text.letters import plain_number
+from cloudgrpc.terminal.ambiguous_input import disambiguate
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -26,35 +26,35 @@ FACTORS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "p": 1
 MAX_SIZE_BYTES = (1 << 63) - 1
 
 
-def size(word: str) -> int:
+def parse_size(value: str) -> int:
     """Parse a size into bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
-    found = SIZE.fullmatch(plain_number(word))
+    match = SIZE.fullmatch(clean_number(value))
     bytes_ = -1
-    numbers = _numbers(found[1], has_prefix=bool(found[2])) if found else None
-    if found and numbers:
+    numbers = _candidate_values(match[1], has_prefix=bool(match[2])) if match else None
+    if match and numbers:
         try:
             # A number such as 1,500 is ambiguous, so a user at a terminal is asked which value they mean.
-            number = one_of(word, {f"{number:g}{found[2].upper()}B": number for number in numbers})
+            number = disambiguate(value, {f"{number:g}{match[2].upper()}B": number for number in numbers})
         except UsageWrong as error:
             raise argparse.ArgumentTypeError(str(error).rstrip(".")) from error
-        bytes_ = round(number * FACTORS[found[2].lower()])
+        bytes_ = round(number * FACTORS[match[2].lower()])
     if not 0 <= bytes_ <= MAX_SIZE_BYTES:
-        raise argparse.ArgumentTypeError(f"{word} isn't a valid size; use a format like 500k, 10M or 1.5G")
+        raise argparse.ArgumentTypeError(f"{value} isn't a valid size; use a format like 500k, 10M or 1.5G")
     return bytes_
 
 
-def with_units(words: Sequence[str], options: Container[str]) -> list[str]:
+def join_units(words: Sequence[str], options: Container[str]) -> list[str]:
     """Join an unquoted number and unit that follow one of `options`, as in `--larger 10 MB`."""
     joined: list[str] = []
-    for word in words:
-        if UNIT.fullmatch(word) and len(joined) > 1 and joined[-2] in options and DECIMAL.fullmatch(joined[-1]):
-            joined[-1] += f" {word}"
+    for arg in words:
+        if UNIT.fullmatch(arg) and len(joined) > 1 and joined[-2] in options and DECIMAL.fullmatch(joined[-1]):
+            joined[-1] += f" {arg}"
         else:
-            joined.append(word)
+            joined.append(arg)
     return joined
 
 
-def _numbers(text: str, *, has_prefix: bool) -> list[float]:
+def _candidate_values(text: str, *, has_prefix: bool) -> list[float]:
     """Return a number's possible values. A single dot is always a decimal point, and bytes are whole."""
     decimal = [float(text.replace(",", "."))] if DECIMAL.fullmatch(text) else []
     grouped = GROUPED.fullmatch(text)

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 GAP = "  "
 
 # If less than this width is left for the last column, wrapping is left to the terminal.
-MIN_FOLD = 16
+MIN_WRAP_WIDTH = 16
 
 
 class StreamTable:
@@ -40,29 +40,29 @@ class StreamTable:
         """
         if not rows:
             return
-        *columns, lasts = zip(self._titles, *rows, strict=True)
-        padded = [self._padded(index, column) for index, column in enumerate(columns)]
-        head, *starts = map(GAP.join, zip(*padded, [""] * len(lasts), strict=True))
+        *columns, last_cells = zip(self._titles, *rows, strict=True)
+        padded = [self._pad_column(index, column) for index, column in enumerate(columns)]
+        head, *prefixes = map(GAP.join, zip(*padded, [""] * len(last_cells), strict=True))
         if not self._is_begun:
             self._is_begun = True
-            print(styled(f"{head}{lasts[0]}".rstrip(), BOLD))
-        screen = terminal_width() if sys.stdout.isatty() else 0
-        if not screen:
-            _print_lines([f"{start}{last}".rstrip() for start, last in zip(starts, lasts[1:], strict=True)])
+            print(styled(f"{head}{last_cells[0]}".rstrip(), BOLD))
+        screen_width = terminal_width() if sys.stdout.isatty() else 0
+        if not screen_width:
+            _print_lines([f"{prefix}{last}".rstrip() for prefix, last in zip(prefixes, last_cells[1:], strict=True)])
             return
         lines = []
-        for start, last, style in zip(starts, lasts[1:], styles or [""] * len(rows), strict=True):
-            width = screen - len(start)
-            before = start
-            for part in folded(last, width) if width >= MIN_FOLD else [last]:
-                lines.append(f"{before}{styled(part, style)}".rstrip())
-                before = " " * len(start)
+        for prefix, last, style in zip(prefixes, last_cells[1:], styles or [""] * len(rows), strict=True):
+            width = screen_width - len(prefix)
+            lead = prefix
+            for part in wrap_to_width(last, width) if width >= MIN_WRAP_WIDTH else [last]:
+                lines.append(f"{lead}{styled(part, style)}".rstrip())
+                lead = " " * len(prefix)
         _print_lines(lines)
 
-    def _padded(self, index: int, column: Sequence[str]) -> list[str]:
+    def _pad_column(self, index: int, column: Sequence[str]) -> list[str]:
         """Pad a column's cells to the same width, widening the column if necessary."""
         is_ascii = all(map(str.isascii, column))
-        widths = list(map(len if is_ascii else cells, column))
+        widths = list(map(len if is_ascii else display_width, column))
         maximum = max(self._widths[index], *widths)
         self._widths[index] = maximum
         pad = str.rjust if self._right[index] else str.ljust
@@ -81,7 +81,7 @@ def _print_lines(lines: Sequence[str]) -> None:
             print(line)
 
 
-def cells(text: str) -> int:
+def display_width(text: str) -> int:
     """Return the width of the text in terminal cells."""
     if text.isascii():
         return len(text)
@@ -90,9 +90,9 @@ def cells(text: str) -> int:
     return cell_len(text)
 
 
-def folded(text: str, width: int) -> list[str]:
+def wrap_to_width(text: str, width: int) -> list[str]:
     """Split the text into pieces of at most `width` cells."""
-    if len(text) <= width and cells(text) <= width:
+    if len(text) <= width and display_width(text) <= width:
         return [text]
     from rich.cells import chop_cells
 

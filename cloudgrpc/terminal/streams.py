@@ -13,10 +13,10 @@ from typing import Any
 from cloudgrpc.errors import OutputFailed
 from cloudgrpc.system import console
 
-ESCAPE = "cloudgrpc-escape"
+ESCAPE_HANDLER = "cloudgrpc-escape"
 
 
-class Output(io.FileIO):
+class GuardedStdout(io.FileIO):
     """A standard output stream that reports its first write error and discards all later output.
 
     Otherwise, Python would flush its buffer again on exit and report the error a second time.
@@ -32,7 +32,7 @@ class Output(io.FileIO):
             return super().write(data)
         except OSError as error:
             self._has_failed = True
-            if error.errno in console.READER_ENDED:
+            if error.errno in console.BROKEN_PIPE_ERRNOS:
                 raise BrokenPipeError(errno.EPIPE, error.strerror) from error
             reason = "standard output is closed" if error.errno == errno.EBADF else error.strerror
             raise OutputFailed(reason=reason or error) from error
@@ -56,19 +56,19 @@ def prepare(*, is_server: bool) -> None:
     ):
         if getattr(sys, name) is None:
             setattr(sys, name, os.fdopen(os.open(os.devnull, access), mode, errors="backslashreplace", closefd=False))
-    is_console = console.adapt_streams()
+    is_console = console.configure_streams()
     if isinstance(sys.stdin, io.TextIOWrapper):
         # Preserve undecodable bytes, as Python does for arguments, so that the command can report the problem.
         sys.stdin.reconfigure(errors="surrogateescape")
-    old = sys.stdout
-    if not isinstance(old, io.TextIOWrapper):
+    original = sys.stdout
+    if not isinstance(original, io.TextIOWrapper):
         return
-    codecs.register_error(ESCAPE, _escape)
-    old.reconfigure(errors=ESCAPE)
+    codecs.register_error(ESCAPE_HANDLER, _escape)
+    original.reconfigure(errors=ESCAPE_HANDLER)
     if not is_server and not is_console:
-        output = io.BufferedWriter(Output(old.fileno(), "w", closefd=False))
-        is_by_line = bool(old.line_buffering or old.write_through)
-        sys.stdout = io.TextIOWrapper(output, old.encoding, ESCAPE, line_buffering=is_by_line)
+        output = io.BufferedWriter(GuardedStdout(original.fileno(), "w", closefd=False))
+        is_line_buffered = bool(original.line_buffering or original.write_through)
+        sys.stdout = io.TextIOWrapper(output, original.encoding, ESCAPE_HANDLER, line_buffering=is_line_buffered)
 
 
 def can_show(text: str) -> bool:
@@ -86,12 +86,12 @@ def _escape(error: UnicodeError) -> tuple[str | bytes, int]:
 
     if not isinstance(error, UnicodeEncodeError):
         raise error
-    letter = error.object[error.start]
+    char = error.object[error.start]
     # A byte in an argument or local filename that Python couldn't decode.
-    if "\udc80" <= letter <= "\udcff":
-        return os.fsencode(letter), error.start + 1
+    if "\udc80" <= char <= "\udcff":
+        return os.fsencode(char), error.start + 1
     _explain_escapes()
-    return json.dumps(letter)[1:-1], error.start + 1
+    return json.dumps(char)[1:-1], error.start + 1
 
 
 # The cache ensures that this only runs once.

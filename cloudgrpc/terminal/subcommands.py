@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable
 
-    Run = Callable[[argparse.Namespace], None]
+    ActionHandler = Callable[[argparse.Namespace], None]
 
 
-class ActionParser(Parser):
+class SubcommandParser(CommandParser):
     """The parser for a single subcommand."""
 
     def __init__(self, *, prog: str, description: str, examples: str, **_newer: object) -> None:
@@ -21,17 +21,17 @@ class ActionParser(Parser):
         super().__init__(prog, description, examples)
 
 
-class Actions:
+class SubcommandSet:
     """A command's subcommands. `otherwise` runs if the user doesn't specify one."""
 
-    def __init__(self, parser: Parser, otherwise: Run) -> None:
+    def __init__(self, parser: CommandParser, otherwise: ActionHandler) -> None:
         parser.set_defaults(action=otherwise)
         # Without `prog`, argparse would print the command's whole usage before the name of each subcommand.
         self.added = parser.add_subparsers(
-            title="actions", metavar="ACTION", prog=parser.prog, parser_class=ActionParser
+            title="actions", metavar="ACTION", prog=parser.prog, parser_class=SubcommandParser
         )
 
-    def add(self, name: str, run: Run, description: str, examples: str) -> Parser:
+    def add(self, name: str, run: ActionHandler, description: str, examples: str) -> CommandParser:
         parser = self.added.add_parser(name, help=description, description=description, examples=examples)
         parser.set_defaults(action=run)
         return parser

@@ -19,20 +19,20 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
-DRAWN_EVERY_S = 0.2
+REDRAW_INTERVAL_S = 0.2
 
 # Progress lines can't be overwritten in a log, so they are printed less often.
-LOGGED_EVERY_S = 10.0
+LOG_INTERVAL_S = 10.0
 
-FROM_THE_START = "\r"
-CLEAR = "\x1b[K"
+CARRIAGE_RETURN = "\r"
+CLEAR_LINE = "\x1b[K"
 
 
-class AtStdin:
+class StdinPrompts:
     """Prints prompts to stderr, and reads answers from stdin, whether from a user or a script."""
 
     @property
-    def is_there(self) -> bool:
+    def is_interactive(self) -> bool:
         return sys.stdin.isatty()
 
     def ask(self, prompt: str) -> str:
@@ -75,42 +75,42 @@ def hint(*lines: str) -> None:
             print(render.styled(render.printable(line), render.DIM))
 
 
-def shell_quoted(word: str) -> str:
+def shell_quote(arg: str) -> str:
     """Return an argument as the user would type it on a command line, quoted if necessary."""
     # Windows shells only support double quotes.
-    if not console.ESCAPE and '"' not in word:
-        return word if re.fullmatch(r"[\w@+=:./\\-]+", word) else f'"{word}"'
-    if "'" in word and not set(word) & set('"\\$`!'):
+    if not console.ESCAPE_CHAR and '"' not in arg:
+        return arg if re.fullmatch(r"[\w@+=:./\\-]+", arg) else f'"{arg}"'
+    if "'" in arg and not set(arg) & set('"\\$`!'):
         # This is easier to read than shlex's quoting, which would produce 'it'"'"'s'.
-        return f'"{word}"'
-    return shlex.quote(word)
+        return f'"{arg}"'
+    return shlex.quote(arg)
 
 
 def confirm(question: str) -> bool:
     """Ask a yes-or-no question. Any answer except yes means no."""
     with suppress(EOFError):
-        return AtStdin().confirm(question)
+        return StdinPrompts().confirm(question)
     return False
 
 
 def ask(prompt: str) -> str:
     """Return the line that the user typed, or "" if the user pressed Ctrl-D."""
     with suppress(EOFError):
-        return AtStdin().ask(prompt)
+        return StdinPrompts().ask(prompt)
     return ""
 
 
 def confirm_change(question: str) -> bool:
     """Ask a yes-or-no question. If the answer is no, print that nothing was changed."""
-    return confirm(question) or _unchanged()
+    return confirm(question) or _report_unchanged()
 
 
 def confirm_by_name(prompt: str, name: str) -> bool:
     """Ask the user to type `name` to confirm an irreversible change. Return whether they did."""
-    return ask(render.printable(prompt)) == name or _unchanged()
+    return ask(render.printable(prompt)) == name or _report_unchanged()
 
 
-def _unchanged() -> bool:
+def _report_unchanged() -> bool:
     print(tr("Nothing was changed."), file=sys.stderr)
     return False
 
@@ -120,7 +120,7 @@ def choose(title: str, choices: Sequence[str]) -> int | None:
 
     Pressing Enter selects the first option. Return None if the user pressed Ctrl-D.
     """
-    user = AtStdin()
+    user = StdinPrompts()
     user.tell(title)
     for number, choice in enumerate(choices, 1):
         user.tell(f"{number:3}  {choice}")
@@ -143,24 +143,24 @@ class ProgressLine:
     def __init__(self) -> None:
         self._is_terminal = sys.stderr.isatty()
         self._is_drawn = False
-        # Show the first line immediately in a terminal, but only after `LOGGED_EVERY_S` in a log.
-        self._shown_at = -DRAWN_EVERY_S if self._is_terminal else time.monotonic()
+        # Show the first line immediately in a terminal, but only after `LOG_INTERVAL_S` in a log.
+        self._shown_at = -REDRAW_INTERVAL_S if self._is_terminal else time.monotonic()
 
-    def tell(self, words: str) -> None:
+    def update(self, words: str) -> None:
         now = time.monotonic()
-        if now - self._shown_at < (DRAWN_EVERY_S if self._is_terminal else LOGGED_EVERY_S):
+        if now - self._shown_at < (REDRAW_INTERVAL_S if self._is_terminal else LOG_INTERVAL_S):
             return
         self._shown_at = now
         words = render.printable(words)
         if self._is_terminal:
             # Truncate the line to the terminal width, because a wrapped line can't be overwritten.
             width = shutil.get_terminal_size().columns - 1
-            print(f"{FROM_THE_START}{words[:width]}{CLEAR}", end="", file=sys.stderr, flush=True)
+            print(f"{CARRIAGE_RETURN}{words[:width]}{CLEAR_LINE}", end="", file=sys.stderr, flush=True)
             self._is_drawn = True
         else:
             print(words, file=sys.stderr, flush=True)
 
     def end(self) -> None:
         if self._is_drawn:
-            print(f"{FROM_THE_START}{CLEAR}", end="", file=sys.stderr, flush=True)
+            print(f"{CARRIAGE_RETURN}{CLEAR_LINE}", end="", file=sys.stderr, flush=True)
             self._is_drawn = False

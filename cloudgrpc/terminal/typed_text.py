@@ -14,38 +14,38 @@ from cloudgrpc.text.reasons import system_reason
 MAX_BYTES = 2 << 20
 
 # Magic bytes for PDF, RTF, and new and old office document formats.
-DOCUMENTS = (b"%PDF-", b"{\\rtf", b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+DOCUMENT_SIGNATURES = (b"%PDF-", b"{\\rtf", b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 
 
-def from_argument(word: str, field: str) -> str:
+def from_argument(arg: str, field: str) -> str:
     """Decode an argument as text, even if it contains Windows-1252 bytes from `"$(cat FILE)"`.
 
     Raises: InvalidField.
     """
-    if not any("\udc80" <= letter <= "\udcff" for letter in word):
-        return word
-    content = os.fsencode(word)
+    if not any("\udc80" <= char <= "\udcff" for char in arg):
+        return arg
+    content = os.fsencode(arg)
     # The shell has dropped the null bytes from the UTF-16 text, so it can't be recovered.
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         raise InvalidField(
-            field=field, reason=f"is UTF-16 text, which can't be passed as an argument; {text_files.ADVICE}"
+            field=field, reason=f"is UTF-16 text, which can't be passed as an argument; {text_files.ENCODING_ADVICE}"
         )
-    return _decoded(content, field)
+    return _decode(content, field)
 
 
 def from_file(name: str, field: str) -> str:
     """Return the text of a file, or of standard input for "-". Raises: InvalidField, LocalFile."""
     if name == "-":
-        return _decoded(sys.stdin.buffer.read(MAX_BYTES + 1), field)
+        return _decode(sys.stdin.buffer.read(MAX_BYTES + 1), field)
     try:
         with Path(name).open("rb") as file:
-            return _decoded(file.read(MAX_BYTES + 1), field)
+            return _decode(file.read(MAX_BYTES + 1), field)
     except OSError as error:
         raise LocalFile(path=name, reason=system_reason(error)) from error
 
 
-def _decoded(content: bytes, field: str) -> str:
-    if content.startswith(DOCUMENTS):
+def _decode(content: bytes, field: str) -> str:
+    if content.startswith(DOCUMENT_SIGNATURES):
         raise InvalidField(field=field, reason="is a formatted document; save it as plain text or CSV")
     if len(content) > MAX_BYTES:
         raise InvalidField(field=field, reason=f"must be at most {MAX_BYTES >> 20} MB")

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from cloudgrpc import languages
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.terminal.language import reader
+from cloudgrpc.terminal.language import current_locale
 
 
-def word(*, is_yes: bool) -> str:
-    yes, no = _words(reader())
+def answer_word(*, is_yes: bool) -> str:
+    yes, no = _translate_answers(current_locale())
     return yes if is_yes else no
 
 
-def letter(*, is_yes: bool) -> str:
-    return word(is_yes=is_yes)[0]
+def answer_letter(*, is_yes: bool) -> str:
+    return answer_word(is_yes=is_yes)[0]
 
 
 def choices(*, default: bool | None) -> str:
     """Return a hint such as "[y/N]", where the capital letter is the default answer."""
-    yes = letter(is_yes=True)
-    no = letter(is_yes=False)
+    yes = answer_letter(is_yes=True)
+    no = answer_letter(is_yes=False)
     return f"[{yes.upper() if default else yes}/{no.upper() if default is False else no}]"
 
 
@@ -29,8 +29,8 @@ def read(answer: str) -> bool | None:
     The selected language takes priority, because "n" means yes in Swahili. English and all the other languages are also
     accepted.
     """
-    for locale in (reader(), *map(Locale, languages.available())):
-        yes, no = _words(locale)
+    for locale in (current_locale(), *map(Locale, languages.list_available())):
+        yes, no = _translate_answers(locale)
         if answer.lower() in {yes, yes[0]}:
             return True
         if answer.lower() in {no, no[0]}:
@@ -38,7 +38,7 @@ def read(answer: str) -> bool | None:
     return None
 
 
-def _words(locale: Locale) -> tuple[str, str]:
+def _translate_answers(locale: Locale) -> tuple[str, str]:
     # Translators: Users type this word or its first letter, which must differ from the first letter of "no".
     yes = locale.tr("yes", context="typed answer").lower()
     no = locale.tr("no", context="typed answer").lower()

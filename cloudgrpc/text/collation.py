@@ -11,9 +11,9 @@ import unicodedata
 
 # Replaced before decomposition, which would turn the first character into a space and make the second's key too long
 # for an index.
-_BEFORE = str.maketrans({"\u00b4": "'", "\ufdfa": "\u0635\u0644\u0639\u0645"})
+_PRE_DECOMPOSITION = str.maketrans({"\u00b4": "'", "\ufdfa": "\u0635\u0644\u0639\u0645"})
 # Characters that Unicode doesn't decompose, including the letters of Cameroon's alphabet.
-_ALIKE = {
+_EQUIVALENTS = {
     "'": "`\u2018\u2019\u201a\u201b\u2032\u02b9\u02bb\u02bc\ua78c",
     '"': "«»“”„",
     "-": "\u2010\u2012\u2013\u2014\u2212",
@@ -34,7 +34,7 @@ _ALIKE = {
     "y": "ƴ",
     "\u03c3": "ς",
 }
-_PLAIN = str.maketrans({letter: plain for plain, letters in _ALIKE.items() for letter in letters})
+_TO_PLAIN = str.maketrans({letter: plain for plain, letters in _EQUIVALENTS.items() for letter in letters})
 # Accents, Hebrew and Arabic vowel points, and invisible characters. In other scripts, marks are part of the spelling.
 _IGNORED = re.compile(
     "[\u00ad\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u061c\u0640\u064b-\u065f\u0670\u1dc0-\u1dff"
@@ -43,11 +43,11 @@ _IGNORED = re.compile(
 
 # Punctuation in Unicode Collation Algorithm order. In a sort key, these map to "!" through "A", which sort before all
 # letters.
-_SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$"
-_RANKS = {sign: chr(ord("!") + rank) for rank, sign in enumerate(_SIGNS)}
-_SYMBOL = "B"
-_NUMBER = "C"
-_NO_LETTER = re.compile(r"[0-9]+|[^a-z]")
+_PUNCTUATION = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$"
+_RANKS = {sign: chr(ord("!") + rank) for rank, sign in enumerate(_PUNCTUATION)}
+_SYMBOL_PREFIX = "B"
+_NUMBER_PREFIX = "C"
+_NON_LETTER = re.compile(r"[0-9]+|[^a-z]")
 _KEPT_IN_KEY = re.compile(r"[1-9][0-9]*|[^\W\d_]+")
 
 
@@ -55,7 +55,7 @@ def fold(text: str) -> str:
     """Normalise text to ignore differences in case, accents, ligatures and types of space or apostrophe."""
     if text.isascii():
         return text.lower().replace("`", "'")
-    letters = unicodedata.normalize("NFKD", text.translate(_BEFORE)).lower().translate(_PLAIN)
+    letters = unicodedata.normalize("NFKD", text.translate(_PRE_DECOMPOSITION)).lower().translate(_TO_PLAIN)
     return unicodedata.normalize("NFC", _IGNORED.sub("", letters))
 
 
@@ -64,7 +64,7 @@ def sort_key(name: str) -> str:
 
     The key ends with the name itself, so two names only share a key if they can't coexist in a folder.
     """
-    return f"{_NO_LETTER.sub(_ranked, fold(name))} {unicodedata.normalize('NFC', name)}"
+    return f"{_NON_LETTER.sub(_encode_non_letter, fold(name))} {unicodedata.normalize('NFC', name)}"
 
 
 def path_key(path: str) -> list[str]:
@@ -77,9 +77,9 @@ def key_parts(text: str) -> list[str]:
     return _KEPT_IN_KEY.findall(fold(text))
 
 
-def _ranked(found: re.Match[str]) -> str:
-    text = found[0]
+def _encode_non_letter(match: re.Match[str]) -> str:
+    text = match[0]
     if "0" <= text[0] <= "9":
         digits = text.lstrip("0")
-        return f"{_NUMBER}{chr(ord('!') + len(digits))}{digits}"
-    return _RANKS.get(text) or (text if unicodedata.category(text)[0] in "LMN" else _SYMBOL + text)
+        return f"{_NUMBER_PREFIX}{chr(ord('!') + len(digits))}{digits}"
+    return _RANKS.get(text) or (text if unicodedata.category(text)[0] in "LMN" else _SYMBOL_PREFIX + text)

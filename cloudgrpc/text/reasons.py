@@ -6,18 +6,18 @@ import errno
 import os
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.languages import Message, Phrase
+from cloudgrpc.languages import Phrase, TranslatableText
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 SYSTEM_REASONS = {
-    errno.ENOENT: Message("No such file or directory"),
-    errno.ENOTDIR: Message("Not a directory"),
-    errno.EACCES: Message("Permission denied"),
-    errno.EROFS: Message("Read-only file system"),
-    errno.ENOSPC: Message("No space left on device"),
-    errno.EIO: Message("Input/output error"),
+    errno.ENOENT: TranslatableText("No such file or directory"),
+    errno.ENOTDIR: TranslatableText("Not a directory"),
+    errno.EACCES: TranslatableText("Permission denied"),
+    errno.EROFS: TranslatableText("Read-only file system"),
+    errno.ENOSPC: TranslatableText("No space left on device"),
+    errno.EIO: TranslatableText("Input/output error"),
 }
 
 
@@ -29,12 +29,12 @@ def system_reason(error: OSError) -> str:
     return error.strerror or str(error)
 
 
-def setting_fault(setting: str, reason: str) -> Phrase:
+def format_setting_error(setting: str, reason: str) -> Phrase:
     """Return a message that names a setting or flag and says what is wrong with it."""
     return Phrase("{setting}: {reason}", setting=setting, reason=reason)
 
 
-def as_lines(reasons: Sequence[str]) -> Phrase:
+def join_reasons(reasons: Sequence[str]) -> Phrase:
     """Join reasons with line breaks, keeping each one translatable."""
     facts: dict[str, Any] = {f"line{number}": reason for number, reason in enumerate(reasons)}
     return Phrase("\n".join(f"{{{name}}}" for name in facts), **facts)

@@ -14,15 +14,15 @@ if TYPE_CHECKING:
 BOM = "\ufeff"
 # Encodings detected by a byte-order mark, or by the null bytes in an initial ASCII character. UTF-32 is checked first,
 # because it starts like UTF-16.
-WIDE = (
+WIDE_ENCODINGS = (
     (rb"\xff\xfe\0\0|[^\0]\0\0\0", "utf-32-le"),
     (rb"\0\0\xfe\xff|\0\0\0[^\0]", "utf-32-be"),
     (rb"\xff\xfe|[^\0]\0", "utf-16-le"),
     (rb"\xfe\xff|\0[^\0]", "utf-16-be"),
 )
 # Bytes that Windows-1252 would misread: whole words in another script, and accented letters from DOS and old Macs.
-NOT_WESTERN = rb"[\x80-\xff]{4}|[\x81-\x83\x87-\x8a\x8d-\x90\x9d]"
-ADVICE = "save the file as UTF-8"
+NON_WESTERN_BYTES = rb"[\x80-\xff]{4}|[\x81-\x83\x87-\x8a\x8d-\x90\x9d]"
+ENCODING_ADVICE = "save the file as UTF-8"
 
 
 def read(path: Path) -> str:
@@ -36,15 +36,15 @@ def decode(content: bytes) -> str:
     Raises: ValueError if a line uses another encoding. The error gives the line number but never quotes the line, which
     may contain a secret.
     """
-    if encoding := wide_encoding(content):
+    if encoding := detect_wide_encoding(content):
         try:
             content = content.decode(encoding).encode()
         except UnicodeError:
-            raise ValueError(f"isn't valid {encoding[:6].upper()}; {ADVICE}") from None
+            raise ValueError(f"isn't valid {encoding[:6].upper()}; {ENCODING_ADVICE}") from None
     # The Windows `copy` command appends Ctrl-Z to files.
     lines = re.split(rb"\r\r\n|\r\n?|\n", content.removesuffix(b"\x1a"))
     # Decode each line separately, because another program may have appended to the file.
-    return "\n".join(_line(line.removeprefix(codecs.BOM_UTF8), number) for number, line in enumerate(lines, 1))
+    return "\n".join(_decode_line(line.removeprefix(codecs.BOM_UTF8), number) for number, line in enumerate(lines, 1))
 
 
 def decode_digest_key(content: bytes) -> str:
@@ -56,10 +56,10 @@ def decode_digest_key(content: bytes) -> str:
 
 def decode_leniently(content: bytes) -> str:
     """Decode text, using replacement characters for invalid bytes, for callers that validate it themselves."""
-    return content.decode(wide_encoding(content) or "utf-8", errors="replace").removeprefix(BOM)
+    return content.decode(detect_wide_encoding(content) or "utf-8", errors="replace").removeprefix(BOM)
 
 
-def adapted(stream: TextIO) -> TextIO:
+def configure_stream(stream: TextIO) -> TextIO:
     """Detect and set the encoding of an unread stream, such as standard input, and return the stream.
 
     UTF-16 and UTF-32 are recognised from the first bytes, and a byte-order mark is skipped. If neither is found, the
@@ -67,23 +67,23 @@ def adapted(stream: TextIO) -> TextIO:
     """
     if isinstance(stream, io.TextIOWrapper) and isinstance(stream.buffer, io.BufferedReader):
         start = stream.buffer.peek()
-        encoding = "utf-8" if start.startswith(codecs.BOM_UTF8) else wide_encoding(start)
-        mark = BOM.encode(encoding) if encoding else b""
-        if mark and start.startswith(mark):
-            stream.buffer.read(len(mark))
+        encoding = "utf-8" if start.startswith(codecs.BOM_UTF8) else detect_wide_encoding(start)
+        bom = BOM.encode(encoding) if encoding else b""
+        if bom and start.startswith(bom):
+            stream.buffer.read(len(bom))
         stream.reconfigure(encoding=encoding or None, errors="surrogateescape", newline=None)
     return stream
 
 
-def wide_encoding(start: bytes) -> str:
+def detect_wide_encoding(start: bytes) -> str:
     """Return the UTF-16 or UTF-32 variant indicated by a file's first bytes, or "" for other encodings."""
-    return next((encoding for pattern, encoding in WIDE if re.match(pattern, start)), "")
+    return next((encoding for pattern, encoding in WIDE_ENCODINGS if re.match(pattern, start)), "")
 
 
-def _line(line: bytes, number: int) -> str:
+def _decode_line(line: bytes, number: int) -> str:
     if b"\0" not in line:
         with suppress(UnicodeDecodeError):
             return line.decode()
-        if line.lstrip().startswith(b"#") or not re.search(NOT_WESTERN, line):
+        if line.lstrip().startswith(b"#") or not re.search(NON_WESTERN_BYTES, line):
             return line.decode("cp1252", errors="replace")
-    raise ValueError(f"line {number} isn't valid UTF-8; {ADVICE}")
+    raise ValueError(f"line {number} isn't valid UTF-8; {ENCODING_ADVICE}")

@@ -12,20 +12,20 @@ if TYPE_CHECKING:
     from cryptography.x509 import Certificate
 
 CA_FILE = "ca.crt"
-ID_LETTERS = 8
+CA_ID_LENGTH = 8
 
 # The start of a CA's subject name. The CA's ID follows it, so that every certificate identifies its issuer.
-SUBJECT = "CloudGrpc authority "
+SUBJECT_PREFIX = "CloudGrpc authority "
 
 
-def authorities(bundle: bytes) -> list[Certificate]:
+def parse_bundle(bundle: bytes) -> list[Certificate]:
     """Parse the CA certificates in a PEM bundle. Raises: ValueError if the bundle is corrupt or empty."""
     from cryptography import x509
 
-    found = x509.load_pem_x509_certificates(bundle)
-    if not all(is_authority(each) for each in found):
+    certificates = x509.load_pem_x509_certificates(bundle)
+    if not all(is_authority(cert) for cert in certificates):
         raise ValueError("it contains a certificate that isn't a CA certificate")
-    return found
+    return certificates
 
 
 def is_authority(certificate: Certificate) -> bool:
@@ -37,15 +37,15 @@ def is_authority(certificate: Certificate) -> bool:
         return False
 
 
-def pem_of(certificates: Iterable[Certificate]) -> bytes:
+def to_pem(certificates: Iterable[Certificate]) -> bytes:
     from cryptography.hazmat.primitives.serialization import Encoding
 
-    return b"".join(each.public_bytes(Encoding.PEM) for each in certificates)
+    return b"".join(cert.public_bytes(Encoding.PEM) for cert in certificates)
 
 
 def authority_id(certificate: Certificate) -> str:
     """Return the CA's ID, which doesn't change when its certificate is renewed with the same key."""
-    return key_digest(certificate.public_key())[:ID_LETTERS]
+    return key_digest(certificate.public_key())[:CA_ID_LENGTH]
 
 
 def issuer_id(certificate: Certificate) -> str:
@@ -53,10 +53,10 @@ def issuer_id(certificate: Certificate) -> str:
     from cryptography.x509.oid import NameOID
 
     names = certificate.issuer.get_attributes_for_oid(NameOID.COMMON_NAME)
-    return str(names[0].value).removeprefix(SUBJECT) if names else ""
+    return str(names[0].value).removeprefix(SUBJECT_PREFIX) if names else ""
 
 
-def issuer_among(certificate: Certificate, trusted: Iterable[Certificate]) -> Certificate | None:
+def find_issuer(certificate: Certificate, trusted: Iterable[Certificate]) -> Certificate | None:
     """Return the CA in `trusted` that actually signed the certificate, or None if none of them did."""
     from cryptography.exceptions import InvalidSignature
 
@@ -84,7 +84,7 @@ def bundle_digest(bundle: bytes) -> str:
     from cryptography.hazmat.primitives.serialization import Encoding
 
     try:
-        found = authorities(bundle)
+        certificates = parse_bundle(bundle)
     except ValueError:
         return ""
-    return hashlib.sha256(b"".join(each.public_bytes(Encoding.DER) for each in found)).hexdigest()
+    return hashlib.sha256(b"".join(cert.public_bytes(Encoding.DER) for cert in certificates)).hexdigest()

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import CloudError, PapersRefused, SettingsWrong
 from cloudgrpc.network.rpc import Tls
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.authority import KEY_FILE, SKEW_S
-from cloudgrpc.trust.ca_bundle import CA_FILE, authorities, bundle_digest, issuer_among, key_digest, pem_of
-from cloudgrpc.trust.identity import DOMAIN, THE_GATEWAY, dns_names, identity_of, serial_of
+from cloudgrpc.trust.ca_bundle import CA_FILE, bundle_digest, find_issuer, key_digest, parse_bundle, to_pem
+from cloudgrpc.trust.certificate_authority import CLOCK_SKEW_S, KEY_FILE
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, RESERVED_DOMAIN, dns_names, get_identity, serial_hex
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -26,14 +26,14 @@ if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
     from cryptography.x509 import Certificate
 
-    from cloudgrpc.trust.identity import Identity
+    from cloudgrpc.trust.identity import CertificateIdentity
 
 log = logging.getLogger(__name__)
 
-FOLDER = "certs"
+CERTS_FOLDER = "certs"
 
 # A certificate is renewed when one third of its lifetime remains.
-LEFT = 3
+RENEWAL_DIVISOR = 3
 
 
 @dataclass(frozen=True)
@@ -52,10 +52,10 @@ class Credentials:
     them.
     """
 
-    def __init__(self, folder: Path, identity: Identity) -> None:
+    def __init__(self, folder: Path, identity: CertificateIdentity) -> None:
         """Use the credential files in `folder`, the certs/ folder.
 
-        The files don't have to exist yet: `request` and `accept` create them.
+        The files don't have to exist yet: `create_csr` and `accept` create them.
         """
         self.identity = identity
         self._folder = folder
@@ -68,76 +68,78 @@ class Credentials:
         self._snapshot: _Snapshot | None = None
 
     @classmethod
-    def open(cls, folder: Path, identity: Identity) -> Credentials | None:
+    def open(cls, folder: Path, identity: CertificateIdentity) -> Credentials | None:
         """Load the credentials, or return None if there is no certificate.
 
         Raises: SettingsWrong if a file is corrupt, missing or accessible to other users.
         """
         credentials = cls(folder, identity)
-        if not credentials.is_certified:
+        if not credentials.has_certificate:
             return None
         credentials._snapshot, credentials._file_state = credentials._read()
         return credentials
 
     @property
-    def is_certified(self) -> bool:
+    def has_certificate(self) -> bool:
         return self._certificate.exists()
 
     @property
     def tls(self) -> Tls:
         """The current key, certificate and CA bundle. Cheap enough to read for every connection."""
-        snapshot = self._current()
-        return Tls(snapshot.key_pem, pem_of([snapshot.certificate]), pem_of(snapshot.trusted))
+        snapshot = self._current_snapshot()
+        return Tls(snapshot.key_pem, to_pem([snapshot.certificate]), to_pem(snapshot.trusted))
 
     @property
     def bundle(self) -> bytes:
-        return pem_of(self._current().trusted)
+        return to_pem(self._current_snapshot().trusted)
 
     @property
     def serial(self) -> str:
-        return serial_of(self._current().certificate)
+        return serial_hex(self._current_snapshot().certificate)
 
     @property
     def expires_at(self) -> float:
         """The certificate's expiry time, as a Unix timestamp."""
-        return self._current().certificate.not_valid_after_utc.timestamp()
+        return self._current_snapshot().certificate.not_valid_after_utc.timestamp()
 
     @property
     def renew_at(self) -> float:
         """The Unix time to renew the certificate at, or 0 (immediately) if the signing CA has changed."""
-        snapshot = self._current()
-        if issuer_among(snapshot.certificate, snapshot.trusted[:1]) is None:
+        snapshot = self._current_snapshot()
+        if find_issuer(snapshot.certificate, snapshot.trusted[:1]) is None:
             return 0
-        return self.expires_at - lifetime_s(snapshot.certificate) / LEFT
+        return self.expires_at - lifetime_s(snapshot.certificate) / RENEWAL_DIVISOR
 
     def is_valid(self, now: float) -> bool:
         """Return whether `now` is within the certificate's validity period."""
-        return self._current().certificate.not_valid_before_utc.timestamp() <= now <= self.expires_at
+        return self._current_snapshot().certificate.not_valid_before_utc.timestamp() <= now <= self.expires_at
 
-    def is_due(self, now: float) -> bool:
+    def is_renewal_due(self, now: float) -> bool:
         """Return whether the certificate is due for renewal.
 
         A gateway also replaces a certificate that it signed while its clock was ahead. A node doesn't, because its own
         clock says nothing about whether the certificate's dates are wrong.
         """
-        is_early = now < self._current().certificate.not_valid_before_utc.timestamp()
-        return self.renew_at <= now or (is_early and self.identity == THE_GATEWAY)
+        is_early = now < self._current_snapshot().certificate.not_valid_before_utc.timestamp()
+        return self.renew_at <= now or (is_early and self.identity == GATEWAY_IDENTITY)
 
     @property
     def names(self) -> list[str]:
         """The hostnames and IP addresses in the certificate, excluding the identity's own name."""
-        return names_in(self._current().certificate)
+        return certificate_names(self._current_snapshot().certificate)
 
     @property
-    def pending(self) -> str:
+    def pending_key_digest(self) -> str:
         """The digest of the key that is waiting for a certificate, or "" if there isn't one."""
         pem = private_files.read(self._next_key)
         cert_pem = private_files.read(self._certificate, is_secret=False)
-        if pem is None or (cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem))):
+        if pem is None or (
+            cert_pem is not None and _key_matches(self._next_key, pem, self._parse_certificate(cert_pem))
+        ):
             return ""
-        return _digest_of(self._next_key, pem)
+        return _public_key_digest(self._next_key, pem)
 
-    def request(self) -> bytes:
+    def create_csr(self) -> bytes:
         """Save a new key to disk and return a certificate signing request (PEM) for it.
 
         Every request uses the same key until a certificate is accepted, so that a retry after a lost response can be
@@ -150,11 +152,11 @@ class Credentials:
         from cryptography.hazmat.primitives.hashes import SHA256
         from cryptography.hazmat.primitives.serialization import Encoding
 
-        with private_files.changing(self._folder):
+        with private_files.lock_folder(self._folder):
             self._install_pending_key()
             pem = private_files.read(self._next_key)
             if pem is None:
-                pem = _fresh_key()
+                pem = _generate_key()
                 private_files.write(self._next_key, pem)
         key = _parse_key(self._next_key, pem)
         assert isinstance(key, EllipticCurvePrivateKey)  # noqa: S101 - _fresh_key makes no others
@@ -174,40 +176,40 @@ class Credentials:
         """
         from cryptography import x509
 
-        with private_files.changing(self._folder):
+        with private_files.lock_folder(self._folder):
             pem = private_files.read(self._next_key)
             try:
                 issued = x509.load_pem_x509_certificate(certificate)
-                trusted = authorities(bundle)
+                trusted = parse_bundle(bundle)
             except ValueError as error:
                 raise PapersRefused(name=self.identity.name, reason="it can't be read") from error
-            for holds, reason in (
-                (pem is not None and _fits(self._next_key, pem, issued), "it was issued for a different key"),
-                (identity_of(issued) == self.identity, "it was issued for a different machine"),
-                (issuer_among(issued, trusted), "it isn't signed by any of the certificate authorities sent with it"),
+            for passed, reason in (
+                (pem is not None and _key_matches(self._next_key, pem, issued), "it was issued for a different key"),
+                (get_identity(issued) == self.identity, "it was issued for a different machine"),
+                (find_issuer(issued, trusted), "it isn't signed by any of the certificate authorities sent with it"),
             ):
-                if not holds:
+                if not passed:
                     raise PapersRefused(name=self.identity.name, reason=reason)
-            self._store_bundle(pem_of(trusted))
+            self._store_bundle(to_pem(trusted))
             # This write activates the pending key, because readers pick whichever key matches the certificate.
             private_files.write(self._certificate, certificate)
             self._install_pending_key()
-        self._current()
+        self._current_snapshot()
 
-    def learn(self, bundle: bytes) -> bool:
+    def update_bundle(self, bundle: bytes) -> bool:
         """Trust the CAs in `bundle` from now on, and return whether anything changed.
 
         Raises: PapersRefused, SettingsWrong, LocalFile.
         """
         try:
-            trusted = pem_of(authorities(bundle))
+            trusted = to_pem(parse_bundle(bundle))
         except ValueError as error:
             raise PapersRefused(
                 name=self.identity.name, reason=f"the CA certificates can't be read: {error}"
             ) from error
         if bundle_digest(trusted) == bundle_digest(self.bundle):
             return False
-        with private_files.changing(self._folder):
+        with private_files.lock_folder(self._folder):
             return self._store_bundle(trusted)
 
     def _store_bundle(self, bundle: bytes) -> bool:
@@ -221,10 +223,14 @@ class Credentials:
         """Replace the old key with the pending key, if the pending key's certificate has arrived."""
         pem = private_files.read(self._next_key)
         cert_pem = private_files.read(self._certificate, is_secret=False)
-        if pem is not None and cert_pem is not None and _fits(self._next_key, pem, self._parsed(cert_pem)):
+        if (
+            pem is not None
+            and cert_pem is not None
+            and _key_matches(self._next_key, pem, self._parse_certificate(cert_pem))
+        ):
             private_files.rename(self._next_key, self._key)
 
-    def _current(self) -> _Snapshot:
+    def _current_snapshot(self) -> _Snapshot:
         """Return the current credentials, reloading the files if they have changed.
 
         If the changed files are invalid, log a single warning and keep the previous credentials.
@@ -243,7 +249,7 @@ class Credentials:
         return self._snapshot
 
     def _current_file_state(self) -> object:
-        return tuple(map(private_files.mark_of, (self._key, self._next_key, self._certificate, self._trusted)))
+        return tuple(map(private_files.change_token, (self._key, self._next_key, self._certificate, self._trusted)))
 
     def _read(self) -> tuple[_Snapshot, object]:
         """Return the credentials, and the state of the files just before they were read.
@@ -266,30 +272,30 @@ class Credentials:
         cert_pem, bundle = (private_files.read(path, is_secret=False) for path in (self._certificate, self._trusted))
         if cert_pem is None or bundle is None:
             missing = self._certificate if cert_pem is None else self._trusted
-            raise SettingsWrong(faults=f"{missing}: file not found; {self._remedy}")
-        certificate = self._parsed(cert_pem)
+            raise SettingsWrong(faults=f"{missing}: file not found; {self._recovery_hint}")
+        certificate = self._parse_certificate(cert_pem)
         try:
-            trusted = authorities(bundle)
+            trusted = parse_bundle(bundle)
         except ValueError as error:
             raise SettingsWrong(faults=f"{self._trusted}: file is damaged: {error}") from error
         # After a crash in `accept`, the new certificate's key may still be under its temporary name.
         for key_path in (self._key, self._next_key):
             pem = private_files.read(key_path)
-            if pem is not None and _fits(key_path, pem, certificate):
+            if pem is not None and _key_matches(key_path, pem, certificate):
                 return _Snapshot(pem, certificate, trusted)
-        raise SettingsWrong(faults=f"{self._key}: key doesn't match {self._certificate.name}; {self._remedy}")
+        raise SettingsWrong(faults=f"{self._key}: key doesn't match {self._certificate.name}; {self._recovery_hint}")
 
-    def _parsed(self, pem: bytes) -> Certificate:
+    def _parse_certificate(self, pem: bytes) -> Certificate:
         from cryptography import x509
 
         try:
             return x509.load_pem_x509_certificate(pem)
         except ValueError as error:
-            raise SettingsWrong(faults=f"{self._certificate}: file is damaged; {self._remedy}") from error
+            raise SettingsWrong(faults=f"{self._certificate}: file is damaged; {self._recovery_hint}") from error
 
     @property
-    def _remedy(self) -> str:
-        if self.identity == THE_GATEWAY:
+    def _recovery_hint(self) -> str:
+        if self.identity == GATEWAY_IDENTITY:
             return "to recreate it, run: cloudgrpc certs init"
         return (
             f"delete {self._certificate} and rejoin the cluster with a new invitation: cloudgrpc certs invite "
@@ -300,31 +306,32 @@ class Credentials:
 def lifetime_s(certificate: Certificate) -> float:
     """Return a certificate's lifetime in seconds, counted from when it was issued.
 
-    Certificates are backdated by `SKEW_S` to allow for clock skew. That period isn't included.
+    Certificates are backdated by `CLOCK_SKEW_S` to allow for clock skew. That period isn't included.
     """
     span_s = (certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds()
-    # `Authority.issue` backdates a very short-lived certificate by its own lifetime instead, which doubles the span.
-    return span_s - SKEW_S if span_s > 2 * SKEW_S else span_s / 2
+    # `CertificateAuthority.issue` backdates a very short-lived certificate by its own lifetime instead, which doubles
+    # the span.
+    return span_s - CLOCK_SKEW_S if span_s > 2 * CLOCK_SKEW_S else span_s / 2
 
 
-def names_in(certificate: Certificate) -> list[str]:
+def certificate_names(certificate: Certificate) -> list[str]:
     """Return the hostnames and IP addresses in a certificate, excluding names reserved for the cluster."""
     from cryptography import x509
 
     names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    addresses = [str(each) for each in names.get_values_for_type(x509.IPAddress)]
-    return [*(name for name in dns_names(certificate) if not name.endswith(DOMAIN)), *addresses]
+    addresses = [str(address) for address in names.get_values_for_type(x509.IPAddress)]
+    return [*(name for name in dns_names(certificate) if not name.endswith(RESERVED_DOMAIN)), *addresses]
 
 
-def _fits(path: Path, key_pem: bytes, certificate: Certificate) -> bool:
-    return _digest_of(path, key_pem) == key_digest(certificate.public_key())
+def _key_matches(path: Path, key_pem: bytes, certificate: Certificate) -> bool:
+    return _public_key_digest(path, key_pem) == key_digest(certificate.public_key())
 
 
-def _digest_of(path: Path, key_pem: bytes) -> str:
+def _public_key_digest(path: Path, key_pem: bytes) -> str:
     return key_digest(_parse_key(path, key_pem).public_key())  # type: ignore[arg-type]  # other kinds of keys cannot sign
 
 
-def _fresh_key() -> bytes:
+def _generate_key() -> bytes:
     from cryptography.hazmat.primitives.asymmetric import ec
     from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField, LocalFile, SettingsWrong
 from cloudgrpc.text.reasons import system_reason
-from cloudgrpc.trust.authority import Authority, general_name
-from cloudgrpc.trust.ca_bundle import authorities, issuer_among
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.identity import THE_GATEWAY, dns_names
+from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
+from cloudgrpc.trust.certificate_authority import CertificateAuthority, general_name
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, dns_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 # Values of the gateway's host setting that mean "all of this machine's addresses".
-EVERYWHERE = frozenset({"", "0.0.0.0", "::", "[::]"})
-HERE = ("localhost", "127.0.0.1", "::1")
+WILDCARD_HOSTS = frozenset({"", "0.0.0.0", "::", "[::]"})
+LOOPBACK_NAMES = ("localhost", "127.0.0.1", "::1")
 
 
-def authority_of(config: Config) -> Authority | None:
+def open_authority(config: Config) -> CertificateAuthority | None:
     """Load the CA on this machine, or return None if there isn't one. Raises: SettingsWrong, LocalFile."""
-    return Authority.open(config.data_folder / FOLDER, config.tls.certificate_days)
+    return CertificateAuthority.open(config.data_folder / CERTS_FOLDER, config.tls.certificate_days)
 
 
 def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.time) -> Credentials | None:
@@ -40,39 +40,43 @@ def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.t
 
     Raises: SettingsWrong, LocalFile.
     """
-    folder = config.data_folder / FOLDER
-    authority = authority_of(config)
-    credentials = Credentials.open(folder, THE_GATEWAY)
+    folder = config.data_folder / CERTS_FOLDER
+    authority = open_authority(config)
+    credentials = Credentials.open(folder, GATEWAY_IDENTITY)
     if authority is None:
         return credentials
     if credentials is None:
-        credentials = Credentials(folder, THE_GATEWAY)
+        credentials = Credentials(folder, GATEWAY_IDENTITY)
         certify(authority, credentials, default_names(config))
-    elif credentials.is_due(clock()):
+    elif credentials.is_renewal_due(clock()):
         certify(authority, credentials, credentials.names)
     return credentials
 
 
-def certify(authority: Authority, credentials: Credentials, names: Iterable[str]) -> str:
+def certify(authority: CertificateAuthority, credentials: Credentials, names: Iterable[str]) -> str:
     """Issue a gateway certificate for `names` and return its serial number. Raises: InvalidField."""
-    issued = authority.issue(credentials.request(), credentials.identity, names)
+    issued = authority.issue(credentials.create_csr(), credentials.identity, names)
     credentials.accept(issued.certificate, authority.bundle)
     return issued.serial
 
 
 def default_names(config: Config) -> list[str]:
     """Return the names to put in the gateway's certificate if the admin hasn't chosen any."""
-    names = [*HERE, socket.gethostname(), *([config.gateway.host] if config.gateway.host not in EVERYWHERE else [])]
-    return [name for name in dict.fromkeys(each.strip("[]").lower() for each in names) if _is_name(name)]
+    names = [
+        *LOOPBACK_NAMES,
+        socket.gethostname(),
+        *([config.gateway.host] if config.gateway.host not in WILDCARD_HOSTS else []),
+    ]
+    return [name for name in dict.fromkeys(host.strip("[]").lower() for host in names) if _is_valid_name(name)]
 
 
-def reached_at(config: Config, credentials: Credentials) -> str:
+def guess_gateway_host(config: Config, credentials: Credentials) -> str:
     """Return the hostname or address at which other machines are most likely to reach the gateway."""
-    if config.gateway.host not in EVERYWHERE:
+    if config.gateway.host not in WILDCARD_HOSTS:
         return config.gateway.host
-    others = [name for name in credentials.names if name not in HERE and "*" not in name]
-    given = [name for name in others if name != socket.gethostname().lower()]
-    return (given or others or [socket.gethostname()])[0]
+    external_names = [name for name in credentials.names if name not in LOOPBACK_NAMES and "*" not in name]
+    custom_names = [name for name in external_names if name != socket.gethostname().lower()]
+    return (custom_names or external_names or [socket.gethostname()])[0]
 
 
 def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes, str]:
@@ -85,26 +89,26 @@ def public_certificate(config: Config, credentials: Credentials) -> tuple[bytes,
 
     if not config.tls.certificate_file:
         certificate = x509.load_pem_x509_certificate(credentials.tls.certificate)
-        signer = issuer_among(certificate, authorities(credentials.bundle))
+        signer = find_issuer(certificate, parse_bundle(credentials.bundle))
         if signer is None:
             raise SettingsWrong(
                 faults="the gateway's certificate isn't signed by a certificate authority that this machine trusts"
             )
-        return signer.public_bytes(Encoding.DER), THE_GATEWAY.host
+        return signer.public_bytes(Encoding.DER), GATEWAY_IDENTITY.host
     path = Path(config.tls.certificate_file).expanduser()
     try:
-        own = x509.load_pem_x509_certificate(path.read_bytes())
+        custom_certificate = x509.load_pem_x509_certificate(path.read_bytes())
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
     except ValueError as error:
         raise SettingsWrong(faults=f"[tls] certificate_file: {path} isn't a valid certificate") from error
     # Trust the certificate itself rather than its CA, because a public CA also signs other people's certificates.
-    name = next(iter(dns_names(own)), config.gateway.host)
+    name = next(iter(dns_names(custom_certificate)), config.gateway.host)
     # Clients can't connect to a wildcard name, so substitute an arbitrary label.
-    return own.public_bytes(Encoding.DER), name.replace("*", "join")
+    return custom_certificate.public_bytes(Encoding.DER), name.replace("*", "join")
 
 
-def _is_name(name: str) -> bool:
+def _is_valid_name(name: str) -> bool:
     try:
         general_name(name)
     except InvalidField:

@@ -16,13 +16,13 @@ GATEWAY = "gateway"
 NODE = "node"
 
 # A reserved domain. User-supplied names for a gateway must not end with it.
-DOMAIN = ".cloudgrpc"
+RESERVED_DOMAIN = ".cloudgrpc"
 
-_HOST = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrpc")
+_HOST_PATTERN = re.compile(rf"(?P<name>[a-z0-9-]+)\.(?P<role>{GATEWAY}|{NODE})\.cloudgrpc")
 
 
 @dataclass(frozen=True)
-class Identity:
+class CertificateIdentity:
     """The identity of a gateway or node. `role` is `GATEWAY` or `NODE`."""
 
     role: str
@@ -31,14 +31,14 @@ class Identity:
     @property
     def host(self) -> str:
         """The DNS name in this gateway's or node's certificate, which connecting clients expect."""
-        return f"{self.name}.{self.role}{DOMAIN}"
+        return f"{self.name}.{self.role}{RESERVED_DOMAIN}"
 
 
 @dataclass(frozen=True)
 class PresentedCertificate:
     """The contents of a peer's certificate. `authority` is the issuing CA's ID, and times are Unix timestamps."""
 
-    identity: Identity
+    identity: CertificateIdentity
     serial: str
     authority: str
     issued_at: int
@@ -46,35 +46,35 @@ class PresentedCertificate:
 
 
 # Names that can't be node IDs, because the node's files would overwrite those of the CA or the gateway.
-RESERVED = frozenset({"ca", GATEWAY})
+RESERVED_NODE_IDS = frozenset({"ca", GATEWAY})
 
 # All gateways have the same identity, because they share a database and are interchangeable.
-THE_GATEWAY = Identity(GATEWAY, "gateway")
+GATEWAY_IDENTITY = CertificateIdentity(GATEWAY, "gateway")
 
 
-def node_identity(node_id: str) -> Identity:
-    return Identity(NODE, node_id)
+def node_identity(node_id: str) -> CertificateIdentity:
+    return CertificateIdentity(NODE, node_id)
 
 
-def identity_of(certificate: Certificate) -> Identity | None:
+def get_identity(certificate: Certificate) -> CertificateIdentity | None:
     """Return the identity in a certificate, or None unless it has exactly one."""
-    found = [match for name in dns_names(certificate) if (match := _HOST.fullmatch(name))]
-    if len(found) != 1 or not NODE_ID.match(found[0]["name"]):
+    matches = [match for name in dns_names(certificate) if (match := _HOST_PATTERN.fullmatch(name))]
+    if len(matches) != 1 or not NODE_ID.match(matches[0]["name"]):
         return None
-    return Identity(found[0]["role"], found[0]["name"])
+    return CertificateIdentity(matches[0]["role"], matches[0]["name"])
 
 
 def describe(certificate: Certificate) -> PresentedCertificate | None:
     """Return a certificate's contents without verifying its signature, or None if it has no identity."""
-    identity = identity_of(certificate)
+    identity = get_identity(certificate)
     if identity is None:
         return None
     issued_at = int(certificate.not_valid_before_utc.timestamp())
     expires_at = int(certificate.not_valid_after_utc.timestamp())
-    return PresentedCertificate(identity, serial_of(certificate), issuer_id(certificate), issued_at, expires_at)
+    return PresentedCertificate(identity, serial_hex(certificate), issuer_id(certificate), issued_at, expires_at)
 
 
-def serial_of(certificate: Certificate) -> str:
+def serial_hex(certificate: Certificate) -> str:
     return f"{certificate.serial_number:x}"
 
 

@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 FILE = "joined.json"
 LOOPBACK = "127.0.0.1"
 # An environment variable that `setup` sets in the service of each node it creates on the gateway's machine.
-IS_LOCAL = "NODE_IS_LOCAL"
+IS_LOCAL_ENV_VAR = "NODE_IS_LOCAL"
 
 
-class Use(Struct, frozen=True):
+class JoinCodeUse(Struct, frozen=True):
     """A record of a used join code: the digests of the code and of the public key it was used for."""
 
     code: str
@@ -42,10 +42,10 @@ class JoinRecord(Struct, frozen=True):
     port: int
     cluster_host: str
     cluster_port: int
-    uses: dict[str, Use] = {}
+    uses: dict[str, JoinCodeUse] = {}
 
 
-def read_joined(folder: Path) -> JoinRecord | None:
+def read_join_record(folder: Path) -> JoinRecord | None:
     """Read the join record from `folder` (certs/), or return None if no node has joined from here.
 
     For a local node, the address from the join code is replaced with the loopback address, because the router may have
@@ -57,26 +57,26 @@ def read_joined(folder: Path) -> JoinRecord | None:
     if content is None:
         return None
     try:
-        joined = msgspec.json.decode(content, type=JoinRecord)
+        record = msgspec.json.decode(content, type=JoinRecord)
     except (msgspec.MsgspecError, UnicodeDecodeError) as error:
         raise SettingsWrong(
             faults=f"{folder / FILE}: file is damaged: {error}; join the node to the cluster again"
         ) from error
-    return _renamed(joined, joined.host, LOOPBACK) if IS_LOCAL in os.environ else joined
+    return _replace_host(record, record.host, LOOPBACK) if IS_LOCAL_ENV_VAR in os.environ else record
 
 
-def rename_gateway(folder: Path, former: str, host: str) -> None:
+def rename_gateway(folder: Path, old_host: str, host: str) -> None:
     """Change the gateway's hostname in the join record. Raises: SettingsWrong, LocalFile."""
-    with private_files.changing(folder):
-        if joined := read_joined(folder):
-            write_joined(folder, _renamed(joined, former, host))
+    with private_files.lock_folder(folder):
+        if record := read_join_record(folder):
+            write_join_record(folder, _replace_host(record, old_host, host))
 
 
-def _renamed(joined: JoinRecord, former: str, host: str) -> JoinRecord:
-    names = {field: host for field in ("host", "cluster_host") if getattr(joined, field) == former}
-    return msgspec.structs.replace(joined, **names)
+def _replace_host(record: JoinRecord, old_host: str, host: str) -> JoinRecord:
+    changes = {field: host for field in ("host", "cluster_host") if getattr(record, field) == old_host}
+    return msgspec.structs.replace(record, **changes)
 
 
-def write_joined(folder: Path, joined: JoinRecord) -> None:
+def write_join_record(folder: Path, record: JoinRecord) -> None:
     """Save the join record in `folder` (certs/). Raises: LocalFile."""
-    private_files.write(folder / FILE, msgspec.json.format(msgspec.json.encode(joined)) + b"\n")
+    private_files.write(folder / FILE, msgspec.json.format(msgspec.json.encode(record)) + b"\n")

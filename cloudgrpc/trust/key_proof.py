@@ -7,11 +7,11 @@ produces a certificate for a key that only the node has.
 from __future__ import annotations
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.trust.ca_bundle import authorities, issuer_among
+from cloudgrpc.trust.ca_bundle import find_issuer, parse_bundle
 from cloudgrpc.trust.identity import NODE, PresentedCertificate, describe
 
 # A prefix that prevents a signature made for another purpose from being accepted as a proof.
-CONTEXT = b"cloudgrpc rejoin\0"
+SIGNATURE_PREFIX = b"cloudgrpc rejoin\0"
 
 
 def sign(key_pem: bytes, request: bytes) -> bytes:
@@ -22,7 +22,7 @@ def sign(key_pem: bytes, request: bytes) -> bytes:
 
     key = load_pem_private_key(key_pem, None)
     assert isinstance(key, ec.EllipticCurvePrivateKey)  # noqa: S101 - the authority certifies no others
-    return key.sign(CONTEXT + request, ec.ECDSA(SHA256()))
+    return key.sign(SIGNATURE_PREFIX + request, ec.ECDSA(SHA256()))
 
 
 def verify(certificate_pem: bytes, request: bytes, signature: bytes, bundle: bytes) -> PresentedCertificate:
@@ -41,7 +41,7 @@ def verify(certificate_pem: bytes, request: bytes, signature: bytes, bundle: byt
         certificate = x509.load_pem_x509_certificate(certificate_pem)
     except (ValueError, x509.InvalidVersion) as error:
         raise InvalidField(field="certificate", reason="isn't a valid certificate") from error
-    presented = describe(certificate) if issuer_among(certificate, authorities(bundle)) else None
+    presented = describe(certificate) if find_issuer(certificate, parse_bundle(bundle)) else None
     if presented is None or presented.identity.role != NODE:
         raise InvalidField(
             field="certificate", reason="doesn't belong to any node in this cluster; invite the node again"
@@ -49,7 +49,7 @@ def verify(certificate_pem: bytes, request: bytes, signature: bytes, bundle: byt
     key = certificate.public_key()
     assert isinstance(key, ec.EllipticCurvePublicKey)  # noqa: S101 - the authority certifies no others
     try:
-        key.verify(signature, CONTEXT + request, ec.ECDSA(SHA256()))
+        key.verify(signature, SIGNATURE_PREFIX + request, ec.ECDSA(SHA256()))
     except InvalidSignature as error:
         raise InvalidField(field="signature", reason="wasn't created with the certificate's key") from error
     return presented

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-LOCK = ".lock"
+LOCK_FILE = ".lock"
 
 
 def read(path: Path, *, is_secret: bool = True) -> bytes | None:
@@ -28,7 +28,7 @@ def read(path: Path, *, is_secret: bool = True) -> bytes | None:
     try:
         with path.open("rb") as file:
             if is_secret:
-                _check(
+                _check_permissions(
                     path,
                     os.fstat(file.fileno()),
                     f"other users can read this secret; to fix this, run: chmod 600 {path}",
@@ -89,7 +89,7 @@ def rename(source: Path, target: Path) -> None:
         raise LocalFile(path=source, reason=system_reason(error)) from error
 
 
-def forget(path: Path) -> None:
+def delete(path: Path) -> None:
     """Delete a file if it exists, and flush the change to disk. Raises: LocalFile."""
     try:
         path.unlink(missing_ok=True)
@@ -98,13 +98,13 @@ def forget(path: Path) -> None:
         raise LocalFile(path=path, reason=system_reason(error)) from error
 
 
-def mark_of(path: Path) -> tuple[int, int, int] | None:
+def change_token(path: Path) -> tuple[int, int, int] | None:
     """Return a value that changes whenever the file changes, or None if the file doesn't exist."""
     try:
-        facts = path.stat()
+        file_stat = path.stat()
     except OSError:
         return None
-    return facts.st_mtime_ns, facts.st_ino, facts.st_size
+    return file_stat.st_mtime_ns, file_stat.st_ino, file_stat.st_size
 
 
 def make_folder(folder: Path) -> None:
@@ -129,16 +129,18 @@ def check_folder(folder: Path) -> None:
     Raises: SettingsWrong if other users can access it; LocalFile.
     """
     try:
-        facts = folder.stat()
+        file_stat = folder.stat()
     except FileNotFoundError:
         return
     except OSError as error:
         raise LocalFile(path=folder, reason=system_reason(error)) from error
-    _check(folder, facts, f"other users can access this secrets folder; to fix this, run: chmod 700 {folder}")
+    _check_permissions(
+        folder, file_stat, f"other users can access this secrets folder; to fix this, run: chmod 700 {folder}"
+    )
 
 
 @contextlib.contextmanager
-def changing(folder: Path) -> Iterator[None]:
+def lock_folder(folder: Path) -> Iterator[None]:
     """Lock the folder while its files are being changed, creating the folder if necessary.
 
     A command may try to change the files at the same time as a running gateway or node.
@@ -148,16 +150,16 @@ def changing(folder: Path) -> Iterator[None]:
     make_folder(folder)
     with contextlib.ExitStack() as stack:
         try:
-            stack.enter_context(files.locked(folder / LOCK))
+            stack.enter_context(files.locked(folder / LOCK_FILE))
         except OSError as error:
             raise LocalFile(path=folder, reason=system_reason(error)) from error
         yield
 
 
-def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
+def _check_permissions(path: Path, facts: os.stat_result, mode_message: str) -> None:
     """Raise SettingsWrong if the path is owned by another user, or has any group or other permissions.
 
-    `open_words` is the error message for the second case.
+    `mode_message` is the error message for the second case.
     """
     # Windows doesn't have file modes. A file there is as private as its folder.
     if sys.platform == "win32":
@@ -168,4 +170,4 @@ def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
             faults=f"{path}: owned by another user; run this command as that user, or run: chown {os.geteuid()} {path}"
         )
     if stat.S_IMODE(facts.st_mode) & 0o077:
-        raise SettingsWrong(faults=f"{path}: {open_words}")
+        raise SettingsWrong(faults=f"{path}: {mode_message}")

@@ -16,13 +16,13 @@ import msgspec
 from cloudgrpc.core.encryption import recovery_code
 from cloudgrpc.errors import RecoveryCodeWrong
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.kit_sealing import SealingKey, sealing_key
+from cloudgrpc.trust.recovery_kit_sealing import SealingKey, derive_sealing_key
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-CONFIRMED = "recovery.json"
-UNCONFIRMED = "recovery.new.json"
+CONFIRMED_FILE = "recovery.json"
+UNCONFIRMED_FILE = "recovery.new.json"
 
 
 class SealingKeys:
@@ -34,47 +34,47 @@ class SealingKeys:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
 
-    def confirmed(self) -> SealingKey | None:
-        return self._read(CONFIRMED)
+    def confirmed_key(self) -> SealingKey | None:
+        return self._read(CONFIRMED_FILE)
 
-    def in_use(self) -> SealingKey | None:
+    def active_key(self) -> SealingKey | None:
         """Return the key for sealing new kits. A confirmed code is used until its replacement is confirmed."""
-        return self.confirmed() or self._read(UNCONFIRMED)
+        return self.confirmed_key() or self._read(UNCONFIRMED_FILE)
 
-    def new_code(self) -> str:
+    def create_code(self) -> str:
         """Create a new recovery code, replacing any unconfirmed code."""
-        code = recovery_code.new(secrets.choice)
-        with private_files.changing(self._folder):
-            earlier = self.in_use()
-            made_at = max(int(time.time()), earlier.made_at + 1 if earlier else 0)
-            private_files.write(self._folder / UNCONFIRMED, msgspec.json.encode(sealing_key(code, made_at)))
+        code = recovery_code.generate(secrets.choice)
+        with private_files.lock_folder(self._folder):
+            previous = self.active_key()
+            made_at = max(int(time.time()), previous.made_at + 1 if previous else 0)
+            private_files.write(self._folder / UNCONFIRMED_FILE, msgspec.json.encode(derive_sealing_key(code, made_at)))
         return code
 
     def confirm(self, code: str) -> None:
         """Confirm the new code, or verify the confirmed code. Raises: RecoveryCodeWrong for any other code."""
-        with private_files.changing(self._folder):
-            if self._is_key_of(UNCONFIRMED, code):
-                private_files.rename(self._folder / UNCONFIRMED, self._folder / CONFIRMED)
-            elif not self._is_key_of(CONFIRMED, code):
+        with private_files.lock_folder(self._folder):
+            if self._matches_code(UNCONFIRMED_FILE, code):
+                private_files.rename(self._folder / UNCONFIRMED_FILE, self._folder / CONFIRMED_FILE)
+            elif not self._matches_code(CONFIRMED_FILE, code):
                 raise RecoveryCodeWrong
 
     def restore(self, content: bytes) -> None:
         """Restore the sealing key from a kit, unless this folder already has the key for a newer code."""
-        restored = _decoded(content)
-        with private_files.changing(self._folder):
-            present = self.confirmed()
-            if restored and (present is None or present.made_at < restored.made_at):
-                private_files.write(self._folder / CONFIRMED, content)
+        restored = _decode_key(content)
+        with private_files.lock_folder(self._folder):
+            current = self.confirmed_key()
+            if restored and (current is None or current.made_at < restored.made_at):
+                private_files.write(self._folder / CONFIRMED_FILE, content)
 
-    def _is_key_of(self, name: str, code: str) -> bool:
+    def _matches_code(self, name: str, code: str) -> bool:
         key = self._read(name)
-        return key is not None and key == sealing_key(code, key.made_at)
+        return key is not None and key == derive_sealing_key(code, key.made_at)
 
     def _read(self, name: str) -> SealingKey | None:
-        return _decoded(private_files.read(self._folder / name) or b"")
+        return _decode_key(private_files.read(self._folder / name) or b"")
 
 
-def _decoded(content: bytes) -> SealingKey | None:
+def _decode_key(content: bytes) -> SealingKey | None:
     """Decode a sealing key, or return None if it is missing or corrupt.
 
     In that case, the server asks for a new recovery code.

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption import rotation
-from cloudgrpc.core.encryption.rotation import MASTER_BYTES, Lines, MasterKeys
+from cloudgrpc.core.encryption.rotation import MASTER_KEY_BYTES, Lines, MasterKeys
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
@@ -35,12 +35,12 @@ CLUSTER: Key = ("cluster", "secret")
 MASTER: Key = ("encryption", "master_key")
 DIGEST: Key = ("gateway", "digest_key")
 ADMIN: Key = ("admin", "key")
-NAMES: dict[Key, str] = {CLUSTER: "cluster", MASTER: "master", DIGEST: "digest", ADMIN: "admin"}
+SECRET_NAMES: dict[Key, str] = {CLUSTER: "cluster", MASTER: "master", DIGEST: "digest", ADMIN: "admin"}
 SUFFIX = ".key"
 NO_KEYS = MasterKeys({}, "")
 
 
-class Secret:
+class SharedSecret:
     """A shared secret. `current` is the value sent to the other side, and every value in `accepted` is valid.
 
     Both are updated when the file changes.
@@ -50,7 +50,7 @@ class Secret:
         self._lines = lines
 
     @classmethod
-    def of(cls, *accepted: str) -> Secret:
+    def from_values(cls, *accepted: str) -> SharedSecret:
         return cls(WatchedFile(None, lambda: accepted))
 
     @property
@@ -62,25 +62,25 @@ class Secret:
         return self._lines.value
 
 
-def folder_of(config: Config) -> Path:
+def secrets_folder(config: Config) -> Path:
     return config.data_folder / "secrets"
 
 
-def file_of(config: Config, section_key: Key) -> Path | None:
+def secret_path(config: Config, section_key: Key) -> Path | None:
     """Return the path of a secret's file, or None if the secret is set directly in the settings.
 
     The file may not exist yet.
     """
     section, key = section_key
     settings = getattr(config, section)
-    if named := getattr(settings, f"{key}_file", ""):
-        return Path(named).expanduser().absolute()
-    return None if getattr(settings, key) else folder_of(config) / f"{NAMES[section_key]}{SUFFIX}"
+    if custom_path := getattr(settings, f"{key}_file", ""):
+        return Path(custom_path).expanduser().absolute()
+    return None if getattr(settings, key) else secrets_folder(config) / f"{SECRET_NAMES[section_key]}{SUFFIX}"
 
 
-def secret_place(config: Config, section_key: Key) -> str:
+def describe_secret_source(config: Config, section_key: Key) -> str:
     """Describe where a secret is stored, for use in messages."""
-    path = file_of(config, section_key)
+    path = secret_path(config, section_key)
     return f"in {path}" if path else "as configured in [{}] {}".format(*section_key)
 
 
@@ -89,21 +89,23 @@ def shared_secret(config: Config, section_key: Key) -> str:
 
     Raises: SettingsWrong if the file is corrupt or accessible to other users; LocalFile.
     """
-    return rotation.secret_lines(_text(config, section_key, new_secret), secret_place(config, section_key))[0]
+    return rotation.parse_secrets(
+        _read_secret(config, section_key, new_secret), describe_secret_source(config, section_key)
+    )[0]
 
 
-def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) -> Secret:
+def cluster_secret(config: Config, clock: Callable[[], float] = time.monotonic) -> SharedSecret:
     """Return the cluster secret from the settings or the data folder, creating it if necessary.
 
     Raises: SettingsWrong, LocalFile.
     """
 
-    def read(make: Callable[[], str] | None = None) -> Lines:
-        lines = rotation.secret_lines(_text(config, CLUSTER, make), secret_place(config, CLUSTER))
+    def read(generate: Callable[[], str] | None = None) -> Lines:
+        lines = rotation.parse_secrets(_read_secret(config, CLUSTER, generate), describe_secret_source(config, CLUSTER))
         return tuple(dict.fromkeys([*lines, *config.cluster.old_secrets]))
 
     read(new_secret)
-    return Secret(WatchedFile(file_of(config, CLUSTER), read, clock))
+    return SharedSecret(WatchedFile(secret_path(config, CLUSTER), read, clock))
 
 
 def master_keys(config: Config) -> MasterKeys:
@@ -118,42 +120,42 @@ def master_keys(config: Config) -> MasterKeys:
 
 def watched_master_keys(config: Config, clock: Callable[[], float] = time.monotonic) -> WatchedFile[MasterKeys]:
     """Return the master keys like `master_keys` does, but reload them when the file changes."""
-    path = file_of(config, MASTER)
-    place = secret_place(config, MASTER)
+    path = secret_path(config, MASTER)
+    source = describe_secret_source(config, MASTER)
 
-    def read(make: Callable[[], str] | None = None) -> MasterKeys:
+    def read(generate: Callable[[], str] | None = None) -> MasterKeys:
         # A key that existed at startup must not disappear, because stored data may be encrypted with it.
-        if may_lack and path and not path.exists():
+        if allow_missing and path and not path.exists():
             return NO_KEYS
-        lines = rotation.lines_of(_text(config, MASTER, make))
-        return rotation.master_keys("\n".join([*lines, *config.encryption.old_master_keys]), place)
+        lines = rotation.parse_lines(_read_secret(config, MASTER, generate))
+        return rotation.parse_master_keys("\n".join([*lines, *config.encryption.old_master_keys]), source)
 
-    # `read` uses `may_lack`. On the first read, the key may only be missing if encryption at rest is off. After that,
-    # it may only be missing if it was missing on the first read.
-    may_lack = not config.encryption.at_rest
-    may_lack = read(new_master_key) is NO_KEYS
+    # `read` uses `allow_missing`. On the first read, the key may only be missing if encryption at rest is off. After
+    # that, it may only be missing if it was missing on the first read.
+    allow_missing = not config.encryption.at_rest
+    allow_missing = read(new_master_key) is NO_KEYS
     return WatchedFile(path, read, clock)
 
 
 def is_generated(config: Config, section_key: Key) -> bool:
     """Return whether a secret is stored in the data folder, where admins may not be aware of it."""
-    path = file_of(config, section_key)
-    return path is not None and path.parent == folder_of(config)
+    path = secret_path(config, section_key)
+    return path is not None and path.parent == secrets_folder(config)
 
 
-def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> str:
+def _read_secret(config: Config, section_key: Key, generate: Callable[[], str] | None) -> str:
     """Return a secret's text from the settings or from its file.
 
-    If the file belongs in the data folder and is missing, `make` generates its contents.
+    If the file belongs in the data folder and is missing, `generate` generates its contents.
     """
-    path = file_of(config, section_key)
+    path = secret_path(config, section_key)
     if path is None:
         section, key = section_key
         return str(getattr(getattr(config, section), key))
     if is_generated(config, section_key):
         private_files.check_folder(path.parent)
-        if make and private_files.read(path) is None:
-            _create(path, make)
+        if generate and private_files.read(path) is None:
+            _create_secret_file(path, generate)
     content = private_files.read(path)
     if content is None:
         raise LocalFile(path=path, reason="no longer exists")
@@ -165,11 +167,11 @@ def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> s
         return ""
 
 
-def _create(path: Path, make: Callable[[], str]) -> None:
+def _create_secret_file(path: Path, generate: Callable[[], str]) -> None:
     """Create a secret's file. If two processes race, the first creates the file and both read it."""
-    with private_files.changing(path.parent):
+    with private_files.lock_folder(path.parent):
         if private_files.read(path) is None:
-            private_files.write(path, f"{make()}\n".encode())
+            private_files.write(path, f"{generate()}\n".encode())
 
 
 def new_secret() -> str:
@@ -177,4 +179,4 @@ def new_secret() -> str:
 
 
 def new_master_key() -> str:
-    return base64.b64encode(secrets.token_bytes(MASTER_BYTES)).decode()
+    return base64.b64encode(secrets.token_bytes(MASTER_KEY_BYTES)).decode()

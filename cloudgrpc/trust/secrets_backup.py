@@ -31,34 +31,34 @@ import msgspec
 from cloudgrpc.errors import LocalFile, NameTaken, SecretsBackupWrong, SecretsThere
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.sealing_keys import CONFIRMED, SealingKeys
+from cloudgrpc.trust.sealing_keys import CONFIRMED_FILE, SealingKeys
 from cloudgrpc.trust.secret_files import kept
-from cloudgrpc.trust.secrets import MASTER, NAMES, folder_of, is_generated
+from cloudgrpc.trust.secrets import MASTER, SECRET_NAMES, is_generated, secrets_folder
 from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.kit_sealing import SealingKey
+    from cloudgrpc.trust.recovery_kit_sealing import SealingKey
 
-MARKER = "backed-up.json"
-DELIVERED = "delivered.json"
+BACKUP_RECORD_FILE = "backed-up.json"
+DELIVERY_RECORD_FILE = "delivered.json"
 MANIFEST = "manifest.json"
 README = "README"
-SECRETS = [f"secrets/{name}.key" for name in NAMES.values()]
-AUTHORITY = ["certs/ca.crt", "certs/ca.key"]
-SEALING_KEY = f"secrets/{CONFIRMED}"
-SETTINGS = ["config.toml", ".env"]
-RESTORED_SETTINGS = "restored-settings"
+SECRET_FILES = [f"secrets/{name}.key" for name in SECRET_NAMES.values()]
+CA_FILES = ["certs/ca.crt", "certs/ca.key"]
+SEALING_KEY_FILE = f"secrets/{CONFIRMED_FILE}"
+SETTINGS_FILES = ["config.toml", ".env"]
+RESTORED_SETTINGS_FOLDER = "restored-settings"
 
 # The kit that `setup` leaves next to the data folder, for scripts and server moves. It never counts as a saved backup.
-KIT = "recovery.kit"
+SETUP_KIT_FILE = "recovery.kit"
 
 # The maximum size of each file in a backup.
-MAX_BYTES = 1 << 20
+MAX_FILE_BYTES = 1 << 20
 
-ABOUT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
+README_TEXT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
 read what its database and its nodes' disks hold; without secrets/master.key nobody can read that.
 
 Bring the whole drive back on a new server:              cloudgrpc setup --recover FILE
@@ -66,7 +66,7 @@ Bring them back, into a data folder that has none yet:   cloudgrpc secrets resto
 """
 
 
-class Saved(msgspec.Struct, frozen=True):
+class SecretsBackupRecord(msgspec.Struct, frozen=True):
     """A record of the last backup. `made_at` is a Unix timestamp, and `fingerprints` covers every secret in it."""
 
     made_at: int
@@ -74,35 +74,35 @@ class Saved(msgspec.Struct, frozen=True):
     fingerprints: list[str]
 
 
-class Delivered(msgspec.Struct, frozen=True):
+class DeliveredRecoveryKit(msgspec.Struct, frozen=True):
     """A record of the last sealed kit that a node acknowledged."""
 
     code_made_at: int
     fingerprints: list[str]
 
 
-class Kit(msgspec.Struct, frozen=True):
+class RecoveryKit(msgspec.Struct, frozen=True):
     """A recovery kit's files, keyed by name, and the fingerprints of its secrets."""
 
     files: dict[str, bytes]
     fingerprints: list[str]
 
 
-NEVER = Saved(0, "", [])
+NO_BACKUP = SecretsBackupRecord(0, "", [])
 
 
 def back_up(config: Config, path: Path, config_file: Path | None = None) -> list[str]:
     """Write all secrets to a new kit file, and return the names of the files it contains.
 
-    Raises: NameTaken, and anything that `collect` raises.
+    Raises: NameTaken, and anything that `build_kit` raises.
     """
-    kit = collect(config, config_file)
-    write_new(path, archive_of(kit.files))
+    kit = build_kit(config, config_file)
+    write_new(path, build_archive(kit.files))
     record_backup(config, path, kit.fingerprints)
     return list(kit.files)
 
 
-def collect(config: Config, config_file: Path | None = None, key: SealingKey | None = None) -> Kit:
+def build_kit(config: Config, config_file: Path | None = None, key: SealingKey | None = None) -> RecoveryKit:
     """Build a recovery kit from the current secrets and settings.
 
     The kit includes `key`, which defaults to the confirmed recovery code's key, so that the code still works after a
@@ -111,35 +111,35 @@ def collect(config: Config, config_file: Path | None = None, key: SealingKey | N
     Raises: SettingsWrong if a secret is corrupt or accessible to other users; LocalFile.
     """
     fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
-    files = _secret_files(config)
+    files = _read_secret_files(config)
     if not files:
         raise LocalFile(
-            path=folder_of(config),
+            path=secrets_folder(config),
             reason="doesn't contain any secrets; the gateway creates them the first time it starts",
         )
-    for name in AUTHORITY:
-        content = _of_authority(config, name)
+    for name in CA_FILES:
+        content = _read_ca_file(config, name)
         if content is not None:
             files[name] = content
-    files |= _settings_files(config_file)
-    if included := key or SealingKeys(folder_of(config)).confirmed():
-        files[SEALING_KEY] = msgspec.json.encode(included)
-    return Kit(files, fingerprints)
+    files |= _read_settings_files(config_file)
+    if sealing_key := key or SealingKeys(secrets_folder(config)).confirmed_key():
+        files[SEALING_KEY_FILE] = msgspec.json.encode(sealing_key)
+    return RecoveryKit(files, fingerprints)
 
 
-def _secret_files(config: Config) -> dict[str, bytes]:
+def _read_secret_files(config: Config) -> dict[str, bytes]:
     """Return the contents of the existing secret files, keyed by their names in a backup."""
     files = {}
-    for name in SECRETS:
+    for name in SECRET_FILES:
         content = private_files.read(config.data_folder / name)
         if content is not None:
             files[name] = content
     return files
 
 
-def _settings_files(config_file: Path | None) -> dict[str, bytes]:
+def _read_settings_files(config_file: Path | None) -> dict[str, bytes]:
     """Return the contents of the existing, non-empty settings files, keyed by their names in a backup."""
-    config_name, env_name = SETTINGS
+    config_name, env_name = SETTINGS_FILES
     paths = {
         config_name: config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or config_name),
         env_name: Path(env_name),
@@ -159,23 +159,23 @@ def restore(config: Config, kit: dict[str, bytes], path: Path) -> list[str]:
 
     Raises: SecretsThere, SettingsWrong, LocalFile.
     """
-    files = {name: content for name, content in kit.items() if name in {*SECRETS, *AUTHORITY}}
-    for folder in (folder_of(config), config.data_folder / "certs"):
+    files = {name: content for name, content in kit.items() if name in {*SECRET_FILES, *CA_FILES}}
+    for folder in (secrets_folder(config), config.data_folder / "certs"):
         # Accept files that are already identical: an earlier restore of this backup may have been interrupted.
-        other = [
+        conflicts = [
             existing.name
-            for existing in _files_in(folder)
+            for existing in _list_secret_files(folder)
             if files.get(f"{folder.name}/{existing.name}") != private_files.read(existing)
         ]
-        if other:
-            raise SecretsThere(folder=folder, names=", ".join(other))
+        if conflicts:
+            raise SecretsThere(folder=folder, names=", ".join(conflicts))
     for name, content in files.items():
         target = config.data_folder / name
-        with private_files.changing(target.parent):
+        with private_files.lock_folder(target.parent):
             private_files.write(target, content)
-    SealingKeys(folder_of(config)).restore(kit.get(SEALING_KEY, b""))
-    prints = [fingerprint for one in kept(config) for fingerprint in one.fingerprints]
-    record_backup(config, path, prints)
+    SealingKeys(secrets_folder(config)).restore(kit.get(SEALING_KEY_FILE, b""))
+    fingerprints = [fingerprint for secret in kept(config) for fingerprint in secret.fingerprints]
+    record_backup(config, path, fingerprints)
     return list(files)
 
 
@@ -187,10 +187,10 @@ def unpack_settings(config: Config, kit: dict[str, bytes]) -> list[Path]:
 
     Raises: SettingsWrong, LocalFile.
     """
-    folder = config.data_folder / RESTORED_SETTINGS
-    paths = [folder / name for name in SETTINGS if name in kit]
+    folder = config.data_folder / RESTORED_SETTINGS_FOLDER
+    paths = [folder / name for name in SETTINGS_FILES if name in kit]
     for path in paths:
-        with private_files.changing(folder):
+        with private_files.lock_folder(folder):
             private_files.write(path, kit[path.name])
     return paths
 
@@ -199,30 +199,32 @@ def read(path: Path) -> dict[str, bytes]:
     """Verify a backup's digests and return its files, keyed by name. Raises: SecretsBackupWrong, LocalFile."""
     try:
         with tarfile.open(path, "r:") as tar:
-            found = {member.name: _content(tar, member) for member in tar.getmembers()}
-        digests = msgspec.json.decode(found.pop(MANIFEST), type=dict[str, str])
+            members = {member.name: _read_member(tar, member) for member in tar.getmembers()}
+        digests = msgspec.json.decode(members.pop(MANIFEST), type=dict[str, str])
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
     except (tarfile.TarError, KeyError, ValueError) as error:
         raise SecretsBackupWrong(path=path, reason="it's damaged or isn't the right type of file") from error
-    files = {name: found[name] for name in [*SECRETS, *AUTHORITY, *SETTINGS, SEALING_KEY] if name in found}
+    files = {
+        name: members[name] for name in [*SECRET_FILES, *CA_FILES, *SETTINGS_FILES, SEALING_KEY_FILE] if name in members
+    }
     if {name: hashlib.sha256(content).hexdigest() for name, content in files.items()} != digests:
         raise SecretsBackupWrong(path=path, reason="its checksums don't match")
     return files
 
 
-def last(config: Config) -> Saved:
-    """Return the record of the last backup, or `NEVER` if there wasn't one or the record is corrupt.
+def read_last_backup(config: Config) -> SecretsBackupRecord:
+    """Return the record of the last backup, or `NO_BACKUP` if there wasn't one or the record is corrupt.
 
     Raises: SettingsWrong, LocalFile.
     """
-    content = private_files.read(folder_of(config) / MARKER, is_secret=False)
+    content = private_files.read(secrets_folder(config) / BACKUP_RECORD_FILE, is_secret=False)
     try:
-        saved = msgspec.json.decode(content, type=Saved) if content else NEVER
+        saved = msgspec.json.decode(content, type=SecretsBackupRecord) if content else NO_BACKUP
     except ValueError:
-        return NEVER
+        return NO_BACKUP
     # Earlier releases recorded the kit from `setup` as a backup, even though it may never have been copied anywhere.
-    return NEVER if _is_of_setup(config, Path(saved.file)) else saved
+    return NO_BACKUP if _is_setup_kit(config, Path(saved.file)) else saved
 
 
 def sealed_fingerprints(config: Config) -> set[str]:
@@ -230,10 +232,10 @@ def sealed_fingerprints(config: Config) -> set[str]:
 
     Raises: SettingsWrong, LocalFile.
     """
-    key = SealingKeys(folder_of(config)).confirmed()
-    content = private_files.read(folder_of(config) / DELIVERED, is_secret=False)
+    key = SealingKeys(secrets_folder(config)).confirmed_key()
+    content = private_files.read(secrets_folder(config) / DELIVERY_RECORD_FILE, is_secret=False)
     try:
-        delivered = msgspec.json.decode(content or b"", type=Delivered)
+        delivered = msgspec.json.decode(content or b"", type=DeliveredRecoveryKit)
     except ValueError:
         return set()
     return set(delivered.fingerprints) if key and key.made_at == delivered.code_made_at else set()
@@ -241,7 +243,7 @@ def sealed_fingerprints(config: Config) -> set[str]:
 
 def saved_fingerprints(config: Config) -> set[str]:
     """Return the fingerprints of the secrets that the admin can recover with their code or kit file."""
-    return sealed_fingerprints(config) | set(last(config).fingerprints)
+    return sealed_fingerprints(config) | set(read_last_backup(config).fingerprints)
 
 
 def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callable[[], bool]:
@@ -250,45 +252,47 @@ def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callabl
     That is the case if the key was generated here and hasn't been backed up. `ids` returns the IDs of the keys in use.
     """
     # Watching the folder is enough: each record is replaced with a rename, which modifies the folder.
-    saved = WatchedFile(folder_of(config), lambda: saved_fingerprints(config))
+    saved = WatchedFile(secrets_folder(config), lambda: saved_fingerprints(config))
     return lambda: is_generated(config, MASTER) and not set(ids()) <= saved.value
 
 
 def record_backup(config: Config, path: Path, fingerprints: list[str]) -> None:
     """Record that the admin has saved these secrets in a kit file."""
-    if not _is_of_setup(config, path):
-        _record(config, MARKER, Saved(int(time.time()), str(path.absolute()), fingerprints))
+    if not _is_setup_kit(config, path):
+        _write_record(
+            config, BACKUP_RECORD_FILE, SecretsBackupRecord(int(time.time()), str(path.absolute()), fingerprints)
+        )
 
 
-def record_delivery(config: Config, delivered: Delivered) -> None:
-    _record(config, DELIVERED, delivered)
+def record_delivery(config: Config, delivered: DeliveredRecoveryKit) -> None:
+    _write_record(config, DELIVERY_RECORD_FILE, delivered)
 
 
-def _is_of_setup(config: Config, path: Path) -> bool:
-    return path.absolute() == config.data_folder.parent / KIT
+def _is_setup_kit(config: Config, path: Path) -> bool:
+    return path.absolute() == config.data_folder.parent / SETUP_KIT_FILE
 
 
-def _files_in(folder: Path) -> list[Path]:
+def _list_secret_files(folder: Path) -> list[Path]:
     """Return the files in `folder` that a backup can contain."""
-    return [path for path in sorted(folder.glob("*")) if f"{folder.name}/{path.name}" in {*SECRETS, *AUTHORITY}]
+    return [path for path in sorted(folder.glob("*")) if f"{folder.name}/{path.name}" in {*SECRET_FILES, *CA_FILES}]
 
 
-def _of_authority(config: Config, name: str) -> bytes | None:
+def _read_ca_file(config: Config, name: str) -> bytes | None:
     return private_files.read(config.data_folder / name, is_secret=name.endswith(".key"))
 
 
-def _record(config: Config, name: str, record: Saved | Delivered) -> None:
-    with private_files.changing(folder_of(config)):
-        private_files.write(folder_of(config) / name, msgspec.json.encode(record))
+def _write_record(config: Config, name: str, record: SecretsBackupRecord | DeliveredRecoveryKit) -> None:
+    with private_files.lock_folder(secrets_folder(config)):
+        private_files.write(secrets_folder(config) / name, msgspec.json.encode(record))
 
 
-def archive_of(files: dict[str, bytes]) -> bytes:
+def build_archive(files: dict[str, bytes]) -> bytes:
     """Return the contents of a kit archive that contains `files`."""
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
-    return _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files})
+    return _pack_tar({README: README_TEXT, MANIFEST: msgspec.json.encode(digests), **files})
 
 
-def _packed(files: dict[str, bytes]) -> bytes:
+def _pack_tar(files: dict[str, bytes]) -> bytes:
     packed = io.BytesIO()
     with tarfile.open(fileobj=packed, mode="w:") as tar:
         for name, content in files.items():
@@ -300,9 +304,9 @@ def _packed(files: dict[str, bytes]) -> bytes:
     return packed.getvalue()
 
 
-def _content(tar: tarfile.TarFile, member: tarfile.TarInfo) -> bytes:
+def _read_member(tar: tarfile.TarFile, member: tarfile.TarInfo) -> bytes:
     """Read a file from the archive. Raises: ValueError if it isn't a regular file or is too large."""
-    file = tar.extractfile(member) if member.isreg() and member.size <= MAX_BYTES else None
+    file = tar.extractfile(member) if member.isreg() and member.size <= MAX_FILE_BYTES else None
     if file is None:
         raise ValueError(member.name)
     return file.read()

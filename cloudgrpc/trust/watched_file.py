@@ -17,7 +17,7 @@ log = logging.getLogger(__name__)
 Value = TypeVar("Value")
 
 # The minimum interval between checks of the file. `secret_files.SETTLED_S` depends on this value.
-LOOK_S = 0.5
+CHECK_INTERVAL_S = 0.5
 
 
 class WatchedFile(Generic[Value]):
@@ -41,20 +41,20 @@ class WatchedFile(Generic[Value]):
         # Record the file's state before reading it, so that a change between the two steps isn't missed.
         self._seen = self._file_state()
         self._value = read()
-        self._check_at = clock() + LOOK_S
+        self._check_at = clock() + CHECK_INTERVAL_S
 
     @property
     def value(self) -> Value:
         if self._path is not None and self._clock() >= self._check_at:
-            self._check_at = self._clock() + LOOK_S
+            self._check_at = self._clock() + CHECK_INTERVAL_S
             self._reload_if_changed()
         return self._value
 
     def _reload_if_changed(self) -> None:
-        seen = self._file_state()
-        if seen == self._seen:
+        state = self._file_state()
+        if state == self._seen:
             return
-        self._seen = seen
+        self._seen = state
         try:
             value = self._read()
         except CloudError as error:
@@ -67,7 +67,7 @@ class WatchedFile(Generic[Value]):
     def _file_state(self) -> tuple[int, int] | None:
         """Return the file's ctime and inode, which together detect any change to the file or its mode."""
         try:
-            facts = self._path.stat() if self._path is not None else None
+            file_stat = self._path.stat() if self._path is not None else None
         except OSError:
             return None
-        return facts and (facts.st_ctime_ns, facts.st_ino)
+        return file_stat and (file_stat.st_ctime_ns, file_stat.st_ino)

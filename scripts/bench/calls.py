@@ -19,7 +19,7 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc import config
 from cloudgrpc.meta import db, schema
-from support.metadata import usual_calls
+from support.metadata import common_requests
 from support.metadata.meta_database import MASTER_KEYS, Meta, sealing_with
 from support.reaper import Reaper
 from support.servers.postgres import Postgres
@@ -46,10 +46,10 @@ def measure(disk: Path, files: int, repeats: int) -> dict[str, list[Figures]]:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
         cleanup.callback(server.stop)
         cleanup.enter_context(sealing_with(MASTER_KEYS))
-        place = server.fresh_database()
-        postgres = config.Database(host=place.host, port=place.port, name=place.name, user=place.user)
+        database = server.fresh_database()
+        postgres = config.Database(host=database.host, port=database.port, name=database.name, user=database.user)
         engines = {"SQLite": config.Database(), "PostgreSQL": postgres}
-        return {name: _grown(settings, disk, files, repeats) for name, settings in engines.items()}
+        return {name: _measure_growth(settings, disk, files, repeats) for name, settings in engines.items()}
 
 
 def table(engines: dict[str, list[Figures]], files: int) -> str:
@@ -57,30 +57,34 @@ def table(engines: dict[str, list[Figures]], files: int) -> str:
     lines = [f"| call | engine | {sizes} |", "|---" * 5 + "|"]
     for engine, (small, *larger) in engines.items():
         for name, small_ms in small.items():
-            cells = " | ".join(f"{each[name]:.2f} ({each[name] / small_ms:.1f} \u00d7)" for each in larger)
+            cells = " | ".join(f"{figures[name]:.2f} ({figures[name] / small_ms:.1f} \u00d7)" for figures in larger)
             lines.append(f"| {name} | {engine} | {small_ms:.2f} | {cells} |")
     return "\n".join(lines)
 
 
-def _grown(settings: config.Database, disk: Path, files: int, repeats: int) -> list[Figures]:
+def _measure_growth(settings: config.Database, disk: Path, files: int, repeats: int) -> list[Figures]:
     with closing(Meta(db.open_database(settings, disk))) as database:
         database.run(schema.migrate)
         database.run(schema.cluster_id)
-        person = usual_calls.customer(database)
-        other = usual_calls.customer(database)
-        few = files // 10
-        found = []
-        for owner, first, end in ((person, 0, few), (other, files, 2 * files), (person, few, files)):
+        customer = common_requests.create_customer(database)
+        other = common_requests.create_customer(database)
+        initial_files = files // 10
+        timings = []
+        for owner, first, end in (
+            (customer, 0, initial_files),
+            (other, files, 2 * files),
+            (customer, initial_files, files),
+        ):
             say(f"generating the rows of {end - first:,} files …")
-            usual_calls.grow(database, owner, first, end)
-            found.append(_times(database, person, repeats))
-        return found
+            common_requests.grow(database, owner, first, end)
+            timings.append(_time_calls(database, customer, repeats))
+        return timings
 
 
-def _times(database: Meta, person: Caller, repeats: int) -> Figures:
+def _time_calls(database: Meta, person: Caller, repeats: int) -> Figures:
     return {
         name: statistics.median(database.run(_time_ms, call) for _ in range(repeats))
-        for name, call in usual_calls.calls(person, PAGE).items()
+        for name, call in common_requests.calls(person, PAGE).items()
     }
 
 

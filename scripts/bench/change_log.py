@@ -10,15 +10,15 @@ from typing import TYPE_CHECKING, Any
 import psutil
 
 from bench import scale
-from bench.web import Figure
+from bench.web import WebBenchResult
 from environment import say
 
 # isort: split
 from bench.crowd_database import DeployedPostgres
-from bench.log_watch import FINISHED_BACKUP, Received
+from bench.log_monitor import FINISHED_BACKUP_QUERY, BackupByteCounter
 from cloudgrpc import config
 from cloudgrpc.meta import db
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.metadata import generated
 
 if TYPE_CHECKING:
@@ -26,48 +26,48 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 SAVE_BYTES = 4096
 TURNS = 20
 HOUR_S = 3600
-LONGEST_STEP_S = 2 * HOUR_S
+STEP_TIMEOUT_S = 2 * HOUR_S
 
 # Raised rate limits, so that a single client can save as fast as possible.
 UNTHROTTLED: dict[str, Any] = {"limits_calls_per_second": 1_000_000, "limits_peer_calls_per_second": 1_000_000}
 
 
-def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
-    figures: list[Figure] = []
+def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
+    figures: list[WebBenchResult] = []
     if "saves" in options.parts:
-        figures += saves(disk / "SQLite", None, options.files)
-        with ExitStack() as closing_all:
-            figures += saves(disk / "PostgreSQL", DeployedPostgres.started(closing_all), options.files)
+        figures += measure_saves(disk / "SQLite", None, options.files)
+        with ExitStack() as cleanup:
+            figures += measure_saves(disk / "PostgreSQL", DeployedPostgres.started(cleanup), options.files)
     if "day" in options.parts:
-        figures += day(disk / "day", options.hours, options.saves_an_hour)
+        figures += measure_day(disk / "day", options.hours, options.saves_an_hour)
     if "recovery" in options.parts:
-        figures += recovery(disk / "recovery", options.rows, options.files)
+        figures += measure_recovery(disk / "recovery", options.rows, options.files)
     return figures
 
 
-def saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterator[Figure]:
+def measure_saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterator[WebBenchResult]:
     """Time small saves on two clusters, one with the change log and one without.
 
     The clusters take turns, so that both run under the same machine conditions.
     """
     say(f"saving on {folder.name} …")
-    with ExitStack() as closing_all:
+    with ExitStack() as cleanup:
 
-        def start(name: str, **settings: Any) -> User:
+        def start(name: str, **settings: Any) -> GrpcUser:
             database = postgres.fresh_database() if postgres else None
-            cluster = Cluster(
+            cluster = LocalCluster(
                 folder / name, 2, database=database, quick=False, as_deployed=True, **UNTHROTTLED, **settings
             )
-            closing_all.callback(cluster.close)
+            cleanup.callback(cluster.close)
             return cluster.start().enroll("person@example.org")
 
         users = {"on": start("on"), "off": start("off", upkeep_backup_s=0)}
-        _await_log(users["on"].cluster)
+        _wait_for_log(users["on"].cluster)
         cpu_before_s = {name: _cpu_s(user.cluster) for name, user in users.items()}
         seconds = dict.fromkeys(users, 0.0)
         turns = min(TURNS, count)
@@ -75,41 +75,45 @@ def saves(folder: Path, postgres: DeployedPostgres | None, count: int) -> Iterat
         for _ in range(turns):
             for name, user in users.items():
                 seconds[name] += _save(user, saves_per_turn)
-        _await_log(users["on"].cluster)
+        _wait_for_log(users["on"].cluster)
         cpu_s = {name: _cpu_s(user.cluster) - cpu_before_s[name] for name, user in users.items()}
-    yield Figure(f"{folder.name}: a save of 4 kB without the log, ms", 1000 * seconds["off"] / (turns * saves_per_turn))
-    yield Figure("  with the log, times that", seconds["on"] / seconds["off"], maximum=1.1)
-    yield Figure("  CPU of gateway, database and nodes, likewise", cpu_s["on"] / cpu_s["off"], maximum=1.1)
+    yield WebBenchResult(
+        f"{folder.name}: a save of 4 kB without the log, ms", 1000 * seconds["off"] / (turns * saves_per_turn)
+    )
+    yield WebBenchResult("  with the log, times that", seconds["on"] / seconds["off"], maximum=1.1)
+    yield WebBenchResult("  CPU of gateway, database and nodes, likewise", cpu_s["on"] / cpu_s["off"], maximum=1.1)
 
 
-def day(folder: Path, hours: int, saves_an_hour: int) -> Iterator[Figure]:
+def measure_day(folder: Path, hours: int, saves_per_hour: int) -> Iterator[WebBenchResult]:
     """Count the bytes a node receives in a simulated day.
 
     Each file gets its own log segment, which is the worst case.
     """
     say("living through two days …")
-    with closing(Cluster(folder, 2, movable=True, production=True)) as cluster:
+    with closing(LocalCluster(folder, 2, movable=True, production=True)) as cluster:
         user = cluster.start().enroll("person@example.org")
         user.token = user.add_key("phone").key
         cluster.run_round("backups", "change log", "backup copies")
-        for count in (saves_an_hour, 0):
-            received = Received(cluster.node_folder("node1"))
+        for count in (saves_per_hour, 0):
+            received = BackupByteCounter(cluster.node_folder("node1"))
             for _ in range(hours):
                 for _ in range(count):
                     _save(user, 1)
                     cluster.run_round("change log")
-                    received.look()
+                    received.scan()
                     cluster.run_round("backup copies")
                 cluster.pass_time(HOUR_S)
-                cluster.pass_heartbeat()
+                cluster.advance_to_heartbeat()
                 cluster.run_round("change log", "backups", "backup copies")
-            yield Figure(f"{hours} hours with {hours * count} single files: kB to a node", received.look() / 1000)
+            yield WebBenchResult(
+                f"{hours} hours with {hours * count} single files: kB to a node", received.scan() / 1000
+            )
 
 
-def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
+def measure_recovery(folder: Path, files: int, later_files: int) -> Iterator[WebBenchResult]:
     """Time the recovery of a SQLite server with generated files in its backup and real ones in its log."""
-    settings = scale.UPKEEP | UNTHROTTLED
-    with closing(Cluster(folder, 2, quick=False, as_deployed=True, capacity_gb=100_000, **settings)) as cluster:
+    settings = scale.MAINTENANCE_SETTINGS | UNTHROTTLED
+    with closing(LocalCluster(folder, 2, quick=False, as_deployed=True, capacity_gb=100_000, **settings)) as cluster:
         user = cluster.start().enroll("person@example.org")
         # The generated keys can't be unwrapped, so they would count as damaged in an account that has its own key.
         archive = cluster.enroll("archive@example.org")
@@ -120,13 +124,13 @@ def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
             database.call(generated.files, archive.user_id, 0, files, 2)
 
         say("backing up …")
-        received = Received(cluster.node_folder("node1"))
+        received = BackupByteCounter(cluster.node_folder("node1"))
         del cluster.settings["upkeep_backup_s"]
         cluster.start_gateway()
-        _await_log(cluster)
-        yield Figure(f"the whole backup of {files:,} files: MB", received.look() / 1e6)
+        _wait_for_log(cluster)
+        yield WebBenchResult(f"the whole backup of {files:,} files: MB", received.scan() / 1e6)
         _save(user, later_files)
-        _await_log(cluster)
+        _wait_for_log(cluster)
 
         say("recovering …")
         cluster.kill_gateway()
@@ -136,15 +140,15 @@ def recovery(folder: Path, files: int, later_files: int) -> Iterator[Figure]:
         cluster.wait(lambda: len(cluster.online()) == 2, what="the nodes")
         cpu_before_s = _cpu_s(cluster)
         began_s = time.monotonic()
-        words = ("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
-        ran = cluster.run(*words, timeout_s=LONGEST_STEP_S)
-        yield Figure(f"its recovery, with {later_files:,} more in the log: s", time.monotonic() - began_s)
-        yield Figure("  CPU of gateway and nodes: s", _cpu_s(cluster) - cpu_before_s)
+        args = ("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
+        result = cluster.run(*args, timeout_s=STEP_TIMEOUT_S)
+        yield WebBenchResult(f"its recovery, with {later_files:,} more in the log: s", time.monotonic() - began_s)
+        yield WebBenchResult("  CPU of gateway and nodes: s", _cpu_s(cluster) - cpu_before_s)
         if cluster.rows("SELECT COUNT(*) FROM version") != [(files + later_files,)]:
-            raise RuntimeError(f"the recovered drive lacks files: {ran.stderr}")
+            raise RuntimeError(f"the recovered drive lacks files: {result.stderr}")
 
 
-def _save(user: User, count: int) -> float:
+def _save(user: GrpcUser, count: int) -> float:
     """Upload small files one at a time and return the elapsed seconds."""
     began_s = time.monotonic()
     for _ in range(count):
@@ -152,15 +156,15 @@ def _save(user: User, count: int) -> float:
     return time.monotonic() - began_s
 
 
-def _await_log(cluster: Cluster) -> None:
-    cluster.wait(lambda: cluster.rows(FINISHED_BACKUP), LONGEST_STEP_S, "the first backup")
-    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM change_mark WHERE is_urgent"), LONGEST_STEP_S, "the log")
+def _wait_for_log(cluster: LocalCluster) -> None:
+    cluster.wait(lambda: cluster.rows(FINISHED_BACKUP_QUERY), STEP_TIMEOUT_S, "the first backup")
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM change_mark WHERE is_urgent"), STEP_TIMEOUT_S, "the log")
 
 
-def _cpu_s(cluster: Cluster) -> float:
+def _cpu_s(cluster: LocalCluster) -> float:
     """Return the total CPU time of the gateway, its open PostgreSQL connections and the nodes."""
     pids = [program.pid for program in cluster.programs.values()]
     if cluster.database:
-        pids += [pid for (pid,) in cluster.rows(f"{scale.SERVING} AND application_name <> ''")]
+        pids += [pid for (pid,) in cluster.rows(f"{scale.BACKEND_PIDS_SQL} AND application_name <> ''")]
     times = [psutil.Process(pid).cpu_times() for pid in pids]
-    return sum(one.user + one.system for one in times)
+    return sum(cpu.user + cpu.system for cpu in times)

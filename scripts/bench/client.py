@@ -51,19 +51,19 @@ def upload_http(session: Session, port: str, path: str) -> dict[str, object]:
         "Upload-Length": size,
         "Upload-Metadata": f"filename {base64.b64encode(Path(path).name.encode()).decode()}",
     }
-    address = _request(session, port, "POST", "/uploads", headers=headers).headers["Location"]
+    url = _request(session, port, "POST", "/uploads", headers=headers).headers["Location"]
     with Path(path).open("rb") as file:
         content = memoryview(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ))
     for offset in range(0, len(content), PATCH_BYTES):
         headers |= {"Upload-Offset": str(offset), "Content-Type": "application/offset+octet-stream"}
-        answer = _request(session, port, "PATCH", address, headers=headers, body=content[offset : offset + PATCH_BYTES])
-    return {"file_id": answer.headers["Cloudgrpc-File-Id"]}
+        response = _request(session, port, "PATCH", url, headers=headers, body=content[offset : offset + PATCH_BYTES])
+    return {"file_id": response.headers["Cloudgrpc-File-Id"]}
 
 
 def download_http(session: Session, port: str, file_id: str) -> dict[str, object]:
-    answer = _request(session, port, "GET", f"/files/{file_id}/big", headers={})
+    response = _request(session, port, "GET", f"/files/{file_id}/big", headers={})
     buffer = bytearray(1 << 20)
-    return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
+    return {"size": sum(iter(lambda: response.readinto(buffer), 0))}
 
 
 def upload_dav(session: Session, port: str, key: str, path: str) -> dict[str, object]:
@@ -74,9 +74,9 @@ def upload_dav(session: Session, port: str, key: str, path: str) -> dict[str, ob
 
 
 def download_dav(session: Session, port: str, key: str, path: str) -> dict[str, object]:
-    answer = _request(session, port, "GET", f"/dav/{Path(path).name}", headers={"Authorization": f"Bearer {key}"})
+    response = _request(session, port, "GET", f"/dav/{Path(path).name}", headers={"Authorization": f"Bearer {key}"})
     buffer = bytearray(1 << 20)
-    return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
+    return {"size": sum(iter(lambda: response.readinto(buffer), 0))}
 
 
 def _request(
@@ -86,10 +86,10 @@ def _request(
     connection.request(
         verb, path, body, {"Cookie": f"cloudgrpc-{port}={session.token}", "Sec-Fetch-Site": "none", **headers}
     )
-    answer = connection.getresponse()
-    if answer.status >= 300:
-        raise RuntimeError(f"{verb} {path}: {answer.read()!r}")
-    return answer
+    response = connection.getresponse()
+    if response.status >= 300:
+        raise RuntimeError(f"{verb} {path}: {response.read()!r}")
+    return response
 
 
 def main(words: list[str]) -> None:
@@ -102,15 +102,15 @@ def main(words: list[str]) -> None:
         "upload-dav": upload_dav,
         "download-dav": download_dav,
     }
-    work = roles[role]
+    transfer = roles[role]
     with Gateway(address) as gateway:
         print("ready", flush=True)
         sys.stdin.readline()
         started = time.perf_counter()
         cpu_s = time.process_time()
-        answer = work(Session(gateway, token), *rest)
+        result = transfer(Session(gateway, token), *rest)
         spent = {"seconds": time.perf_counter() - started, "cpu_s": time.process_time() - cpu_s}
-    print(json.dumps({**answer, **spent}), flush=True)
+    print(json.dumps({**result, **spent}), flush=True)
 
 
 if __name__ == "__main__":

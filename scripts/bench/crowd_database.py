@@ -23,9 +23,9 @@ class DeployedPostgres(Postgres):
     settings = ("synchronous_commit=on",)
 
     @classmethod
-    def started(cls, closing_all: ExitStack) -> DeployedPostgres:
-        server = cls(closing_all.enter_context(closing(Reaper())))
-        closing_all.callback(server.stop)
+    def started(cls, cleanup: ExitStack) -> DeployedPostgres:
+        server = cls(cleanup.enter_context(closing(Reaper())))
+        cleanup.callback(server.stop)
         return server
 
     def fresh_database(self, template: Database | None = None) -> Database:

@@ -13,7 +13,7 @@ BEFORE = "before"
 MAX_WAIT_S = 15
 
 # The planned utilisation of each core, and the memory reserved for the operating system.
-BUSY_SHARE = 0.6
+TARGET_UTILISATION = 0.6
 SYSTEM_MB = 300
 
 # Above this CPU usage, on the machine or on a gateway's core, requests queue up and the customers generate less load
@@ -27,7 +27,7 @@ MIN_THROUGHPUT_SHARE = 0.9
 CUSTOMERS = (500, 1000, 2000, 5000, 10_000)
 
 
-class Row(NamedTuple):
+class CrowdTableRow(NamedTuple):
     """A row of the results table.
 
     `limit` is the target. It applies to our figure or, if `compared_with` names a system, to the ratio of our figure to
@@ -45,52 +45,54 @@ class Row(NamedTuple):
 
 
 ROWS = {
-    "gateway_cores": Row(
+    "gateway_cores": CrowdTableRow(
         "the evening: cores of the gateways", digits=2, limit=1, compared_with=BEFORE, needs_equal_work=True
     ),
-    "busiest_cores": Row("of these, the busiest gateway", digits=2),
-    "answer_ms": Row("the gateways' CPU ms for an answer", digits=2),
-    "whole_cores": Row("cores of gateways, database, decoders, Caddy and nodes", digits=2),
-    "database_cores": Row("of these, PostgreSQL", digits=2, limit=1 / 3, compared_with=BEFORE, needs_equal_work=True),
-    "decoders_cores": Row("of these, decoders", digits=2),
-    "caddy_cores": Row("of these, Caddy", digits=2),
-    "nodes_cores": Row("of these, nodes", digits=2),
-    "load_cores": Row("apart from these, the load generator", digits=2),
-    "empty_cores": Row("an evening with only the bystanders: cores of all but the nodes", digits=2),
-    "empty_gateway_cores": Row("of that evening, the gateways", digits=2),
-    "empty_database_cores": Row("of that evening, PostgreSQL", digits=2),
-    "largest_cores": Row(f"cores for {CUSTOMERS[-1]:,} customers", digits=1, limit=15, needs_equal_work=True),
-    "busy_percent": Row("all cores of the machine were busy, %", digits=0),
-    "answers_s": Row("answers a second, with each thumbnail as one", digits=0),
-    "mbit_s": Row("Mbit/s to and from customers", digits=0),
-    "failures": Row("requests that failed or were refused", digits=0, limit=0),
-    "calm_failures": Row("of these, before a tenth of all accounts begin a photo at once", digits=0),
-    "calm_listing": Row("a bystander's listing, s, nine times in ten", digits=2),
-    "calm_thumbnail": Row("her thumbnail, s longer than the listing", digits=2),
-    "calm_save": Row("her save of 4 kB, likewise", digits=2),
-    "burst_listing": Row("her listing while a tenth of all accounts begin a photo at once", digits=2),
-    "burst_thumbnail": Row("her thumbnail meanwhile, s longer", digits=2),
-    "burst_save": Row("her save meanwhile, s longer", digits=2),
-    "log_lag_s": Row("the oldest change that the nodes lacked, s", digits=1, limit=10),
-    "log_kb_s": Row("change log to one node, kB/s", digits=1),
-    "gateway_mb": Row("the gateways' memory at most, MB", digits=0),
-    "database_mb": Row("memory of PostgreSQL, MB", digits=0),
-    "others_mb": Row("memory of decoders and Caddy, MB", digits=0),
-    "slow_bytes": Row("bytes from the nodes for a slow download, times the file", digits=2),
-    "link_bytes": Row("the same for all visitors of one link", digits=2),
-    "fast_ms": Row("a fast photo, ms of the gateway's CPU", digits=0),
-    "slow_photo": Row("a slow photo, times that", digits=2),
-    "copy_ms": Row(
+    "busiest_cores": CrowdTableRow("of these, the busiest gateway", digits=2),
+    "answer_ms": CrowdTableRow("the gateways' CPU ms for an answer", digits=2),
+    "whole_cores": CrowdTableRow("cores of gateways, database, decoders, Caddy and nodes", digits=2),
+    "database_cores": CrowdTableRow(
+        "of these, PostgreSQL", digits=2, limit=1 / 3, compared_with=BEFORE, needs_equal_work=True
+    ),
+    "decoders_cores": CrowdTableRow("of these, decoders", digits=2),
+    "caddy_cores": CrowdTableRow("of these, Caddy", digits=2),
+    "nodes_cores": CrowdTableRow("of these, nodes", digits=2),
+    "load_cores": CrowdTableRow("apart from these, the load generator", digits=2),
+    "empty_cores": CrowdTableRow("an evening with only the bystanders: cores of all but the nodes", digits=2),
+    "empty_gateway_cores": CrowdTableRow("of that evening, the gateways", digits=2),
+    "empty_database_cores": CrowdTableRow("of that evening, PostgreSQL", digits=2),
+    "largest_cores": CrowdTableRow(f"cores for {CUSTOMERS[-1]:,} customers", digits=1, limit=15, needs_equal_work=True),
+    "busy_percent": CrowdTableRow("all cores of the machine were busy, %", digits=0),
+    "answers_s": CrowdTableRow("answers a second, with each thumbnail as one", digits=0),
+    "mbit_s": CrowdTableRow("Mbit/s to and from customers", digits=0),
+    "failures": CrowdTableRow("requests that failed or were refused", digits=0, limit=0),
+    "calm_failures": CrowdTableRow("of these, before a tenth of all accounts begin a photo at once", digits=0),
+    "calm_listing": CrowdTableRow("a bystander's listing, s, nine times in ten", digits=2),
+    "calm_thumbnail": CrowdTableRow("her thumbnail, s longer than the listing", digits=2),
+    "calm_save": CrowdTableRow("her save of 4 kB, likewise", digits=2),
+    "burst_listing": CrowdTableRow("her listing while a tenth of all accounts begin a photo at once", digits=2),
+    "burst_thumbnail": CrowdTableRow("her thumbnail meanwhile, s longer", digits=2),
+    "burst_save": CrowdTableRow("her save meanwhile, s longer", digits=2),
+    "log_lag_s": CrowdTableRow("the oldest change that the nodes lacked, s", digits=1, limit=10),
+    "log_kb_s": CrowdTableRow("change log to one node, kB/s", digits=1),
+    "gateway_mb": CrowdTableRow("the gateways' memory at most, MB", digits=0),
+    "database_mb": CrowdTableRow("memory of PostgreSQL, MB", digits=0),
+    "others_mb": CrowdTableRow("memory of decoders and Caddy, MB", digits=0),
+    "slow_bytes": CrowdTableRow("bytes from the nodes for a slow download, times the file", digits=2),
+    "link_bytes": CrowdTableRow("the same for all visitors of one link", digits=2),
+    "fast_ms": CrowdTableRow("a fast photo, ms of the gateway's CPU", digits=0),
+    "slow_photo": CrowdTableRow("a slow photo, times that", digits=2),
+    "copy_ms": CrowdTableRow(
         "photo up and down by WebDAV, servers' CPU ms for each stored copy", digits=0, limit=1, compared_with=MINIO
     ),
-    "home_screen": Row(
+    "home_screen": CrowdTableRow(
         "nodes at home: first screen of Photos beside a download, s longer than with fast nodes", digits=2
     ),
-    "home_video": Row(f"the same for a recent video's first byte; {MAX_WAIT_S} means that or more", digits=2),
+    "home_video": CrowdTableRow(f"the same for a recent video's first byte; {MAX_WAIT_S} means that or more", digits=2),
 }
 
 
-def tables(figures: dict[str, dict[str, float]], accounts: int, baseline: str, gateways: int) -> str:
+def format_tables(figures: dict[str, dict[str, float]], accounts: int, baseline: str, gateways: int) -> str:
     """Return the results as Markdown tables.
 
     `figures` is keyed by row and then by system. `baseline` is "" if there is no baseline.
@@ -98,21 +100,21 @@ def tables(figures: dict[str, dict[str, float]], accounts: int, baseline: str, g
     names = {OURS: OURS, BEFORE: baseline, MINIO: MINIO}
     columns = {system: name for system, name in names.items() if name}
     ours = {key: by_system[OURS] for key, by_system in figures.items() if OURS in by_system}
-    objection = _why_work_differs(figures, ours, columns)
+    caveat = _explain_unequal_work(figures, ours, columns)
     rows = []
     for key, row in ROWS.items():
         by_system = figures[key]
         if by_system:
-            cells = [_cell(by_system.get(system), row.digits) for system in columns]
-            rows.append([row.title, *cells, _verdict(row, by_system, columns, objection)])
-    comparison = _markdown([f"{accounts:,} accounts", *columns.values(), "aim"], rows)
+            cells = [_format_cell(by_system.get(system), row.digits) for system in columns]
+            rows.append([row.title, *cells, _format_target(row, by_system, columns, caveat)])
+    comparison = _format_markdown([f"{accounts:,} accounts", *columns.values(), "aim"], rows)
 
     if "gateway_cores" not in ours:
         return comparison
-    return f"{comparison}\n\n{_servers(ours, accounts, gateways)}"
+    return f"{comparison}\n\n{_format_server_table(ours, accounts, gateways)}"
 
 
-def _cell(value: float | None, digits: int) -> str:
+def _format_cell(value: float | None, digits: int) -> str:
     if value is None:
         return ""
     if math.isinf(value):
@@ -120,21 +122,21 @@ def _cell(value: float | None, digits: int) -> str:
     return f"{value:,.{digits}f}"
 
 
-def _why_work_differs(figures: dict[str, dict[str, float]], ours: dict[str, float], columns: dict[str, str]) -> str:
+def _explain_unequal_work(figures: dict[str, dict[str, float]], ours: dict[str, float], columns: dict[str, str]) -> str:
     """Return the reason why the runs' CPU times aren't comparable, or "" if they are."""
     failed = [columns[system] for system, count in figures["failures"].items() if count]
     if failed:
         return f"requests to {' and '.join(failed)} failed"
     if "gateway_cores" not in ours:
         return ""
-    if saturated := _saturated_part(ours):
+    if saturated := _find_bottleneck(ours):
         return f"{saturated} was saturated"
     if ours["mbit_s"] < figures["mbit_s"].get(BEFORE, 0) * MIN_THROUGHPUT_SHARE:
         return f"{OURS} moved less data"
     return ""
 
 
-def _saturated_part(ours: dict[str, float]) -> str:
+def _find_bottleneck(ours: dict[str, float]) -> str:
     """Return the component that was short of CPU during our run, or "" if there was none."""
     if ours["busy_percent"] > SATURATED_PERCENT:
         return "the machine"
@@ -142,66 +144,66 @@ def _saturated_part(ours: dict[str, float]) -> str:
     return "a gateway" if busiest_cores * 100 > SATURATED_PERCENT else ""
 
 
-def _verdict(row: Row, by_system: dict[str, float], columns: dict[str, str], objection: str) -> str:
+def _format_target(row: CrowdTableRow, by_system: dict[str, float], columns: dict[str, str], caveat: str) -> str:
     """Format a row's target, noting if our figure misses it.
 
-    `columns` maps each system to its display name. `objection` is the reason why the systems didn't do equal work, or
+    `columns` maps each system to its display name. `caveat` is the reason why the systems didn't do equal work, or
     "".
     """
     if row.limit is None:
         return ""
-    aim = f"≤ {row.limit:.3g}"
+    target = f"≤ {row.limit:.3g}"
     if row.compared_with:
-        aim += f" of {columns.get(row.compared_with, 'the baseline')}"
+        target += f" of {columns.get(row.compared_with, 'the baseline')}"
 
-    if row.needs_equal_work and objection:
-        return f"{aim}, **not shown**, because {objection}"
+    if row.needs_equal_work and caveat:
+        return f"{target}, **not shown**, because {caveat}"
     lacks_other = row.compared_with and not by_system.get(row.compared_with)
     if OURS not in by_system or lacks_other:
-        return f"{aim}, not measured"
+        return f"{target}, not measured"
     value = by_system[OURS]
     if row.compared_with:
         value /= by_system[row.compared_with]
-        aim += f": {value:.2f}"
-    return aim if value <= row.limit else f"{aim}, **missed**"
+        target += f": {value:.2f}"
+    return target if value <= row.limit else f"{target}, **missed**"
 
 
-def _servers(ours: dict[str, float], accounts: int, gateways: int) -> str:
+def _format_server_table(ours: dict[str, float], accounts: int, gateways: int) -> str:
     """Return the server sizing table with its caveats, or the reason why this run can't provide one."""
     if ours["failures"]:
         return "Requests failed, so this evening does not tell which server a crowd needs."
-    rows = [_server_for(customers, ours, accounts, gateways) for customers in CUSTOMERS]
+    rows = [_estimate_server(customers, ours, accounts, gateways) for customers in CUSTOMERS]
     headings = ["customers", "cores", "memory"]
     notes = []
     if "database_cores" in ours:
         headings.append("of these, PostgreSQL")
     else:
         notes.append("The rows with PostgreSQL lack its share; measure it with --gateways.")
-    if saturated := _saturated_part(ours):
+    if saturated := _find_bottleneck(ours):
         notes.append(
             f"{saturated.capitalize()} was saturated, so these servers may be too small; measure fewer --accounts."
         )
-    return "\n\n".join([_markdown(headings, rows), *notes])
+    return "\n\n".join([_format_markdown(headings, rows), *notes])
 
 
-def cores_for(customers: int, evening: dict[str, float], accounts: int) -> float:
+def estimate_cores(customers: int, evening: dict[str, float], accounts: int) -> float:
     """Estimate the cores needed for `customers` from a run with `accounts` accounts, excluding the nodes."""
-    return _scaled(evening["whole_cores"] - evening["nodes_cores"], evening["empty_cores"], customers / accounts)
+    return _scale_cores(evening["whole_cores"] - evening["nodes_cores"], evening["empty_cores"], customers / accounts)
 
 
-def _scaled(full_cores: float, empty_cores: float, scale: float) -> float:
+def _scale_cores(full_cores: float, empty_cores: float, scale: float) -> float:
     """Scale only the load that customers add to an empty run, and allow for headroom on each core."""
-    return (empty_cores + max(0, full_cores - empty_cores) * scale) / BUSY_SHARE
+    return (empty_cores + max(0, full_cores - empty_cores) * scale) / TARGET_UTILISATION
 
 
-def _server_for(customers: int, ours: dict[str, float], accounts: int, measured_gateways: int) -> list[str]:
+def _estimate_server(customers: int, ours: dict[str, float], accounts: int, measured_gateways: int) -> list[str]:
     """Return a table row with the server size needed for `customers`, excluding the nodes."""
     scale = customers / accounts
     is_on_postgres = "database_cores" in ours
 
     # Each gateway uses at most one core and gets at least 1 GB.
-    gateways = math.ceil(_scaled(ours["gateway_cores"], ours["empty_gateway_cores"], scale))
-    cores = math.ceil(cores_for(customers, ours, accounts))
+    gateways = math.ceil(_scale_cores(ours["gateway_cores"], ours["empty_gateway_cores"], scale))
+    cores = math.ceil(estimate_cores(customers, ours, accounts))
 
     # Memory grows with the number of gateways, because each has its own decoders and PostgreSQL connections.
     # PostgreSQL's memory is never scaled down, because it still needs its shared buffers with fewer gateways than were
@@ -218,11 +220,11 @@ def _server_for(customers: int, ours: dict[str, float], accounts: int, measured_
         software = ", with PostgreSQL"
     cells = [f"{customers:,}", f"{cores}{software}", f"{memory_gb} GB"]
     if is_on_postgres:
-        database_cores = _scaled(ours["database_cores"], ours["empty_database_cores"], scale)
+        database_cores = _scale_cores(ours["database_cores"], ours["empty_database_cores"], scale)
         cells.append(f"{database_cores:.1f} cores, {database_mb:,.0f} MB")
     return cells
 
 
-def _markdown(headings: list[str], rows: list[list[str]]) -> str:
+def _format_markdown(headings: list[str], rows: list[list[str]]) -> str:
     rule = ["---"] * len(headings)
     return "\n".join(f"| {' | '.join(cells)} |" for cells in (headings, rule, *rows))

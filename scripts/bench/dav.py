@@ -19,10 +19,10 @@ from typing import TYPE_CHECKING
 
 from bench import ops, releases
 from bench.crowd_database import DeployedPostgres
-from bench.web import Figure
+from bench.web import WebBenchResult
 from environment import ROOT
 from support.clients.sync_folder import SyncFolder
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, free_port
 from support.waiting import wait_until
 
@@ -31,73 +31,73 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from bench.ops import Bench, Sample
-    from support.clients.grpc_user import User
+    from bench.ops import TransferBenchmark, TransferBenchSample
+    from support.clients.grpc_user import GrpcUser
 
 OURS = "WebDAV"
 PEER = "rclone serve webdav"
 
 # The target speed-up over the baseline for small file uploads.
-AIM = 2
+TARGET_SPEEDUP = 2
 
-UNPACED = "--webdav-pacer-min-sleep"
+PACER_FLAG = "--webdav-pacer-min-sleep"
 UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second": 100_000}
 
 
 @dataclass(frozen=True)
-class Server:
+class DavBenchServer:
     """A WebDAV server under test. `user` is None for rclone's server, which Nextcloud's app can't sync with."""
 
     address: str
     key: str = "none"
-    user: User | None = None
+    user: GrpcUser | None = None
 
 
-def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[Figure]:
-    if not shutil.which("rclone") or UNPACED not in _rclone(files, "help", "backend", "webdav"):
-        raise SystemExit(f"error: this needs an rclone with {UNPACED}; older ones send only 100 requests a second")
+def measure(disk: Path, files: Path, options: argparse.Namespace) -> list[WebBenchResult]:
+    if not shutil.which("rclone") or PACER_FLAG not in _rclone(files, "help", "backend", "webdav"):
+        raise SystemExit(f"error: this needs an rclone with {PACER_FLAG}; older ones send only 100 requests a second")
     if not shutil.which("nextcloudcmd"):
         raise SystemExit("error: this needs nextcloudcmd")
-    figures = list(small_files(disk, files, options))
+    figures = list(measure_small_files(disk, files, options))
     with ops.running(disk / "cluster", web_port=free_port(), **UNLIMITED) as bench:
         source = ops.random_file(files / "big", options.size)
-        return [*figures, *big_file(bench, bench.user.add_key().key, source, options.rounds)]
+        return [*figures, *measure_big_file(bench, bench.user.add_key().key, source, options.rounds)]
 
 
-def small_files(disk: Path, files: Path, options: argparse.Namespace) -> Iterator[Figure]:
-    with _peer(disk / "peer") as server:
-        peer = _rates(server, files / "peer", options)
-    for way, rate in peer.items():
-        yield Figure(f"{PEER}, {way}: files a second", rate)
+def measure_small_files(disk: Path, files: Path, options: argparse.Namespace) -> Iterator[WebBenchResult]:
+    with _running_rclone(disk / "peer") as server:
+        peer = _measure_rates(server, files / "peer", options)
+    for method, rate in peer.items():
+        yield WebBenchResult(f"{PEER}, {method}: files a second", rate)
     if options.baseline:
         releases.unpack(options.baseline, disk / "baseline")
 
     for engine in ("SQLite", "PostgreSQL"):
         before = {}
-        with _drive(disk / engine, ROOT, engine) as server:
-            ours = _rates(server, files / engine, options)
+        with _running_cluster(disk / engine, ROOT, engine) as server:
+            ours = _measure_rates(server, files / engine, options)
         if options.baseline:
-            with _drive(disk / f"{engine}-before", disk / "baseline", engine) as server:
-                before = _rates(server, files / f"{engine}-before", options)
-        for way, rate in ours.items():
-            yield Figure(f"{engine}, {way}: files a second", rate)
-            if way in peer:
-                yield Figure(f"  times {PEER}", rate / peer[way])
+            with _running_cluster(disk / f"{engine}-before", disk / "baseline", engine) as server:
+                before = _measure_rates(server, files / f"{engine}-before", options)
+        for method, rate in ours.items():
+            yield WebBenchResult(f"{engine}, {method}: files a second", rate)
+            if method in peer:
+                yield WebBenchResult(f"  times {PEER}", rate / peer[method])
             if before:
-                aim = AIM if way.endswith("up") else None
-                yield Figure(f"  times {options.baseline}", rate / before[way], minimum=aim)
+                target = TARGET_SPEEDUP if method.endswith("up") else None
+                yield WebBenchResult(f"  times {options.baseline}", rate / before[method], minimum=target)
 
 
-def _rates(server: Server, home: Path, options: argparse.Namespace) -> dict[str, float]:
+def _measure_rates(server: DavBenchServer, home: Path, options: argparse.Namespace) -> dict[str, float]:
     """Return the median files per second for each client and direction."""
     seconds = defaultdict(list)
     for number in range(options.rounds):
-        for way, spent_s in _round(server, home / f"round{number}", options.files):
-            seconds[way].append(spent_s)
-    return {way: options.files / median(spent) for way, spent in seconds.items()}
+        for method, spent_s in _run_round(server, home / f"round{number}", options.files):
+            seconds[method].append(spent_s)
+    return {method: options.files / median(spent) for method, spent in seconds.items()}
 
 
-def _round(server: Server, home: Path, count: int) -> Iterator[tuple[str, float]]:
+def _run_round(server: DavBenchServer, home: Path, count: int) -> Iterator[tuple[str, float]]:
     source = home / "small"
     back = home / "back"
     source.mkdir(parents=True)
@@ -106,9 +106,9 @@ def _round(server: Server, home: Path, count: int) -> Iterator[tuple[str, float]
         ops.random_file(source / name, ops.SMALL_BYTES)
     remote = f":webdav:{home.name}"
     flags = [f"--webdav-url={server.address}", "--webdav-vendor=owncloud", f"--webdav-bearer-token={server.key}"]
-    flags += [f"{UNPACED}=0", "--transfers=8", "--retries=1"]
-    yield "rclone up", _seconds_of(lambda: _rclone(home, "copy", str(source), remote, *flags))
-    yield "rclone down", _seconds_of(lambda: _rclone(home, "copy", remote, str(back), *flags))
+    flags += [f"{PACER_FLAG}=0", "--transfers=8", "--retries=1"]
+    yield "rclone up", _time_call(lambda: _rclone(home, "copy", str(source), remote, *flags))
+    yield "rclone down", _time_call(lambda: _rclone(home, "copy", remote, str(back), *flags))
     if any((back / name).read_bytes() != (source / name).read_bytes() for name in names):
         raise RuntimeError(f"{server.address} returned other bytes")
 
@@ -117,32 +117,32 @@ def _round(server: Server, home: Path, count: int) -> Iterator[tuple[str, float]
         computer = SyncFolder(server.user.cluster.enroll(f"{home.name}@example.org"), home / "computer")
         for name in names:
             computer.write(name, os.urandom(ops.SMALL_BYTES))
-        yield "nextcloudcmd up", _seconds_of(computer.sync)
+        yield "nextcloudcmd up", _time_call(computer.sync)
 
 
-def _seconds_of(work: Callable[[], object]) -> float:
+def _time_call(work: Callable[[], object]) -> float:
     began = time.perf_counter()
     work()
     return time.perf_counter() - began
 
 
-def big_file(bench: Bench, key: str, source: Path, rounds: int) -> Iterator[Figure]:
+def measure_big_file(bench: TransferBenchmark, key: str, source: Path, rounds: int) -> Iterator[WebBenchResult]:
     port = bench.cluster.settings["web_port"]
     for op in ("upload", "download"):
-        what = source if op == "upload" else bench.user.resolve(f"/{source.name}").file.file_id
-        works = {"the page": [f"{op}-http", port, what], OURS: [f"{op}-dav", port, key, source]}
-        samples: dict[str, list[Sample]] = defaultdict(list)
+        file_arg = source if op == "upload" else bench.user.resolve(f"/{source.name}").file.file_id
+        jobs = {"the page": [f"{op}-http", port, file_arg], OURS: [f"{op}-dav", port, key, source]}
+        samples: dict[str, list[TransferBenchSample]] = defaultdict(list)
         for _ in range(rounds):
-            for name, work in works.items():
-                bench.start_afresh()
+            for name, job in jobs.items():
+                bench.restart()
                 os.sync()
-                samples[name].append(bench.run_clients([work])[0])
+                samples[name].append(bench.run_clients([job])[0])
         max_cpu_s = None
-        for name in works:
-            row = ops.row_of(f"{op} by {name}", source.stat().st_size, samples[name])
-            yield Figure(f"{row.op}: MiB/s", row.mib_s)
-            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
-            yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
+        for name in jobs:
+            row = ops.summarise(f"{op} by {name}", source.stat().st_size, samples[name])
+            yield WebBenchResult(f"{row.op}: MiB/s", row.mib_s)
+            yield WebBenchResult(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
+            yield WebBenchResult(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
             max_cpu_s = row.cpu_s_per_gib["gateway"]
 
 
@@ -152,20 +152,20 @@ def _rclone(home: Path, *words: str) -> str:
 
 
 @contextmanager
-def _drive(folder: Path, checkout: Path, engine: str) -> Iterator[Server]:
+def _running_cluster(folder: Path, checkout: Path, engine: str) -> Iterator[DavBenchServer]:
     """Run a cluster with the production defaults, so that the per-client limits apply too."""
-    with ExitStack() as closing_all:
-        database = DeployedPostgres.started(closing_all).fresh_database() if engine == "PostgreSQL" else None
-        cluster = Cluster(folder, capacity_gb=100, database=database, as_deployed=True, production=True)
-        closing_all.callback(cluster.close)
+    with ExitStack() as cleanup:
+        database = DeployedPostgres.started(cleanup).fresh_database() if engine == "PostgreSQL" else None
+        cluster = LocalCluster(folder, capacity_gb=100, database=database, as_deployed=True, production=True)
+        cleanup.callback(cluster.close)
         cluster.checkout = checkout
-        cluster.settings = releases.known_settings(checkout, cluster.settings)
+        cluster.settings = releases.filter_known_settings(checkout, cluster.settings)
         user = cluster.start().enroll("bench@example.org")
-        yield Server(f"http://{HOST}:{cluster.settings['web_port']}/dav", user.add_key().key, user)
+        yield DavBenchServer(f"http://{HOST}:{cluster.settings['web_port']}/dav", user.add_key().key, user)
 
 
 @contextmanager
-def _peer(folder: Path) -> Iterator[Server]:
+def _running_rclone(folder: Path) -> Iterator[DavBenchServer]:
     port = free_port()
     folder.mkdir()
 
@@ -177,6 +177,6 @@ def _peer(folder: Path) -> Iterator[Server]:
     with subprocess.Popen(command, env={"PATH": os.environ["PATH"], "HOME": str(folder.parent)}) as server:
         try:
             wait_until(listens, PEER)
-            yield Server(f"http://{HOST}:{port}")
+            yield DavBenchServer(f"http://{HOST}:{port}")
         finally:
             server.kill()

@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING
 import environment
 from bench import peers
 from bench.drive import Drive
-from bench.far_line import FarLine
-from bench.machines import Site, Stopwatch
-from bench.ops import GIB, MIB, SMALL_BYTES, check_arrived, random_file
-from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, Results
+from bench.high_latency import HighLatencyBenchmark
+from bench.machines import BenchSite, Stopwatch
+from bench.ops import GIB, MIB, SMALL_BYTES, check_same_size, random_file
+from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, DeploymentResults
 
 if TYPE_CHECKING:
     import argparse
@@ -28,56 +28,56 @@ if TYPE_CHECKING:
     System = Drive | peers.ObjectStore
 
 # The time budget for all rounds. Another round only starts if it's likely to finish within the budget.
-ROUNDS_S = 220.0
+TIME_BUDGET_S = 220.0
 
 ZIPPED_PER_FILE = 2
 
 
-class Comparison:
+class DeploymentBenchmark:
     """Compares the storage systems on one site. `files` is the folder for the client's files."""
 
-    def __init__(self, site: Site, files: Path, results: Results) -> None:
+    def __init__(self, site: BenchSite, files: Path, results: DeploymentResults) -> None:
         self._site = site
         self._files = files
         self._results = results
 
-    def in_turns(self, systems: dict[str, System], size: int, count: int, rounds: int) -> None:
+    def run_rounds(self, systems: dict[str, System], size: int, count: int, rounds: int) -> None:
         big = random_file(self._files / "big", size)
-        small = self._small_files("small", count)
+        small = self._create_small_files("small", count)
         began = time.monotonic()
         for number in range(rounds):
-            if number and (time.monotonic() - began) / number * (number + 1) > ROUNDS_S:
+            if number and (time.monotonic() - began) / number * (number + 1) > TIME_BUDGET_S:
                 return
             environment.say(f"round {number + 1} …")
             for name, system in systems.items():
                 with self._results.attempt(f"large file, {name}"):
-                    self._big_file(name, system, big)
+                    self._measure_big_file(name, system, big)
                 with self._results.attempt(f"small files, {name}"):
-                    for row, watch in self._up_and_down(system, small).items():
-                        self._results.note(f"small_{row}", name, count / watch.seconds)
+                    for row, watch in self._time_round_trip(system, small).items():
+                        self._results.record(f"small_{row}", name, count / watch.seconds)
 
-    def zip(self, drive: Drive, count: int, rounds: int) -> None:
-        source = self._small_files("zipped", count)
+    def measure_zip(self, drive: Drive, count: int, rounds: int) -> None:
+        source = self._create_small_files("zipped", count)
         host = self._site.client
         drive.prepare("zip")
         drive.upload(host, source, "zip")
         for _ in range(rounds):
-            self._results.note("zip", ONE_BY_ONE, self._download(drive, source, "zip").servers_cpu_s)
+            self._results.record("zip", ONE_BY_ONE, self._download(drive, source, "zip").servers_cpu_s)
             with (watch := Stopwatch(drive.pids)):
                 drive.download_zip(host, f"/zip/{source.name}", self._files / "zip")
             with zipfile.ZipFile(self._files / "zip") as archive:
                 if sum(member.file_size for member in archive.infolist()) != count * SMALL_BYTES:
                     raise RuntimeError("the archive is not complete")
-            self._results.note("zip", OURS, watch.servers_cpu_s)
+            self._results.record("zip", OURS, watch.servers_cpu_s)
 
-    def _big_file(self, name: str, system: System, source: Path) -> None:
+    def _measure_big_file(self, name: str, system: System, source: Path) -> None:
         size = source.stat().st_size
-        for row, watch in self._up_and_down(system, source).items():
-            self._results.note(row, name, size / MIB / watch.seconds)
-            self._results.note(f"{row}_cpu", name, watch.servers_cpu_s * GIB / size)
-            self._results.note(f"{row}_client_cpu", name, watch.client_cpu_s * GIB / size)
+        for row, watch in self._time_round_trip(system, source).items():
+            self._results.record(row, name, size / MIB / watch.seconds)
+            self._results.record(f"{row}_cpu", name, watch.servers_cpu_s * GIB / size)
+            self._results.record(f"{row}_client_cpu", name, watch.client_cpu_s * GIB / size)
 
-    def _up_and_down(self, system: System, source: Path) -> dict[str, Stopwatch]:
+    def _time_round_trip(self, system: System, source: Path) -> dict[str, Stopwatch]:
         folder = str(time.monotonic_ns())
         system.prepare(folder)
         os.sync()
@@ -94,44 +94,46 @@ class Comparison:
         out.mkdir()
         with (watch := Stopwatch(system.pids)):
             system.download(self._site.client, source, folder, out)
-        check_arrived(out, source)
+        check_same_size(out, source)
         return watch
 
-    def _small_files(self, name: str, count: int) -> Path:
+    def _create_small_files(self, name: str, count: int) -> Path:
         (self._files / name).mkdir()
         for number in range(count):
             random_file(self._files / name / f"{number:05}.bin", SMALL_BYTES)
         return self._files / name
 
 
-def measure(disk: Path, files: Path, options: argparse.Namespace) -> Results:
+def measure(disk: Path, files: Path, options: argparse.Namespace) -> DeploymentResults:
     """Run the selected parts of the main table. On Ctrl-C, return the results so far."""
-    results = Results()
+    results = DeploymentResults()
     parts = options.parts
     try:
-        with ExitStack() as closing:
-            site = Site(disk, closing)
+        with ExitStack() as cleanup:
+            site = BenchSite(disk, cleanup)
             drive = Drive(site)
-            comparison = Comparison(site, files, results)
+            comparison = DeploymentBenchmark(site, files, results)
             if "zip" in parts:
                 with results.attempt("zip"):
-                    comparison.zip(drive, options.files * ZIPPED_PER_FILE, options.rounds)
+                    comparison.measure_zip(drive, options.files * ZIPPED_PER_FILE, options.rounds)
             if "far" in parts:
                 environment.say("the far line …")
                 with results.attempt("far line"):
-                    FarLine(site, drive, files, options.size // options.far_divisor, results).measure()
+                    HighLatencyBenchmark(site, drive, files, options.size // options.far_divisor, results).measure()
             systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
-            for name, start in {SEAWEEDFS: peers.seaweedfs, MINIO: peers.minio}.items() if "peers" in parts else ():
+            for name, start in (
+                {SEAWEEDFS: peers.start_seaweedfs, MINIO: peers.start_minio}.items() if "peers" in parts else ()
+            ):
                 with results.attempt(f"start of {name}"):
                     systems[name] = start(site)
             if systems:
-                comparison.in_turns(systems, options.size, options.files, options.rounds)
+                comparison.run_rounds(systems, options.size, options.files, options.rounds)
     except KeyboardInterrupt:
         results.failures.append("the run was stopped")
     return results
 
 
-def table(results: Results, options: argparse.Namespace) -> str:
+def table(results: DeploymentResults, options: argparse.Namespace) -> str:
     size_mib = options.size // MIB
     return results.table(
         files=options.files,

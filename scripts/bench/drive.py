@@ -9,21 +9,21 @@ from bench.ops import CAPACITY_MB, MIB, random_file
 
 # isort: split
 from cloudgrpc.client.session import SessionStore, SignIn
-from support.clients.browser_tab import Tab
+from support.clients.browser_tab import BrowserTab
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from playwright.sync_api import Browser
 
-    from bench.machines import Site
-    from support.faults.namespaces import Host
+    from bench.machines import BenchSite
+    from support.faults.namespaces import NetworkHost
 
 COOKIE = "__Host-cloudgrpc"
 
 
 class Drive:
-    def __init__(self, site: Site) -> None:
+    def __init__(self, site: BenchSite) -> None:
         self._site = site
         cluster = site.cluster
         self._cluster = cluster
@@ -45,24 +45,24 @@ class Drive:
     def prepare(self, folder: str) -> None:
         self._user.mkdir(folder)
 
-    def upload(self, host: Host, source: Path, folder: str) -> None:
+    def upload(self, host: NetworkHost, source: Path, folder: str) -> None:
         self.shell(host, "upload", "-r", source, "--to", f"/{folder}")
 
-    def download(self, host: Host, source: Path, folder: str, out: Path) -> None:
+    def download(self, host: NetworkHost, source: Path, folder: str, out: Path) -> None:
         self.shell(host, "download", "-r", f"/{folder}/{source.name}", "-o", out)
 
-    def download_zip(self, host: Host, path: str, target: Path) -> None:
+    def download_zip(self, host: NetworkHost, path: str, target: Path) -> None:
         url = f"{self._page}/zip?id={self._user.resolve(path).folder.folder_id}"
         self._site.curl(host, "-b", f"{COOKIE}={self._user.token}", "-H", "Sec-Fetch-Site: none", "-o", target, url)
 
-    def open_page(self, browser: Browser, folder: str) -> Tab:
+    def open_page(self, browser: Browser, folder: str) -> BrowserTab:
         """Open a folder in a browser running on one of the site's machines."""
-        tab = Tab(browser, self._cluster, base_url=self._page, ignore_https_errors=True)
+        tab = BrowserTab(browser, self._cluster, base_url=self._page, ignore_https_errors=True)
         tab.context.add_cookies([{"name": COOKIE, "value": self._user.token, "url": self._page, "secure": True}])
         tab.page.goto(f"/files/{folder}", wait_until="networkidle")
         return tab
 
-    def shell(self, host: Host, *words: object) -> None:
+    def shell(self, host: NetworkHost, *words: object) -> None:
         # Disable deduplication, because every round uploads the same files.
         env = self._cluster.environment(tls_ca_file=self._cluster.ca, deduplicate=0)
         self._site.run(host, [sys.executable, "-m", "cloudgrpc", "shell", "--gateway", self._address, *words], env)

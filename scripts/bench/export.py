@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import psutil
 
 from bench import ops
-from bench.web import Figure
+from bench.web import WebBenchResult
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
@@ -23,28 +23,28 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from bench.ops import Bench
-    from support.cluster import Cluster
+    from bench.ops import TransferBenchmark
+    from support.cluster import LocalCluster
 
 MB = 1_000_000
 FOLDER_FILES = 1000
 SAMPLE_INTERVAL_S = 0.1
-PREVIEWS_S = 900
+PREVIEWS_TIMEOUT_S = 900
 
 
-class Run(NamedTuple):
+class ExportBenchRun(NamedTuple):
     seconds: float
     peak_bytes: int
 
 
-def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
+def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
     with ops.running(disk / "photos") as bench:
-        figures = [*photos(bench, options.files)]
+        figures = [*measure_photos(bench, options.files)]
     with ops.running(disk / "many") as bench:
-        return [*figures, *many_files(bench, options.rows)]
+        return [*figures, *measure_many_files(bench, options.rows)]
 
 
-def photos(bench: Bench, count: int) -> Iterator[Figure]:
+def measure_photos(bench: TransferBenchmark, count: int) -> Iterator[WebBenchResult]:
     """Copy, import and export camera photos.
 
     Each command reads from the page cache, and its time includes flushing to disk.
@@ -52,27 +52,27 @@ def photos(bench: Bench, count: int) -> Iterator[Figure]:
     cluster = bench.cluster
     source = cluster.folder / "Camera"
     source.mkdir()
-    photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN)
+    photo = media_files.jpeg(size=media_files.CAMERA_SIZE, grain=media_files.CAMERA_GRAIN)
     for number in range(count):
         # Append random bytes to prevent deduplication.
         (source / f"IMG_{number:05}.jpg").write_bytes(photo + os.urandom(16))
     size_mb = count * len(photo) / MB
 
-    copied = _timed(cluster, "cp", "-a", source, cluster.folder / "copied")
-    runs = {"import": _own(cluster, "admin", "import", source, "--to", bench.user.email, "--yes")}
-    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"), PREVIEWS_S)
-    runs["export"] = _own(cluster, "export", cluster.folder / "running", "--yes")
-    _own(cluster, "admin", "backups", "--now")
-    runs["export --from"] = _own(cluster, "export", cluster.folder / "disks", "--from", cluster.data, "--yes")
+    copied = _time_command(cluster, "cp", "-a", source, cluster.folder / "copied")
+    runs = {"import": _time_cli(cluster, "admin", "import", source, "--to", bench.user.email, "--yes")}
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"), PREVIEWS_TIMEOUT_S)
+    runs["export"] = _time_cli(cluster, "export", cluster.folder / "running", "--yes")
+    _time_cli(cluster, "admin", "backups", "--now")
+    runs["export --from"] = _time_cli(cluster, "export", cluster.folder / "disks", "--from", cluster.data, "--yes")
 
-    yield Figure(f"cp -a of {count} photos, {size_mb:,.0f} MB: MB/s", size_mb / copied.seconds)
+    yield WebBenchResult(f"cp -a of {count} photos, {size_mb:,.0f} MB: MB/s", size_mb / copied.seconds)
     for name, run in runs.items():
-        aim = 0.25 if name == "import" else 0.5
-        yield Figure(f"{name}: MB/s", size_mb / run.seconds)
-        yield Figure(f"{name}: share of the speed of cp -a", copied.seconds / run.seconds, minimum=aim)
+        target = 0.25 if name == "import" else 0.5
+        yield WebBenchResult(f"{name}: MB/s", size_mb / run.seconds)
+        yield WebBenchResult(f"{name}: share of the speed of cp -a", copied.seconds / run.seconds, minimum=target)
 
 
-def many_files(bench: Bench, count: int) -> Iterator[Figure]:
+def measure_many_files(bench: TransferBenchmark, count: int) -> Iterator[WebBenchResult]:
     """Export many copies of a folder of small files, then export again with nothing changed."""
     cluster = bench.cluster
     user = bench.user
@@ -85,18 +85,18 @@ def many_files(bench: Bench, count: int) -> Iterator[Figure]:
     for number in range(1, folder_count):
         cluster.files.CopyFile(pb.CopyFileRequest(session_token=user.token, file_id=folder, new_name=str(number)))
 
-    first = _own(cluster, "export", cluster.folder / "out", "--yes")
-    unchanged = _own(cluster, "export", cluster.folder / "out", "--yes")
-    yield Figure(f"first export of {exported_count:,} small files: s", first.seconds)
-    yield Figure("the same unchanged: s", unchanged.seconds, maximum=60 * max(1, exported_count / 100_000))
-    yield Figure("highest memory of both: MB", max(first.peak_bytes, unchanged.peak_bytes) / MB, maximum=300)
+    first = _time_cli(cluster, "export", cluster.folder / "out", "--yes")
+    unchanged = _time_cli(cluster, "export", cluster.folder / "out", "--yes")
+    yield WebBenchResult(f"first export of {exported_count:,} small files: s", first.seconds)
+    yield WebBenchResult("the same unchanged: s", unchanged.seconds, maximum=60 * max(1, exported_count / 100_000))
+    yield WebBenchResult("highest memory of both: MB", max(first.peak_bytes, unchanged.peak_bytes) / MB, maximum=300)
 
 
-def _own(cluster: Cluster, role: str, *words: str | Path) -> Run:
-    return _timed(cluster, sys.executable, "-m", "cloudgrpc", role, "--data-dir", cluster.data, *words)
+def _time_cli(cluster: LocalCluster, role: str, *words: str | Path) -> ExportBenchRun:
+    return _time_command(cluster, sys.executable, "-m", "cloudgrpc", role, "--data-dir", cluster.data, *words)
 
 
-def _timed(cluster: Cluster, *command: str | Path) -> Run:
+def _time_command(cluster: LocalCluster, *command: str | Path) -> ExportBenchRun:
     """Time a command, including flushing its files to disk."""
     os.sync()
     began = time.monotonic()
@@ -109,4 +109,4 @@ def _timed(cluster: Cluster, *command: str | Path) -> Run:
     if process.returncode:
         raise subprocess.CalledProcessError(process.returncode, command)
     os.sync()
-    return Run(time.monotonic() - began, peak_bytes)
+    return ExportBenchRun(time.monotonic() - began, peak_bytes)

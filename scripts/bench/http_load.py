@@ -41,7 +41,7 @@ SLOW_BUFFER_BYTES = 64 << 10
 
 # The maximum length of a blocking wait. If a signal arrives just as a wait starts, Python doesn't handle it until the
 # wait ends.
-SIGNAL_S = 0.1
+SIGNAL_CHECK_INTERVAL_S = 0.1
 
 
 class RequestFailed(Exception):
@@ -49,7 +49,7 @@ class RequestFailed(Exception):
 
 
 @dataclass
-class Totals:
+class LoadTotals:
     """Running totals for all devices. `body_bytes` counts both directions."""
 
     answers: int = 0
@@ -58,32 +58,32 @@ class Totals:
 
 
 @dataclass
-class Server:
+class LoadTarget:
     """The server under load. `sources` yields the source IP address for each new device."""
 
     host: str
     port: int
     tls: ssl.SSLContext
     sources: Iterator[str]
-    totals: Totals = field(default_factory=Totals)
+    totals: LoadTotals = field(default_factory=LoadTotals)
     # Since 0.5.0, the web app fetches a whole screen of thumbnails in one request.
     batches_thumbnails: bool = False
 
-    def app(self, key: str) -> Device:
+    def app(self, key: str) -> SimulatedDevice:
         """Return a device that authenticates with an access key, like a sync app."""
         credentials = base64.b64encode(f":{key}".encode()).decode()
-        return Device(self, {"Authorization": f"Basic {credentials}"})
+        return SimulatedDevice(self, {"Authorization": f"Basic {credentials}"})
 
-    def browser(self, token: str = "") -> Device:
+    def browser(self, token: str = "") -> SimulatedDevice:
         """Return a device that behaves like the web app. Without a session token, it's an anonymous visitor."""
         headers = {"Origin": f"https://{self.host}:{self.port}", "Sec-Fetch-Site": "same-origin"}
         if token:
             headers["Cookie"] = f"{COOKIE}={token}"
-        return Device(self, headers)
+        return SimulatedDevice(self, headers)
 
 
 @dataclass(frozen=True)
-class Pace:
+class BandwidthProfile:
     """A bandwidth limit of `mbit_s`, or no limit if that is 0.
 
     Only the body's bytes from `start` to `end` are throttled.
@@ -102,23 +102,23 @@ class Pace:
         return slow_bytes * 8 / 1e6 / self.mbit_s
 
 
-FAST = Pace()
+FAST = BandwidthProfile()
 
 
-class Connection(NamedTuple):
+class DeviceConnection(NamedTuple):
     reader: asyncio.StreamReader
     writer: asyncio.StreamWriter
     http: h11.Connection
 
 
-class Device:
+class SimulatedDevice:
     """A client that reuses its connections and opens an extra one for each concurrent request."""
 
-    def __init__(self, server: Server, headers: Mapping[str, str]) -> None:
+    def __init__(self, server: LoadTarget, headers: Mapping[str, str]) -> None:
         self.server = server
         self._headers = {"Host": f"{server.host}:{server.port}", "Accept-Encoding": "gzip", **headers}
         self._source = next(server.sources)
-        self._idle: list[Connection] = []
+        self._idle: list[DeviceConnection] = []
 
     async def call(self, method: str, **request: object) -> Any:
         """Call an RPC the way the web app does, and return the decoded response.
@@ -126,11 +126,16 @@ class Device:
         Raises: RequestFailed.
         """
         body = json.dumps(request).encode()
-        answer = await self.request("POST", f"/api/{method}", body, {"Content-Type": "application/json"})
-        return json.loads(answer)
+        response = await self.request("POST", f"/api/{method}", body, {"Content-Type": "application/json"})
+        return json.loads(response)
 
     async def request(
-        self, verb: str, target: str, body: bytes = b"", headers: Mapping[str, str] | None = None, pace: Pace = FAST
+        self,
+        verb: str,
+        target: str,
+        body: bytes = b"",
+        headers: Mapping[str, str] | None = None,
+        pace: BandwidthProfile = FAST,
     ) -> bytes:
         """Send a request and return the body of its successful response.
 
@@ -143,28 +148,30 @@ class Device:
         try:
             head = h11.Request(method=verb, target=target, headers=list(all_headers.items()))
             async with asyncio.timeout(REQUEST_TIMEOUT_S):
-                answer = await self._exchange(head, body, pace)
+                response = await self._exchange(head, body, pace)
         except (OSError, h11.ProtocolError, RequestFailed) as error:
             totals.failures += 1
             if totals.failures <= MAX_REPORTED_FAILURES:
                 environment.say(f"  {verb} failed: {error!r}")
             raise RequestFailed(f"{verb} {target[:40]}: {error!r}") from error
         totals.answers += 1
-        return answer
+        return response
 
-    async def first_byte(self, target: str) -> None:
+    async def fetch_first_byte(self, target: str) -> None:
         """Request a video the way a player does, and disconnect after the first byte.
 
         Raises: RequestFailed.
         """
-        await self.request("GET", target, headers={"Range": "bytes=0-"}, pace=Pace(hangs_up_at_first_byte=True))
+        await self.request(
+            "GET", target, headers={"Range": "bytes=0-"}, pace=BandwidthProfile(hangs_up_at_first_byte=True)
+        )
 
-    async def _exchange(self, head: h11.Request, body: bytes, pace: Pace) -> bytes:
+    async def _exchange(self, head: h11.Request, body: bytes, pace: BandwidthProfile) -> bytes:
         """Send a request and read the response. Keep the connection only if it can be reused."""
         connection = self._idle.pop() if self._idle else await self._connect(pace)
         try:
             await self._send(connection, head, body, pace)
-            answer = await self._receive(connection, FAST if body else pace)
+            response = await self._receive(connection, FAST if body else pace)
         except BaseException:
             connection.writer.transport.abort()
             raise
@@ -173,9 +180,9 @@ class Device:
             self._idle.append(connection)
         else:
             connection.writer.transport.abort()
-        return answer
+        return response
 
-    async def _connect(self, pace: Pace) -> Connection:
+    async def _connect(self, pace: BandwidthProfile) -> DeviceConnection:
         server = self.server
         tcp = socket.socket()
         try:
@@ -188,9 +195,9 @@ class Device:
             tcp.close()
             raise
         reader, writer = await asyncio.open_connection(sock=tcp, ssl=server.tls, server_hostname=server.host)
-        return Connection(reader, writer, h11.Connection(h11.CLIENT))
+        return DeviceConnection(reader, writer, h11.Connection(h11.CLIENT))
 
-    async def _send(self, connection: Connection, head: h11.Request, body: bytes, pace: Pace) -> None:
+    async def _send(self, connection: DeviceConnection, head: h11.Request, body: bytes, pace: BandwidthProfile) -> None:
         _, writer, http = connection
         began = time.monotonic()
         writer.write(http.send(head))
@@ -207,7 +214,7 @@ class Device:
         # A body with a Content-Length has no terminator, so this only advances h11's state.
         http.send(h11.EndOfMessage())
 
-    async def _receive(self, connection: Connection, pace: Pace) -> bytes:
+    async def _receive(self, connection: DeviceConnection, pace: BandwidthProfile) -> bytes:
         reader, _, http = connection
         piece_bytes = SLOW_BUFFER_BYTES if pace.mbit_s else FAST_PIECE_BYTES
         body_began = 0.0
@@ -253,7 +260,7 @@ def run_load(load: Coroutine[object, object, T], call_inside: Callable[[Callable
         try:
             running = thread.submit(call_inside, lambda: uvloop.run(until_interrupted()))
             while not running.done():
-                wait([running], SIGNAL_S)
+                wait([running], SIGNAL_CHECK_INTERVAL_S)
             return running.result()
         except KeyboardInterrupt:
             interrupted.set_result(None)

@@ -19,8 +19,8 @@ from environment import ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support import idle_drive
-from support.cluster import Cluster
+from support import disk_activity
+from support.cluster import LocalCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -35,12 +35,12 @@ SPIN_DOWN_S = 1200
 
 
 @dataclass(frozen=True)
-class Writes:
+class IdleWrites:
     size_bytes: int
     flushes: int
 
-    def a_day(self, before: Writes, seconds: int) -> Writes:
-        return Writes(
+    def per_day(self, before: IdleWrites, seconds: int) -> IdleWrites:
+        return IdleWrites(
             size_bytes=(self.size_bytes - before.size_bytes) * DAY_S // seconds,
             flushes=(self.flushes - before.flushes) * DAY_S // seconds,
         )
@@ -50,9 +50,9 @@ class Writes:
 
 
 @dataclass(frozen=True)
-class Figures:
-    real_clock: Writes
-    moved_clock: Writes
+class IdleServerResults:
+    real_clock: IdleWrites
+    moved_clock: IdleWrites
     spin_ups: int
     resting_hours: float
 
@@ -64,30 +64,30 @@ class Figures:
         )
 
 
-def measure(disk: Path, *, files: int, warm_up_s: int, seconds: int, steps: int) -> Figures:
-    cluster = Cluster(disk, nodes=2, production=True, movable=True, alerts_emails='["family@example.org"]')
+def measure(disk: Path, *, files: int, warm_up_s: int, seconds: int, steps: int) -> IdleServerResults:
+    cluster = LocalCluster(disk, nodes=2, production=True, movable=True, alerts_emails='["family@example.org"]')
     with contextlib.closing(cluster):
         cluster.start()
-        _fill(cluster, files)
-        idle_drive.grow_up(cluster)
+        _upload_files(cluster, files)
+        disk_activity.age_by_one_week(cluster)
         device = cluster.login("family@example.org")
-        _wait(warm_up_s, device.names)
+        _poll_for(warm_up_s, device.names)
 
-        before = _writes(cluster)
-        _wait(seconds, device.names)
-        real_clock = _writes(cluster).a_day(before, seconds)
+        before = _count_writes(cluster)
+        _poll_for(seconds, device.names)
+        real_clock = _count_writes(cluster).per_day(before, seconds)
 
         # Start the measured day nine hours later, so that it includes one complete daily window.
         for _ in range(steps // 4):
-            idle_drive.live(cluster, 1.5 * STEP_S)
+            disk_activity.advance_and_maintain(cluster, 1.5 * STEP_S)
         device = cluster.login("family@example.org")
-        before = _writes(cluster)
-        spin_ups, resting_s = _pass_day(cluster, steps, device.names)
-        moved_clock = _writes(cluster).a_day(before, steps * STEP_S)
-    return Figures(real_clock, moved_clock, spin_ups, resting_s / 3600)
+        before = _count_writes(cluster)
+        spin_ups, resting_s = _simulate_day(cluster, steps, device.names)
+        moved_clock = _count_writes(cluster).per_day(before, steps * STEP_S)
+    return IdleServerResults(real_clock, moved_clock, spin_ups, resting_s / 3600)
 
 
-def _fill(cluster: Cluster, files: int) -> None:
+def _upload_files(cluster: LocalCluster, files: int) -> None:
     user = cluster.enroll("family@example.org")
     folder_id = user.mkdir("files")
     for first in range(0, files, FILES_AT_ONCE):
@@ -99,24 +99,24 @@ def _fill(cluster: Cluster, files: int) -> None:
             raise AssertionError("a file was refused")
 
 
-def _wait(seconds: int, poll: Callable[[], object]) -> None:
+def _poll_for(seconds: int, poll: Callable[[], object]) -> None:
     for passed_s in range(0, seconds, POLL_INTERVAL_S):
         poll()
         time.sleep(min(POLL_INTERVAL_S, seconds - passed_s))
 
 
-def _pass_day(cluster: Cluster, steps: int, poll: Callable[[], object]) -> tuple[int, int]:
+def _simulate_day(cluster: LocalCluster, steps: int, poll: Callable[[], object]) -> tuple[int, int]:
     """Simulate a day and return the number of spin-ups and the seconds for which all disks were spun down."""
     spin_ups = 0
     resting_s = 0
     untouched_s = SPIN_DOWN_S
-    with contextlib.closing(idle_drive.DiskWatch(cluster)) as watch:
+    with contextlib.closing(disk_activity.DiskActivityMonitor(cluster)) as watch:
         for step in range(steps):
             # Stop polling early: the device's session expires after a day, and the real time that this run takes counts
             # towards that.
             if step * STEP_S < DAY_S - 3600:
                 poll()
-            idle_drive.live(cluster, STEP_S)
+            disk_activity.advance_and_maintain(cluster, STEP_S)
             is_spun_down = untouched_s >= SPIN_DOWN_S
             is_touched = bool(watch.touched())
             if is_spun_down and is_touched:
@@ -127,10 +127,10 @@ def _pass_day(cluster: Cluster, steps: int, poll: Callable[[], object]) -> tuple
     return spin_ups, resting_s
 
 
-def _writes(cluster: Cluster) -> Writes:
+def _count_writes(cluster: LocalCluster) -> IdleWrites:
     """Return what the gateway and nodes have written to disk, including logs, as counted by the kernel."""
     size_bytes = 0
     for program in cluster.programs.values():
         counters = dict(line.split(": ") for line in Path(f"/proc/{program.pid}/io").read_text().splitlines())
         size_bytes += int(counters["write_bytes"])
-    return Writes(size_bytes, idle_drive.commits(cluster))
+    return IdleWrites(size_bytes, disk_activity.count_commits(cluster))

@@ -29,8 +29,8 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder, media_files
 from support.clients.admin_cli import admin_key
-from support.clients.dav_client import Dav
-from support.cluster import Cluster
+from support.clients.dav_client import DavClient
+from support.cluster import LocalCluster
 from support.program import free_port
 from support.reaper import Reaper
 from support.servers.postgres import Postgres
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
     _Operation = tuple[str, Callable[[], object]]
 
@@ -76,7 +76,7 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figures]:
                 server = Postgres(cleanup.enter_context(closing(Reaper())))
                 cleanup.callback(server.stop)
                 database = server.fresh_database()
-            cluster = Cluster(
+            cluster = LocalCluster(
                 disk / part, 1, capacity_gb=100, database=database, quick=False, as_deployed=True, web_port=free_port()
             )
             cleanup.enter_context(closing(cluster)).start()
@@ -98,7 +98,7 @@ def _row(one: Figures) -> str:
     return f"| {one.operation} | {one.database} | {times} | {one.extra_memory_mb:.0f} |"
 
 
-def _folder_operations(cluster: Cluster, options: argparse.Namespace) -> Iterator[_Operation]:
+def _folder_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
     """Yield the operations on a folder of `options.rows` files and subfolders. Run each before you take the next."""
     owner = cluster.enroll("owner@example.org")
     member = cluster.enroll("member@example.org")
@@ -112,7 +112,10 @@ def _folder_operations(cluster: Cluster, options: argparse.Namespace) -> Iterato
 
     copy = pb.CopyFileRequest(session_token=token, file_id=folder_id, new_name="copy")
     yield "copy a folder", partial(files.CopyFile, copy, timeout=TIMEOUT_S)
-    yield "move it to another drive by WebDAV", partial(_move, Dav(member), f"/shared/{owner.email}/shared/photos")
+    yield (
+        "move it to another drive by WebDAV",
+        partial(_move, DavClient(member), f"/shared/{owner.email}/shared/photos"),
+    )
     restore = pb.RestoreFileRequest(session_token=token, file_id=folder_id)
     yield "restore it from the trash", partial(history.RestoreFile, restore, timeout=TIMEOUT_S)
     delete = pb.DeleteFileRequest(session_token=token, file_id=folder_id, permanent=True)
@@ -127,7 +130,7 @@ def _folder_operations(cluster: Cluster, options: argparse.Namespace) -> Iterato
     yield "delete an account with such a trash", partial(cluster.admin.RemoveUser, remove, timeout=TIMEOUT_S)
 
 
-def _photo_operations(cluster: Cluster, options: argparse.Namespace) -> Iterator[_Operation]:
+def _photo_operations(cluster: LocalCluster, options: argparse.Namespace) -> Iterator[_Operation]:
     user = cluster.enroll("photographer@example.org")
     marks = [
         pb.PhotoMarks(
@@ -147,7 +150,7 @@ def _photo_operations(cluster: Cluster, options: argparse.Namespace) -> Iterator
     yield name, partial(user.upload, f"{TRUNCATED_NAME}.json", content, folder=folder_id)
 
 
-def _clone_photo(user: User, folder_ids: list[str], count: int, name: str = "photo-", padding: int = 0) -> str:
+def _clone_photo(user: GrpcUser, folder_ids: list[str], count: int, name: str = "photo-", padding: int = 0) -> str:
     """Fill folders with `count` identical photos, and return the ID of one. `padding` varies the file size."""
     cluster = user.cluster
     content = media_files.jpeg(size=(16, 16)) + bytes(padding)
@@ -157,12 +160,12 @@ def _clone_photo(user: User, folder_ids: list[str], count: int, name: str = "pho
     return file_id
 
 
-def _trash_each_file(user: User, path: str) -> None:
+def _trash_each_file(user: GrpcUser, path: str) -> None:
     subfolders = user.ls(user.resolve(path).folder.folder_id).folders
     large_folder.execute(user.cluster, [large_folder.trash_each_statement(one.folder_id) for one in subfolders])
 
 
-def _move(dav: Dav, path: str) -> None:
+def _move(dav: DavClient, path: str) -> None:
     with requests.Session() as session:
         session.trust_env = False
         headers = {"Destination": f"{dav.address}/moved"}
@@ -172,7 +175,7 @@ def _move(dav: Dav, path: str) -> None:
         ).raise_for_status()
 
 
-def _measure_one(cluster: Cluster, bystander: User, name: str, operation: Callable[[], object]) -> Figures:
+def _measure_one(cluster: LocalCluster, bystander: GrpcUser, name: str, operation: Callable[[], object]) -> Figures:
     write_times = cluster.logs / "write-times"
     _restart_gateway(cluster, write_times)
     bystander.mkdir(new_id())
@@ -201,7 +204,7 @@ def _measure_one(cluster: Cluster, bystander: User, name: str, operation: Callab
     )
 
 
-def _restart_gateway(cluster: Cluster, write_times: Path) -> None:
+def _restart_gateway(cluster: LocalCluster, write_times: Path) -> None:
     # Sending the generated rows to the change log isn't part of any operation.
     _wait_until_empty(cluster, "SELECT 1 FROM change_mark WHERE is_urgent LIMIT 1")
     cluster.stop_gateway()
@@ -211,7 +214,7 @@ def _restart_gateway(cluster: Cluster, write_times: Path) -> None:
     cluster.start_gateway(launcher=LAUNCHER)
 
 
-def _wait_until_empty(cluster: Cluster, query: str) -> None:
+def _wait_until_empty(cluster: LocalCluster, query: str) -> None:
     deadline_s = time.monotonic() + TIMEOUT_S
     while cluster.rows(query):
         if time.monotonic() > deadline_s:
@@ -219,7 +222,7 @@ def _wait_until_empty(cluster: Cluster, query: str) -> None:
         time.sleep(POLL_S)
 
 
-def _measure_longest_wait_s(bystander: User, is_finished: threading.Event) -> float:
+def _measure_longest_wait_s(bystander: GrpcUser, is_finished: threading.Event) -> float:
     """Create folders until the operation has finished, and return the longest time that one took."""
     longest_s = 0.0
     while True:
@@ -230,6 +233,6 @@ def _measure_longest_wait_s(bystander: User, is_finished: threading.Event) -> fl
             return longest_s
 
 
-def _peak_memory_mb(cluster: Cluster) -> float:
+def _peak_memory_mb(cluster: LocalCluster) -> float:
     status = Path(f"/proc/{cluster.gateway.pid}/status").read_text()
     return int(re.findall(r"^VmHWM:\s+(\d+) kB$", status, re.MULTILINE)[0]) * 1024 / 1_000_000

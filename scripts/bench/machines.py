@@ -15,37 +15,39 @@ from bench.ops import NODES, SETTINGS
 # isort: split
 # The tests folder is only on `sys.path` after the imports above.
 from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import HERE, certify
-from cloudgrpc.trust.identity import THE_GATEWAY
+from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from support.faults.namespaces import Internet
 from support.home_cluster import HomeCluster
-from support.installed import search_path
+from support.installed_programs import search_path
 from support.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
     from pathlib import Path
 
-    from support.faults.namespaces import Host
+    from support.faults.namespaces import NetworkHost
 
-COMMAND_S = 150.0
+COMMAND_TIMEOUT_S = 150.0
 
 
-class Site:
+class BenchSite:
     """A front machine, three storage machines and a client. Closing `closing_all` stops everything on them."""
 
-    def __init__(self, folder: Path, closing_all: ExitStack) -> None:
+    def __init__(self, folder: Path, cleanup: ExitStack) -> None:
         self.folder = folder
-        self._closing = closing_all
-        self.internet = closing_all.enter_context(Internet())
+        self._closing = cleanup
+        self.internet = cleanup.enter_context(Internet())
         cluster = HomeCluster(folder / "cloudgrpc", self.internet, web_port=free_port(), as_deployed=True, **SETTINGS)
-        self.cluster = closing_all.enter_context(closing(cluster))
+        self.cluster = cleanup.enter_context(closing(cluster))
         self.front = cluster.hosts["gateway"]
         self.storage = [self.internet.host() for _ in range(NODES)]
         self.client = self.internet.host()
         # The other storage systems use the gateway's certificate, so that all TLS handshakes cost the same.
-        credentials = Credentials(cluster.certs, THE_GATEWAY)
-        certify(cluster.authority, credentials, [*HERE, *(host.address for host in (self.front, *self.storage))])
+        credentials = Credentials(cluster.certs, GATEWAY_IDENTITY)
+        certify(
+            cluster.authority, credentials, [*LOOPBACK_NAMES, *(host.address for host in (self.front, *self.storage))]
+        )
         self.certs = folder / "certs"
         # MinIO expects these file names.
         self.certificate = self.certs / "public.crt"
@@ -55,7 +57,7 @@ class Site:
         self.certificate.write_bytes(credentials.tls.certificate)
         self.key.write_bytes(credentials.tls.key)
 
-    def serve(self, host: Host, name: str, words: Iterable[object], env: Mapping[str, str] | None = None) -> int:
+    def serve(self, host: NetworkHost, name: str, words: Iterable[object], env: Mapping[str, str] | None = None) -> int:
         """Start a server in a new folder called `name` and return its process ID."""
         home = self.folder / name
         home.mkdir()
@@ -67,27 +69,29 @@ class Site:
         self._closing.callback(server.kill)
         return server.pid
 
-    def run(self, host: Host, words: Iterable[object], env: Mapping[str, str] | None = None, text: str = "") -> str:
+    def run(
+        self, host: NetworkHost, words: Iterable[object], env: Mapping[str, str] | None = None, text: str = ""
+    ) -> str:
         """Run a command with `text` as its input and return its output.
 
         Raises: RuntimeError, TimeoutExpired.
         """
         command = [*host.inside.prefix, *map(str, words)]
-        done = subprocess.run(
+        result = subprocess.run(
             command,
             cwd=self.folder,
             env=self._environment(env),
             input=text,
             capture_output=True,
             text=True,
-            timeout=COMMAND_S,
+            timeout=COMMAND_TIMEOUT_S,
             check=False,
         )
-        if done.returncode:
-            raise RuntimeError(f"exit code {done.returncode}: {(done.stderr or done.stdout)[-500:]}")
-        return done.stdout
+        if result.returncode:
+            raise RuntimeError(f"exit code {result.returncode}: {(result.stderr or result.stdout)[-500:]}")
+        return result.stdout
 
-    def curl(self, host: Host, *words: object) -> None:
+    def curl(self, host: NetworkHost, *words: object) -> None:
         self.run(host, ["curl", "-q", "-fsS", "--no-progress-meter", "--cacert", self.cluster.ca, *words])
 
     def _environment(self, env: Mapping[str, str] | None) -> dict[str, str]:

@@ -20,14 +20,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import environment
-from bench.sizes import MAIN_TABLE, sizes_of
+from bench.sizes import MAIN_TABLE, get_sizes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
 UNITS = {"": 1, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 STEP_BYTES = 32 << 20
-MEMORY = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
+RAM_DISK = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
 
 # The parts of the main table.
 PARTS = ("near", "peers", "zip", "far")
@@ -46,18 +46,18 @@ MAX_SECONDS = 600
 MAX_GATEWAYS = 4
 
 
-def size_of(word: str) -> int:
-    found = re.fullmatch(r"(\d+)\s*([KMG]iB)?", word, flags=re.IGNORECASE)
-    size = int(found[1]) * UNITS[(found[2] or "").upper()] if found else 0
+def parse_size(text: str) -> int:
+    match = re.fullmatch(r"(\d+)\s*([KMG]iB)?", text, flags=re.IGNORECASE)
+    size = int(match[1]) * UNITS[(match[2] or "").upper()] if match else 0
     if size < STEP_BYTES or size % STEP_BYTES:
-        raise argparse.ArgumentTypeError(f"{word}: give a multiple of 32MiB, such as 256MiB or 1GiB")
+        raise argparse.ArgumentTypeError(f"{text}: give a multiple of 32MiB, such as 256MiB or 1GiB")
     return size
 
 
-def positive(word: str) -> int:
-    if not word.isdecimal() or not int(word):
-        raise argparse.ArgumentTypeError(f"{word}: must be a number above 0")
-    return int(word)
+def parse_positive_int(text: str) -> int:
+    if not text.isdecimal() or not int(text):
+        raise argparse.ArgumentTypeError(f"{text}: must be a number above 0")
+    return int(text)
 
 
 def build_parser() -> argparse.ArgumentParser:
@@ -65,9 +65,9 @@ def build_parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--only", choices=others, default=MAIN_TABLE, help="measure this instead of the main table")
     parser.add_argument("--tiny", action="store_true", help="only check that it runs; the figures mean nothing")
-    parser.add_argument("--size", type=size_of, help="of the big file (1GiB)")
-    parser.add_argument("--files", type=positive, help="how many small files (1000)")
-    parser.add_argument("--rounds", type=positive, help="of which the median counts (3; for dav 1)")
+    parser.add_argument("--size", type=parse_size, help="of the big file (1GiB)")
+    parser.add_argument("--files", type=parse_positive_int, help="how many small files (1000)")
+    parser.add_argument("--rounds", type=parse_positive_int, help="of which the median counts (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
     all_parts = PARTS + CROWD_PARTS + SCALE_PARTS + LOG_PARTS + DATABASE_PARTS
@@ -76,7 +76,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument(
         "--rows",
-        type=positive,
+        type=parse_positive_int,
         help="generated files of --only scale, calls, large, export, log (100000), restore (200000)",
     )
     parser.add_argument(
@@ -97,10 +97,10 @@ def build_parser() -> argparse.ArgumentParser:
         choices=range(1, MAX_GATEWAYS + 1),
         help="measure the crowd with this many gateways on PostgreSQL, instead of one on SQLite",
     )
-    parser.add_argument("--accounts", type=positive, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
+    parser.add_argument("--accounts", type=parse_positive_int, help=f"of the crowd, at most {MAX_ACCOUNTS} (1000)")
     parser.add_argument(
         "--seconds",
-        type=positive,
+        type=parse_positive_int,
         help=f"of the crowd's evening (30), the idle drive (300) or the idle box (600), at most {MAX_SECONDS}",
     )
     parser.add_argument("--backup", type=Path, help="for restore: keep the generated backup in this file, or reuse it")
@@ -108,7 +108,7 @@ def build_parser() -> argparse.ArgumentParser:
     return parser
 
 
-def arguments(words: list[str]) -> argparse.Namespace:
+def parse_options(words: list[str]) -> argparse.Namespace:
     """Parse the command line, using the benchmark's default for any size that isn't set by a flag."""
     parser = build_parser()
     options = parser.parse_args(words)
@@ -135,7 +135,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     options.parts = options.parts or parts
     if not set(options.parts) <= set(parts):
         parser.error(f"--parts: choose from {', '.join(parts)}")
-    for name, value in sizes_of(options.only, is_tiny=options.tiny).items():
+    for name, value in get_sizes(options.only, is_tiny=options.tiny).items():
         if getattr(options, name, None) is None:
             setattr(options, name, value)
     return options
@@ -147,32 +147,32 @@ def default_disk() -> Path:
     On many machines the temporary folder is in memory, where flushing is free, so the results would be unrealistically
     good.
     """
-    lasting = Path("/var/tmp")  # noqa: S108 - only a private folder is created in it
-    return lasting if lasting.is_dir() else Path(tempfile.gettempdir())
+    var_tmp = Path("/var/tmp")  # noqa: S108 - only a private folder is created in it
+    return var_tmp if var_tmp.is_dir() else Path(tempfile.gettempdir())
 
 
 def main(words: list[str]) -> int:
-    options = arguments(words)
+    options = parse_options(words)
     if sys.platform != "linux":
-        return refuse("the bench reads /proc, so it runs on Linux only")
+        return fail("the bench reads /proc, so it runs on Linux only")
     for folder in (options.disk, options.peers):
         if folder and not folder.is_dir():
-            return refuse(f"{folder}: no such folder")
+            return fail(f"{folder}: no such folder")
     if options.peers:
         os.environ["PATH"] = f"{options.peers.resolve()}{os.pathsep}{os.environ['PATH']}"
     return BENCHMARKS[options.only](options)
 
 
-def transfers(options: argparse.Namespace) -> int:
+def measure_transfers(options: argparse.Namespace) -> int:
     # Each round stores two copies of its file, using up to three methods. Small files take up whole disk blocks.
     size = options.size or 0
     count = options.files or 0
     needed = 1 << 30 if options.only == "photos" else (size * 6 + count * 131_072) * options.rounds
-    in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > size * 3
+    in_memory = RAM_DISK.is_dir() and shutil.disk_usage(RAM_DISK).free > size * 3
     needed += 0 if in_memory else size * 3
     if shutil.disk_usage(options.disk).free < needed * 1.2:
-        return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
-    with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
+        return fail(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
+    with temp_folder(options.disk) as disk, temp_folder(RAM_DISK if in_memory else options.disk) as files:
         measure = measure_deployed if options.only == MAIN_TABLE else measure_http
         return measure(options, disk, files)
 
@@ -180,7 +180,7 @@ def transfers(options: argparse.Namespace) -> int:
 def measure_calls(options: argparse.Namespace) -> int:
     from bench import calls
 
-    with folder_in(options.disk) as disk:
+    with temp_folder(options.disk) as disk:
         figures = calls.measure(disk, options.rows, options.repeats)
     print(json.dumps(figures) if options.json else calls.table(figures, options.rows))
     return 0
@@ -189,16 +189,16 @@ def measure_calls(options: argparse.Namespace) -> int:
 def measure_large(options: argparse.Namespace) -> int:
     from bench import large
 
-    with folder_in(options.disk) as disk:
+    with temp_folder(options.disk) as disk:
         figures = large.measure(disk, options)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else large.table(figures))
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else large.table(figures))
     return 0
 
 
 def measure_scale(options: argparse.Namespace) -> int:
     from bench import scale
 
-    with folder_in(options.disk) as disk:
+    with temp_folder(options.disk) as disk:
         figures = scale.measure(disk, options)
     print(json.dumps(asdict(figures)) if options.json else figures)
     return 0
@@ -208,29 +208,29 @@ def measure_files(options: argparse.Namespace) -> int:
     from bench import change_log, export, releases, restore, statements
 
     if options.baseline and not releases.has_commit(options.baseline):
-        return refuse(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
+        return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
     benchmark = {"export": export, "log": change_log, "restore": restore, "statements": statements}[options.only]
-    with folder_in(options.disk) as disk:
+    with temp_folder(options.disk) as disk:
         figures = benchmark.measure(disk, options)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
 def measure_lines(options: argparse.Namespace) -> int:
-    from bench import lines
+    from bench import slow_connections
 
     if os.geteuid():
-        return refuse("slow lines are made of network namespaces, which need root")
-    with folder_in(options.disk) as disk:
-        figures = lines.measure(disk, options.cases, options.round_trip_ms)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+        return fail("slow lines are made of network namespaces, which need root")
+    with temp_folder(options.disk) as disk:
+        figures = slow_connections.measure(disk, options.cases, options.round_trip_ms)
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
 def measure_idle(options: argparse.Namespace) -> int:
     from bench import idle
 
-    with folder_in(options.disk) as disk:
+    with temp_folder(options.disk) as disk:
         figures = idle.measure(
             disk, files=options.files, warm_up_s=options.warm_up_s, seconds=options.seconds, steps=options.steps
         )
@@ -238,23 +238,23 @@ def measure_idle(options: argparse.Namespace) -> int:
     return 0
 
 
-def measure_idle_box(options: argparse.Namespace) -> int:
-    from bench import idle_box
+def measure_idle_remote_node(options: argparse.Namespace) -> int:
+    from bench import idle_remote_node
 
     if os.geteuid():
-        return refuse("the boxes are network namespaces, which need root")
-    with folder_in(options.disk) as disk:
-        figures = idle_box.measure(disk, options.seconds)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+        return fail("the boxes are network namespaces, which need root")
+    with temp_folder(options.disk) as disk:
+        figures = idle_remote_node.measure(disk, options.seconds)
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
 def measure_month(options: argparse.Namespace) -> int:
-    from bench import month
+    from bench import seller_month
 
-    with folder_in(options.disk) as disk:
-        figures = month.measure(disk, options.customers, options.days)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+    with temp_folder(options.disk) as disk:
+        figures = seller_month.measure(disk, options.customers, options.days)
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
@@ -262,30 +262,30 @@ def measure_crowd(options: argparse.Namespace) -> int:
     from bench import crowd, crowd_table
 
     if os.geteuid() or not shutil.which("caddy") or not shutil.which("ffmpeg"):
-        return refuse("the crowd needs caddy, ffmpeg, and root for network namespaces")
-    with folder_in(options.disk) as disk:
+        return fail("the crowd needs caddy, ffmpeg, and root for network namespaces")
+    with temp_folder(options.disk) as disk:
         results = crowd.measure(disk, options)
     figures = results.figures(crowd_table.ROWS)
     if options.json:
         print(json.dumps({"figures": figures}))
     elif any(figures.values()):
-        print(crowd_table.tables(figures, options.accounts, options.baseline, options.gateways or 1))
-    return refuse("\n".join(results.failures)) if results.failures else 0
+        print(crowd_table.format_tables(figures, options.accounts, options.baseline, options.gateways or 1))
+    return fail("\n".join(results.failures)) if results.failures else 0
 
 
 def measure_start(options: argparse.Namespace) -> int:
     import build
-    from bench import start
+    from bench import startup
 
-    if wanted := [kind for kind in ("file", "folder") if not build.is_fresh(kind)]:
-        build.build(wanted)
+    if stale_kinds := [kind for kind in ("file", "folder") if not build.is_up_to_date(kind)]:
+        build.build(stale_kinds)
     environment.say(f"measuring starts, {options.rounds} rounds …")
-    starts = start.measure(options.rounds)
-    sizes = start.sizes()
+    starts = startup.measure(options.rounds)
+    sizes = startup.measure_sizes()
     if options.json:
-        print(json.dumps({"seconds": {each.what: each.seconds for each in starts}, "bytes": sizes}))
+        print(json.dumps({"seconds": {result.what: result.seconds for result in starts}, "bytes": sizes}))
     else:
-        start.show(starts, sizes)
+        startup.show(starts, sizes)
     return 0
 
 
@@ -294,13 +294,13 @@ def measure_http(options: argparse.Namespace, disk: Path, files: Path) -> int:
 
     if options.only == "dav":
         if options.baseline and not releases.has_commit(options.baseline):
-            return refuse(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
+            return fail(f"this clone has no commit {options.baseline}; fetch it, or add --no-baseline")
         figures = dav.measure(disk, files, options)
     elif options.only == "photos":
         figures = photos.measure(disk, files, options)
     else:
         figures = web.measure(disk, files, options)
-    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+    print(json.dumps({"figures": [asdict(fig) for fig in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 
@@ -308,46 +308,46 @@ def measure_deployed(options: argparse.Namespace, disk: Path, files: Path) -> in
     from bench import deployed, peers
 
     if os.geteuid():
-        return refuse("the machines are network namespaces, which need root")
+        return fail("the machines are network namespaces, which need root")
     if "peers" in options.parts and not all(map(shutil.which, peers.PROGRAMS)):
-        return refuse(
+        return fail(
             "the peers are missing; run `micromamba create -p DIR -c conda-forge seaweedfs minio-server curl`,"
             " and add --peers DIR/bin"
         )
     results = deployed.measure(disk, files, options)
     print(json.dumps({"figures": results.figures()}) if options.json else deployed.table(results, options))
-    return refuse("\n".join(results.failures)) if results.failures else 0
+    return fail("\n".join(results.failures)) if results.failures else 0
 
 
 # Each benchmark also needs an entry in sizes.py. The tests run every benchmark listed here.
 BENCHMARKS: dict[str, Callable[[argparse.Namespace], int]] = {
-    MAIN_TABLE: transfers,
+    MAIN_TABLE: measure_transfers,
     "crowd": measure_crowd,
     "start": measure_start,
-    "web": transfers,
-    "dav": transfers,
+    "web": measure_transfers,
+    "dav": measure_transfers,
     "scale": measure_scale,
     "calls": measure_calls,
     "large": measure_large,
-    "photos": transfers,
+    "photos": measure_transfers,
     "statements": measure_files,
     "export": measure_files,
     "log": measure_files,
     "restore": measure_files,
     "lines": measure_lines,
     "idle": measure_idle,
-    "idle-box": measure_idle_box,
+    "idle-box": measure_idle_remote_node,
     "month": measure_month,
 }
 
 
 @contextmanager
-def folder_in(parent: Path) -> Iterator[Path]:
+def temp_folder(parent: Path) -> Iterator[Path]:
     with tempfile.TemporaryDirectory(prefix="cloudgrpc-bench-", dir=parent, ignore_cleanup_errors=True) as folder:
         yield Path(folder)
 
 
-def refuse(words: str) -> int:
+def fail(words: str) -> int:
     environment.say(f"error: {words}")
     return 1
 

@@ -23,12 +23,12 @@ from environment import ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.client.session import SessionStore, SignIn
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 MIB = 1 << 20
 GIB = 1 << 30
@@ -51,7 +51,7 @@ Cost = dict[str, float]
 
 
 @dataclass(frozen=True)
-class Row:
+class TransferBenchRow:
     """The medians across all rounds, and the largest memory growth."""
 
     op: str
@@ -61,7 +61,7 @@ class Row:
 
 
 @dataclass(frozen=True)
-class Sample:
+class TransferBenchSample:
     """The measurements of one round."""
 
     seconds: float
@@ -69,12 +69,12 @@ class Sample:
     growth_mib: Cost
 
 
-class Meter:
+class ResourceMeter:
     """Measures the CPU time and memory of the gateway and the nodes."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self._pids = {name: program.pid for name, program in cluster.programs.items()}
-        self._idle = {name: _status(pid, "VmRSS") for name, pid in self._pids.items()}
+        self._idle = {name: _read_status_kib(pid, "VmRSS") for name, pid in self._pids.items()}
 
     @contextmanager
     def measuring(self) -> Iterator[tuple[Cost, Cost]]:
@@ -84,7 +84,7 @@ class Meter:
         growth: Cost = {}
         yield cpu_s, growth
         spent = {name: after - before[name] for name, after in self._cpu().items()}
-        grown = {name: (_status(pid, "VmHWM") - self._idle[name]) / 1024 for name, pid in self._pids.items()}
+        grown = {name: (_read_status_kib(pid, "VmHWM") - self._idle[name]) / 1024 for name, pid in self._pids.items()}
         gateway = spent.pop("gateway")
         nodes = sum(spent.values())
         cpu_s.update(gateway=gateway, nodes=nodes)
@@ -93,41 +93,41 @@ class Meter:
 
     def _cpu(self) -> dict[str, float]:
         times = {name: psutil.Process(pid).cpu_times() for name, pid in self._pids.items()}
-        return {name: each.user + each.system for name, each in times.items()}
+        return {name: cpu.user + cpu.system for name, cpu in times.items()}
 
 
-class Bench:
+class TransferBenchmark:
     """A running cluster with one user, for measuring transfers."""
 
-    def __init__(self, cluster: Cluster, user: User) -> None:
+    def __init__(self, cluster: LocalCluster, user: GrpcUser) -> None:
         self.cluster = cluster
         self.user = user
-        self._meter = Meter(cluster)
+        self._meter = ResourceMeter(cluster)
 
-    def start_afresh(self) -> None:
+    def restart(self) -> None:
         """Restart all processes, so that memory used by earlier measurements doesn't affect the next one."""
         self.cluster.restart()
-        self._meter = Meter(self.cluster)
+        self._meter = ResourceMeter(self.cluster)
 
-    def run_clients(self, works: Sequence[Sequence[object]]) -> tuple[Sample, list[dict[str, Any]]]:
+    def run_clients(self, jobs: Sequence[Sequence[object]]) -> tuple[TransferBenchSample, list[dict[str, Any]]]:
         """Run several clients concurrently, measuring until the last one finishes."""
-        clients = [self._client(work) for work in works]
+        clients = [self._start_client(job) for job in jobs]
         try:
             with self._meter.measuring() as (cpu_s, growth):
                 started = time.perf_counter()
                 for client in clients:
                     _send(client, "go")
-                answers = [json.loads(_line(client)) for client in clients]
+                results = [json.loads(_read_line(client)) for client in clients]
                 seconds = time.perf_counter() - started
         finally:
             for client in clients:
                 client.communicate()
-        client_cpu_s = sum(answer["cpu_s"] for answer in answers)
-        return Sample(seconds, {"client": client_cpu_s, **cpu_s}, dict(growth)), answers
+        client_cpu_s = sum(result["cpu_s"] for result in results)
+        return TransferBenchSample(seconds, {"client": client_cpu_s, **cpu_s}, dict(growth)), results
 
-    def _client(self, work: Sequence[object]) -> subprocess.Popen[str]:
+    def _start_client(self, job: Sequence[object]) -> subprocess.Popen[str]:
         """Start a client process and wait until it has finished its imports and is ready for the start signal."""
-        role, *rest = map(str, work)
+        role, *rest = map(str, job)
         command = [sys.executable, str(ROOT / "scripts" / "bench" / "client.py"), role]
         client = subprocess.Popen(
             [*command, self.cluster.address, self.user.token, *rest],
@@ -143,29 +143,29 @@ class Bench:
 
 
 @contextmanager
-def running(disk: Path, **settings: Any) -> Iterator[Bench]:
-    """Yield a `Bench` with a running cluster and a user, and stop the cluster afterwards.
+def running(disk: Path, **settings: Any) -> Iterator[TransferBenchmark]:
+    """Yield a `TransferBenchmark` with a running cluster and a user, and stop the cluster afterwards.
 
     The nodes store their chunks in `disk`.
     """
-    cluster = Cluster(disk, nodes=NODES, capacity_gb=CAPACITY_MB // 1024, as_deployed=True, **SETTINGS, **settings)
+    cluster = LocalCluster(disk, nodes=NODES, capacity_gb=CAPACITY_MB // 1024, as_deployed=True, **SETTINGS, **settings)
     try:
         cluster.start()
         user = cluster.enroll("bench@example.org")
         home = disk / "home" / ".config" / "cloudgrpc"
         SessionStore(home).remember(cluster.address, SignIn(user.email, user.token))
-        yield Bench(cluster, user)
+        yield TransferBenchmark(cluster, user)
     finally:
         cluster.close()
 
 
-def row_of(op: str, size: int, samples: Sequence[Sample]) -> Row:
+def summarise(op: str, size: int, samples: Sequence[TransferBenchSample]) -> TransferBenchRow:
     seconds = median(sample.seconds for sample in samples)
-    return Row(
+    return TransferBenchRow(
         op,
         mib_s=size / MIB / seconds,
-        cpu_s_per_gib=_per_gib({who: median(s.cpu_s[who] for s in samples) for who in samples[0].cpu_s}, size),
-        rss_growth_mib={who: max(s.growth_mib[who] for s in samples) for who in samples[0].growth_mib},
+        cpu_s_per_gib=_per_gib({role: median(s.cpu_s[role] for s in samples) for role in samples[0].cpu_s}, size),
+        rss_growth_mib={role: max(s.growth_mib[role] for s in samples) for role in samples[0].growth_mib},
     )
 
 
@@ -177,7 +177,7 @@ def random_file(path: Path, size: int) -> Path:
     return path
 
 
-def check_arrived(target: Path, source: Path) -> None:
+def check_same_size(target: Path, source: Path) -> None:
     """Check that two files or folders have the same total size.
 
     Raises: RuntimeError.
@@ -190,29 +190,29 @@ def check_arrived(target: Path, source: Path) -> None:
 
 
 def _per_gib(cpu_s: Cost, size: int) -> Cost:
-    return {who: spent * GIB / size for who, spent in cpu_s.items()}
+    return {role: spent * GIB / size for role, spent in cpu_s.items()}
 
 
-def _status(pid: int, key: str) -> int:
+def _read_status_kib(pid: int, key: str) -> int:
     """Return a value from /proc/PID/status, in KiB."""
     lines = Path(f"/proc/{pid}/status").read_text(encoding="ascii", errors="replace").splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith(f"{key}:"))
 
 
-def _send(client: subprocess.Popen[str], word: str) -> None:
+def _send(client: subprocess.Popen[str], text: str) -> None:
     if client.stdin is not None:
-        client.stdin.write(f"{word}\n")
+        client.stdin.write(f"{text}\n")
         client.stdin.flush()
 
 
-def _line(client: subprocess.Popen[str]) -> str:
+def _read_line(client: subprocess.Popen[str]) -> str:
     line = client.stdout.readline() if client.stdout is not None else ""
     if not line:
         raise RuntimeError(f"a client ended with exit code {client.wait()}; what it said is above")
     return line
 
 
-def _expect(client: subprocess.Popen[str], word: str) -> None:
-    line = _line(client)
-    if line.strip() != word:
-        raise RuntimeError(f"a client said {line!r} instead of {word!r}")
+def _expect(client: subprocess.Popen[str], expected: str) -> None:
+    line = _read_line(client)
+    if line.strip() != expected:
+        raise RuntimeError(f"a client said {line!r} instead of {expected!r}")

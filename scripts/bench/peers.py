@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from bench.machines import Site
-    from support.faults.namespaces import Host
+    from bench.machines import BenchSite
+    from support.faults.namespaces import NetworkHost
 
 PROGRAMS = ("weed", "minio")
 BUCKET = "bench"
@@ -19,54 +19,54 @@ REGION = "us-east-1"
 KEY_ID = "bench"
 SECRET = secrets.token_hex(16)
 KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
-START_S = 45.0
+START_TIMEOUT_S = 45.0
 
 # The number of small files transferred concurrently.
-AT_ONCE = 16
+CONCURRENCY = 16
 
 
 class ObjectStore:
     """An S3 server accessed with curl, which does no hashing and so leaves the most CPU time for the servers."""
 
-    def __init__(self, site: Site, url: str, pids: list[int]) -> None:
+    def __init__(self, site: BenchSite, url: str, pids: list[int]) -> None:
         self.pids = pids
         self._site = site
         self._url = f"{url}/{BUCKET}"
-        _when_ready(lambda: self._request(site.client, [f"request = PUT\nurl = {self._url}"]))
-        _when_ready(lambda: self.upload(site.client, site.certificate, "warm"))
+        _retry_until_ready(lambda: self._request(site.client, [f"request = PUT\nurl = {self._url}"]))
+        _retry_until_ready(lambda: self.upload(site.client, site.certificate, "warm"))
 
     def prepare(self, folder: str) -> None:
         pass
 
-    def upload(self, host: Host, source: Path, folder: str) -> None:
+    def upload(self, host: NetworkHost, source: Path, folder: str) -> None:
         url = f"{self._url}/{folder}"
-        self._request(host, [f"upload-file = {file}\nurl = {url}/{file.name}" for file in _files(source)])
+        self._request(host, [f"upload-file = {file}\nurl = {url}/{file.name}" for file in _list_files(source)])
 
-    def download(self, host: Host, source: Path, folder: str, out: Path) -> None:
+    def download(self, host: NetworkHost, source: Path, folder: str, out: Path) -> None:
         url = f"{self._url}/{folder}"
-        self._request(host, [f"output = {out / file.name}\nurl = {url}/{file.name}" for file in _files(source)])
+        self._request(host, [f"output = {out / file.name}\nurl = {url}/{file.name}" for file in _list_files(source)])
 
-    def _request(self, host: Host, requests: list[str]) -> None:
-        listed = self._site.folder / "requests"
-        listed.write_text("\n".join(requests))
+    def _request(self, host: NetworkHost, requests: list[str]) -> None:
+        config_file = self._site.folder / "requests"
+        config_file.write_text("\n".join(requests))
         signing = ["--aws-sigv4", f"aws:amz:{REGION}:s3", "-u", f"{KEY_ID}:{SECRET}"]
         headers = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "Expect:"]
-        parallel = ["--http1.1", "--fail-early", "--parallel", "--parallel-immediate", "--parallel-max", AT_ONCE]
-        self._site.curl(host, *signing, *headers, *parallel, "-K", listed)
+        parallel = ["--http1.1", "--fail-early", "--parallel", "--parallel-immediate", "--parallel-max", CONCURRENCY]
+        self._site.curl(host, *signing, *headers, *parallel, "-K", config_file)
 
 
-def seaweedfs(site: Site) -> ObjectStore:
+def start_seaweedfs(site: BenchSite) -> ObjectStore:
     """Start a master, filer and S3 endpoint on the front machine, plus three volume servers.
 
     Only the client's connection uses TLS.
     """
     front = site.front.address
     master = f"-master={site.front.address}:9333"
-    words = ["weed", "master", f"-ip={front}", "-mdir=.", "-peers=none", "-defaultReplication=001", "-telemetry=false"]
-    pids = [site.serve(site.front, "weed-master", words)]
+    args = ["weed", "master", f"-ip={front}", "-mdir=.", "-peers=none", "-defaultReplication=001", "-telemetry=false"]
+    pids = [site.serve(site.front, "weed-master", args)]
     for number, host in enumerate(site.storage):
-        words = ["weed", "volume", f"-ip={host.address}", "-dir=.", "-max=100", master]
-        pids.append(site.serve(host, f"weed-volume{number}", words))
+        args = ["weed", "volume", f"-ip={host.address}", "-dir=.", "-max=100", master]
+        pids.append(site.serve(host, f"weed-volume{number}", args))
     s3 = ["-s3", f"-s3.cert.file={site.certificate}", f"-s3.key.file={site.key}", "-s3.port.iceberg=0"]
     sockets = ["-localSocket=filer.sock", "-s3.localSocket=s3.sock"]
     pids.append(site.serve(site.front, "weed-filer", ["weed", "filer", f"-ip={front}", master, *s3, *sockets], KEYS))
@@ -76,19 +76,19 @@ def seaweedfs(site: Site) -> ObjectStore:
     return store
 
 
-def minio(site: Site) -> ObjectStore:
+def start_minio(site: BenchSite) -> ObjectStore:
     """Start three servers with one parity shard, which, like two replicas, survives losing one machine."""
     drives = [f"https://{host.address}:9000{site.folder}/minio{n}/drive" for n, host in enumerate(site.storage)]
     env = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_STORAGE_CLASS_STANDARD": "EC:1"}
     env |= dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off")
     # Allow MinIO to use drives on the system disk.
     env["MINIO_CI_CD"] = "on"
-    words = ["minio", "server", "--certs-dir", site.certs, *drives]
-    pids = [site.serve(host, f"minio{number}", words, env) for number, host in enumerate(site.storage)]
+    args = ["minio", "server", "--certs-dir", site.certs, *drives]
+    pids = [site.serve(host, f"minio{number}", args, env) for number, host in enumerate(site.storage)]
     return ObjectStore(site, f"https://{site.storage[0].address}:9000", pids)
 
 
-def nginx(site: Site) -> str:
+def start_nginx(site: BenchSite) -> str:
     """Start a plain file server for uploads and downloads on the front machine, and return its URL."""
     kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     settings = site.folder / "nginx.conf"
@@ -100,20 +100,20 @@ def nginx(site: Site) -> str:
     )
     site.serve(site.front, "nginx", ["nginx", "-p", site.folder / "nginx", "-c", settings])
     url = f"https://{site.front.address}"
-    _when_ready(lambda: site.curl(site.client, "-T", settings, f"{url}/"))
+    _retry_until_ready(lambda: site.curl(site.client, "-T", settings, f"{url}/"))
     return url
 
 
-def _files(source: Path) -> list[Path]:
+def _list_files(source: Path) -> list[Path]:
     return sorted(source.iterdir()) if source.is_dir() else [source]
 
 
-def _when_ready(request: Callable[[], None]) -> None:
-    ends_at = time.monotonic() + START_S
+def _retry_until_ready(request: Callable[[], None]) -> None:
+    deadline = time.monotonic() + START_TIMEOUT_S
     while True:
         try:
             return request()
         except RuntimeError:
-            if time.monotonic() > ends_at:
+            if time.monotonic() > deadline:
                 raise
             time.sleep(0.5)

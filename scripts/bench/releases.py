@@ -40,19 +40,19 @@ def unpack(commit: str, folder: Path) -> None:
     subprocess.run(["tar", "-x"], input=archive, cwd=folder, check=True)
 
 
-def version(checkout: Path) -> tuple[int, ...]:
+def read_version(checkout: Path) -> tuple[int, ...]:
     """Return the checkout's major and minor version numbers."""
     project = tomllib.loads((checkout / "pyproject.toml").read_text())["project"]
     major, minor, *_ = project["version"].split(".")
     return int(major), int(minor)
 
 
-def runs_several_gateways(checkout: Path) -> bool:
+def can_run_several_gateways(checkout: Path) -> bool:
     """Return whether the checkout can run several gateway processes on one server."""
     return "gateway_processes" in _setting_names(checkout)
 
 
-def known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, object]:
+def filter_known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, object]:
     """Filter `settings` down to those that the checkout supports."""
     names = _setting_names(checkout)
     return {name: value for name, value in settings.items() if name in names}
@@ -60,6 +60,6 @@ def known_settings(checkout: Path, settings: Mapping[str, object]) -> dict[str, 
 
 @cache
 def _setting_names(checkout: Path) -> frozenset[str]:
-    variables = {"PYTHONPATH": str(checkout)}
-    printed = subprocess.check_output([sys.executable, "-c", PRINT_SETTINGS], cwd=checkout, env=variables, text=True)
-    return frozenset(printed.split())
+    env = {"PYTHONPATH": str(checkout)}
+    output = subprocess.check_output([sys.executable, "-c", PRINT_SETTINGS], cwd=checkout, env=env, text=True)
+    return frozenset(output.split())

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from bench import releases
-from bench.web import Figure
+from bench.web import WebBenchResult
 from environment import ROOT, say
 
 # isort: split
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 WORKER = Path(__file__).with_name("restore_worker.py")
 MB = 1_000_000
 # The target CPU time on SQLite, as a fraction of 0.6.0's time with 200,000 files.
-SQLITE_AIM = 1 / 3
+SQLITE_TARGET = 1 / 3
 
 
 class RestoreRun(NamedTuple):
@@ -38,7 +38,7 @@ class RestoreRun(NamedTuple):
     rows: dict[str, int]
 
 
-def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
+def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
     checkouts = [ROOT]
     if options.baseline:
         releases.unpack(options.baseline, disk / "baseline")
@@ -49,27 +49,27 @@ def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
         _run_worker(checkouts[-1], "write", disk / "unfinished", disk, str(options.rows))
         shutil.move(disk / "unfinished", backup)
 
-    figures = [Figure("backup: MB", backup.stat().st_size / MB)]
+    figures = [WebBenchResult("backup: MB", backup.stat().st_size / MB)]
     if "sqlite" in options.parts:
         runs = [_restore(checkout, backup, disk, database=None) for checkout in checkouts]
-        figures += _compare("SQLite", runs, options.baseline, aim=SQLITE_AIM)
+        figures += _compare("SQLite", runs, options.baseline, aim=SQLITE_TARGET)
     if "postgres" in options.parts:
         runs = [_restore_on_new_postgres(checkout, backup, disk) for checkout in checkouts]
         figures += _compare("PostgreSQL", runs, options.baseline, aim=None)
     return figures
 
 
-def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | None) -> Iterator[Figure]:
+def _compare(engine: str, runs: list[RestoreRun], baseline: str, aim: float | None) -> Iterator[WebBenchResult]:
     ours = runs[0]
-    yield Figure(f"{engine}, {ours.rows['version']:,} files: CPU s", ours.cpu_s)
-    yield Figure("  peak memory of the restoring process: MB", ours.peak_bytes / MB)
+    yield WebBenchResult(f"{engine}, {ours.rows['version']:,} files: CPU s", ours.cpu_s)
+    yield WebBenchResult("  peak memory of the restoring process: MB", ours.peak_bytes / MB)
     if baseline:
         before = runs[1]
         if ours.rows != before.rows:
             raise RuntimeError(f"this checkout restored {ours.rows} rows, but {baseline} restored {before.rows}")
-        yield Figure(f"  {baseline}: CPU s", before.cpu_s)
-        yield Figure(f"  {baseline}: peak memory: MB", before.peak_bytes / MB)
-        yield Figure(f"  CPU time as a share of {baseline}'s", ours.cpu_s / before.cpu_s, maximum=aim)
+        yield WebBenchResult(f"  {baseline}: CPU s", before.cpu_s)
+        yield WebBenchResult(f"  {baseline}: peak memory: MB", before.peak_bytes / MB)
+        yield WebBenchResult(f"  CPU time as a share of {baseline}'s", ours.cpu_s / before.cpu_s, maximum=aim)
 
 
 def _restore_on_new_postgres(checkout: Path, backup: Path, disk: Path) -> RestoreRun:
@@ -89,7 +89,7 @@ def _run_worker(checkout: Path, action: str, backup: Path, disk: Path, argument:
     folder.mkdir()
     # Without -P, the modules next to the worker would shadow others with the same name.
     command = [sys.executable, "-P", str(WORKER), action, str(backup), str(folder), argument]
-    variables = {"PYTHONPATH": f"{checkout}:{checkout / 'tests'}", "SQLITE_TMPDIR": str(folder)}
-    printed = subprocess.check_output(command, env=variables, text=True)
+    env = {"PYTHONPATH": f"{checkout}:{checkout / 'tests'}", "SQLITE_TMPDIR": str(folder)}
+    output = subprocess.check_output(command, env=env, text=True)
     shutil.rmtree(folder)
-    return printed
+    return output

@@ -22,7 +22,7 @@ COLUMNS = (OURS, SEAWEEDFS, MINIO)
 
 
 @dataclass(frozen=True)
-class Row:
+class DeploymentResultRow:
     """A row of the results table.
 
     `aim` is the target ratio of our result to the best other result. `is_cost` means that lower is better.
@@ -35,26 +35,26 @@ class Row:
 
 
 ROWS = {
-    "up": Row("upload of {size}, MiB/s", 0, 1),
-    "down": Row("download of {size}, MiB/s", 0, 1),
-    "small_up": Row("{files:,} files of 4 KiB up, a second", 0, 1),
-    "small_down": Row("the same down", 0, 1),
-    "up_cpu": Row("servers' CPU seconds a GiB, up", 1, 1, is_cost=True),
-    "down_cpu": Row("the same down", 1, 1, is_cost=True),
-    "zip": Row("zip of {zipped:,} small files, servers' CPU seconds", 2, 2, is_cost=True),
-    "shell_up": Row("far line: upload of {far_size} by shell, Mbit/s", 1, 0.9),
-    "shell_down": Row("far line: download by shell", 1, 0.9),
-    "page_up": Row("far line: upload by page", 1, 0.9),
-    "page_down": Row("far line: download by page", 1, 0.9),
+    "up": DeploymentResultRow("upload of {size}, MiB/s", 0, 1),
+    "down": DeploymentResultRow("download of {size}, MiB/s", 0, 1),
+    "small_up": DeploymentResultRow("{files:,} files of 4 KiB up, a second", 0, 1),
+    "small_down": DeploymentResultRow("the same down", 0, 1),
+    "up_cpu": DeploymentResultRow("servers' CPU seconds a GiB, up", 1, 1, is_cost=True),
+    "down_cpu": DeploymentResultRow("the same down", 1, 1, is_cost=True),
+    "zip": DeploymentResultRow("zip of {zipped:,} small files, servers' CPU seconds", 2, 2, is_cost=True),
+    "shell_up": DeploymentResultRow("far line: upload of {far_size} by shell, Mbit/s", 1, 0.9),
+    "shell_down": DeploymentResultRow("far line: download by shell", 1, 0.9),
+    "page_up": DeploymentResultRow("far line: upload by page", 1, 0.9),
+    "page_down": DeploymentResultRow("far line: download by page", 1, 0.9),
 }
 
 
-class Results:
+class DeploymentResults:
     def __init__(self) -> None:
         self.failures: list[str] = []
         self._rounds = defaultdict[tuple[str, str], list[float]](list)
 
-    def note(self, row: str, system: str, value: float) -> None:
+    def record(self, row: str, system: str, value: float) -> None:
         self._rounds[row, system].append(value)
         environment.say(f"  {row}, {system}: {value:,.2f}")
 
@@ -79,16 +79,16 @@ class Results:
         lines = [["as deployed", *COLUMNS, "compared with", "ratio", "aim for the ratio"], ["---"] * (len(COLUMNS) + 4)]
         for key, figures in self.figures().items():
             row = ROWS[key]
-            shown = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
-            cells = [row.title.format(**facts), *(shown.get(system, "") for system in COLUMNS)]
-            aim = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
+            formatted = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
+            cells = [row.title.format(**facts), *(formatted.get(system, "") for system in COLUMNS)]
+            target = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
             others = {system: value for system, value in figures.items() if system != OURS and value}
             if OURS not in figures or not others:
-                lines.append([*cells, "", "", aim])
+                lines.append([*cells, "", "", target])
                 continue
             best = (min if row.is_cost else max)(others, key=others.__getitem__)
             ratio = round(figures[OURS] / others[best], 2)
             is_met = ratio <= row.aim if row.is_cost else ratio >= row.aim
-            compared = best if best in COLUMNS else f"{best}: {shown[best]}"
-            lines.append([*cells, compared, f"{ratio:.2f}", aim if is_met else f"{aim}, **missed**"])
+            compared = best if best in COLUMNS else f"{best}: {formatted[best]}"
+            lines.append([*cells, compared, f"{ratio:.2f}", target if is_met else f"{target}, **missed**"])
         return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)

@@ -15,102 +15,107 @@ GIB = 1 << 30
 MAIN_TABLE = "deployed"
 
 
-class Size(NamedTuple):
+class WorkloadSize(NamedTuple):
     full: object
     tiny: object
 
 
-BIG_FILE = Size(full=GIB, tiny=32 * MIB)
-SMALL_FILES = Size(full=1000, tiny=4)
-ROUNDS = Size(full=3, tiny=1)
-ROWS = Size(full=100_000, tiny=200)
+BIG_FILE = WorkloadSize(full=GIB, tiny=32 * MIB)
+SMALL_FILES = WorkloadSize(full=1000, tiny=4)
+ROUNDS = WorkloadSize(full=3, tiny=1)
+ROWS = WorkloadSize(full=100_000, tiny=200)
 
-SIZES: dict[str, dict[str, Size]] = {
+SIZES: dict[str, dict[str, WorkloadSize]] = {
     MAIN_TABLE: {
         "size": BIG_FILE,
         "files": SMALL_FILES,
         "rounds": ROUNDS,
         # The long-distance benchmark divides the big file's size by this number.
-        "far_divisor": Size(full=8, tiny=32),
+        "far_divisor": WorkloadSize(full=8, tiny=32),
     },
     "crowd": {
-        "accounts": Size(full=1000, tiny=10),
-        "seconds": Size(full=30, tiny=0.5),
+        "accounts": WorkloadSize(full=1000, tiny=10),
+        "seconds": WorkloadSize(full=30, tiny=0.5),
         # At full size, long enough for every desktop app to connect once.
-        "warm_up_s": Size(full=30, tiny=0.2),
+        "warm_up_s": WorkloadSize(full=30, tiny=0.2),
         # At full size, the interval between maintenance runs.
-        "idle_s": Size(full=5, tiny=0.1),
-        "photo_pixels": Size(full=(4000, 3000), tiny=(320, 240)),
-        "film_bytes": Size(full=32 * MIB, tiny=100_000),
-        "video_bytes": Size(full=6 * MIB, tiny=0),
-        "screens": Size(full=2, tiny=1),
-        "home_round_trip_ms": Size(full=300, tiny=10),
+        "idle_s": WorkloadSize(full=5, tiny=0.1),
+        "photo_pixels": WorkloadSize(full=(4000, 3000), tiny=(320, 240)),
+        "film_bytes": WorkloadSize(full=32 * MIB, tiny=100_000),
+        "video_bytes": WorkloadSize(full=6 * MIB, tiny=0),
+        "screens": WorkloadSize(full=2, tiny=1),
+        "home_round_trip_ms": WorkloadSize(full=300, tiny=10),
     },
-    "month": {"customers": Size(full=300, tiny=5), "days": Size(full=30, tiny=1)},
+    "month": {"customers": WorkloadSize(full=300, tiny=5), "days": WorkloadSize(full=30, tiny=1)},
     "start": {"rounds": ROUNDS},
     "web": {
         "size": BIG_FILE,
         "rounds": ROUNDS,
-        "listed_files": Size(full=10_000, tiny=200),
-        "scrolled_frames": Size(full=300, tiny=5),
+        "listed_files": WorkloadSize(full=10_000, tiny=200),
+        "scrolled_frames": WorkloadSize(full=300, tiny=5),
     },
-    "dav": {"size": BIG_FILE, "files": SMALL_FILES, "rounds": Size(full=1, tiny=1)},
+    "dav": {"size": BIG_FILE, "files": SMALL_FILES, "rounds": WorkloadSize(full=1, tiny=1)},
     "scale": {
         "rows": ROWS,
         "rounds": ROUNDS,
         # The duration of each kind of load, and of the idle measurement. Both are multiplied by the number of rounds.
-        "load_s": Size(full=1, tiny=0.05),
-        "idle_s": Size(full=12, tiny=0.1),
+        "load_s": WorkloadSize(full=1, tiny=0.05),
+        "idle_s": WorkloadSize(full=12, tiny=0.1),
         # At full size, the interval between maintenance runs.
-        "warm_up_s": Size(full=5, tiny=0),
-        "transfers_at_once": Size(full=(8, 64), tiny=(2,)),
-        "transfer_mib": Size(full=8, tiny=1),
-        "repair_batches": Size(full=9, tiny=1),
-        "status_calls": Size(full=100, tiny=2),
-        "view_calls": Size(full=11, tiny=1),
+        "warm_up_s": WorkloadSize(full=5, tiny=0),
+        "transfers_at_once": WorkloadSize(full=(8, 64), tiny=(2,)),
+        "transfer_mib": WorkloadSize(full=8, tiny=1),
+        "repair_batches": WorkloadSize(full=9, tiny=1),
+        "status_calls": WorkloadSize(full=100, tiny=2),
+        "view_calls": WorkloadSize(full=11, tiny=1),
     },
     "large": {
-        "rows": Size(full=100_000, tiny=300),
-        "marked_photos": Size(full=80, tiny=2),
-        "copies_of_each": Size(full=256, tiny=3),
-        "similar_names": Size(full=1000, tiny=3),
+        "rows": WorkloadSize(full=100_000, tiny=300),
+        "marked_photos": WorkloadSize(full=80, tiny=2),
+        "copies_of_each": WorkloadSize(full=256, tiny=3),
+        "similar_names": WorkloadSize(full=1000, tiny=3),
     },
-    "calls": {"rows": ROWS, "repeats": Size(full=21, tiny=1)},
+    "calls": {"rows": ROWS, "repeats": WorkloadSize(full=21, tiny=1)},
     "statements": {
-        "rest_s": Size(full=60, tiny=0.1),
-        "active_s": Size(full=20, tiny=0.1),
-        "repeats": Size(full=1000, tiny=1),
+        "rest_s": WorkloadSize(full=60, tiny=0.1),
+        "active_s": WorkloadSize(full=20, tiny=0.1),
+        "repeats": WorkloadSize(full=1000, tiny=1),
     },
-    "export": {"files": Size(full=300, tiny=1), "rows": ROWS},
-    "log": {"files": SMALL_FILES, "rows": ROWS, "hours": Size(full=24, tiny=1), "saves_an_hour": Size(full=10, tiny=1)},
-    "restore": {"rows": Size(full=200_000, tiny=200)},
+    "export": {"files": WorkloadSize(full=300, tiny=1), "rows": ROWS},
+    "log": {
+        "files": SMALL_FILES,
+        "rows": ROWS,
+        "hours": WorkloadSize(full=24, tiny=1),
+        "saves_an_hour": WorkloadSize(full=10, tiny=1),
+    },
+    "restore": {"rows": WorkloadSize(full=200_000, tiny=200)},
     "photos": {
         "rounds": ROUNDS,
-        "photos_per_round": Size(full=10, tiny=1),
-        "idle_s": Size(full=5, tiny=0.1),
-        "phone_photos": Size(full=3000, tiny=3),
+        "photos_per_round": WorkloadSize(full=10, tiny=1),
+        "idle_s": WorkloadSize(full=5, tiny=0.1),
+        "phone_photos": WorkloadSize(full=3000, tiny=3),
         # The number of different photos that the timeline starts with. The timeline grows tenfold in each step.
-        "distinct_photos": Size(full=30, tiny=1),
-        "timeline_steps": Size(full=3, tiny=1),
+        "distinct_photos": WorkloadSize(full=30, tiny=1),
+        "timeline_steps": WorkloadSize(full=3, tiny=1),
     },
     "idle": {
         # With more than 5,000 files, the audit keeps tallies, as it would on a real server.
-        "files": Size(full=6000, tiny=2),
-        "warm_up_s": Size(full=90, tiny=0),
-        "seconds": Size(full=300, tiny=1),
+        "files": WorkloadSize(full=6000, tiny=2),
+        "warm_up_s": WorkloadSize(full=90, tiny=0),
+        "seconds": WorkloadSize(full=300, tiny=1),
         # The number of times the clock is advanced. At full size, the steps add up to one day.
-        "steps": Size(full=288, tiny=2),
+        "steps": WorkloadSize(full=288, tiny=2),
     },
     # At full size, long enough for each of a remote node's connections to be renewed twice.
-    "idle-box": {"seconds": Size(full=600, tiny=1)},
+    "idle-box": {"seconds": WorkloadSize(full=600, tiny=1)},
     "lines": {
         # Pairs of (the nodes' connection speed in Mbit/s, file size in bytes).
-        "cases": Size(full=[(2.0, 3_000_000), (2.0, 8 * MIB), (0.5, 2_000_000)], tiny=[(2.0, 20_000)]),
-        "round_trip_ms": Size(full=300, tiny=10),
+        "cases": WorkloadSize(full=[(2.0, 3_000_000), (2.0, 8 * MIB), (0.5, 2_000_000)], tiny=[(2.0, 20_000)]),
+        "round_trip_ms": WorkloadSize(full=300, tiny=10),
     },
 }
 
 
-def sizes_of(benchmark: str, *, is_tiny: bool) -> dict[str, object]:
+def get_sizes(benchmark: str, *, is_tiny: bool) -> dict[str, object]:
     """Return a benchmark's workload parameters, keyed by name."""
     return {name: size.tiny if is_tiny else size.full for name, size in SIZES[benchmark].items()}

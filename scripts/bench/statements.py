@@ -10,12 +10,21 @@ from contextlib import ExitStack, closing
 from functools import partial
 from typing import TYPE_CHECKING
 
-from bench.web import Figure
+from bench.web import WebBenchResult
 
 # isort: split
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.reaper import Reaper
-from support.statement_counts import AIMS, IDLE, POLL, SAVE, SCREEN, CountingPostgres, Counts, usual_requests
+from support.statement_counts import (
+    IDLE,
+    POLL,
+    SAVE,
+    SCREEN,
+    TARGET_COUNTS,
+    CountingPostgres,
+    StatementCounts,
+    prepare_typical_requests,
+)
 
 if TYPE_CHECKING:
     import argparse
@@ -26,43 +35,45 @@ if TYPE_CHECKING:
 PAUSE_S = 0.05
 
 
-def measure(disk: Path, options: argparse.Namespace) -> list[Figure]:
-    with ExitStack() as closing_all:
-        postgres = CountingPostgres(closing_all.enter_context(closing(Reaper())))
-        closing_all.callback(postgres.stop)
-        cluster = Cluster(disk, database=postgres.fresh_database(), production=True, as_deployed=True)
-        closing_all.callback(cluster.close)
-        requests = usual_requests(cluster.start())
+def measure(disk: Path, options: argparse.Namespace) -> list[WebBenchResult]:
+    with ExitStack() as cleanup:
+        postgres = CountingPostgres(cleanup.enter_context(closing(Reaper())))
+        cleanup.callback(postgres.stop)
+        cluster = LocalCluster(disk, database=postgres.fresh_database(), production=True, as_deployed=True)
+        cleanup.callback(cluster.close)
+        requests = prepare_typical_requests(cluster.start())
 
         # A key's first use counts as a change, so do it now or the server wouldn't be idle during the measurement.
         requests[POLL]()
         time.sleep(options.rest_s)
-        counts = {IDLE: _of_a_second(postgres, options.rest_s)}
+        counts = {IDLE: _count_per_second(postgres, options.rest_s)}
         for name in (POLL, SCREEN):
-            counts[name] = _of_one(postgres, requests[name], options.repeats, counts[IDLE])
+            counts[name] = _count_per_request(postgres, requests[name], options.repeats, counts[IDLE])
 
         # After any change, maintenance runs at every interval for a while, no matter how many saves follow.
         requests[SAVE]()
         time.sleep(options.active_s / 4)
-        active = _of_a_second(postgres, options.active_s)
-        counts[SAVE] = _of_one(postgres, requests[SAVE], options.repeats, active)
+        active = _count_per_second(postgres, options.active_s)
+        counts[SAVE] = _count_per_request(postgres, requests[SAVE], options.repeats, active)
 
     figures = []
     for name, (statements, planned) in counts.items():
-        figures.append(Figure(f"{name}: statements", statements, maximum=AIMS[name].statements))
-        figures.append(Figure("  of them planned", planned, maximum=AIMS[name].planned))
-    figures.append(Figure("a second of maintenance after a change: statements", active.statements))
-    figures.append(Figure("  of them planned", active.planned))
+        figures.append(WebBenchResult(f"{name}: statements", statements, maximum=TARGET_COUNTS[name].statements))
+        figures.append(WebBenchResult("  of them planned", planned, maximum=TARGET_COUNTS[name].planned))
+    figures.append(WebBenchResult("a second of maintenance after a change: statements", active.statements))
+    figures.append(WebBenchResult("  of them planned", active.planned))
     return figures
 
 
-def _of_a_second(postgres: CountingPostgres, seconds: float) -> Counts:
-    total = postgres.counts_of(partial(time.sleep, seconds))
-    return Counts(*(count / seconds for count in total))
+def _count_per_second(postgres: CountingPostgres, seconds: float) -> StatementCounts:
+    total = postgres.count_statements(partial(time.sleep, seconds))
+    return StatementCounts(*(count / seconds for count in total))
 
 
-def _of_one(postgres: CountingPostgres, request: Callable[[], object], repeats: int, upkeep: Counts) -> Counts:
-    """Return the mean counts per request, including its change log but minus the per-second `upkeep`."""
+def _count_per_request(
+    postgres: CountingPostgres, request: Callable[[], object], repeats: int, maintenance: StatementCounts
+) -> StatementCounts:
+    """Return the mean counts per request, including its change log but minus the per-second `maintenance`."""
 
     def repeat() -> None:
         for _ in range(repeats):
@@ -71,8 +82,8 @@ def _of_one(postgres: CountingPostgres, request: Callable[[], object], repeats: 
 
     # Warm up, so that the connections prepare their statements.
     repeat()
-    began_s = time.monotonic()
-    total = postgres.counts_of(repeat)
-    seconds = time.monotonic() - began_s
-    own = (count - each_s * seconds for count, each_s in zip(total, upkeep, strict=True))
-    return Counts(*(max(0, count) / repeats for count in own))
+    started_s = time.monotonic()
+    total = postgres.count_statements(repeat)
+    seconds = time.monotonic() - started_s
+    net_counts = (count - per_second * seconds for count, per_second in zip(total, maintenance, strict=True))
+    return StatementCounts(*(max(0, count) / repeats for count in net_counts))

@@ -19,12 +19,12 @@ from environment import ROOT, say
 
 sys.path.insert(0, str(ROOT / "tests"))
 
-from cloudgrpc.actions.files.cleanup import Cleanup
-from cloudgrpc.actions.files.searching import Searching
+from cloudgrpc.actions.files.cleanup import StorageCleanup
+from cloudgrpc.actions.files.file_search import FileSearch
 from cloudgrpc.actions.links.albums import Albums
-from cloudgrpc.actions.photos.on_this_day import OnThisDay
-from cloudgrpc.api.grpc.services.albums import AlbumCalls
-from cloudgrpc.api.grpc.services.cleanup import CleanupCalls
+from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.api.grpc.services.albums import AlbumRpcs
+from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
 from cloudgrpc.api.grpc.services.file import FileService
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.photos import anniversaries
@@ -38,7 +38,7 @@ from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.photos import timeline
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.text.collation import sort_key
-from support.metadata import usual_calls
+from support.metadata import common_requests
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -65,7 +65,7 @@ ALBUM_EVERY = 1000
 ALBUM_SIZE = 100
 
 # The number of photos shown on the search results page.
-FOUND_TILES = 6
+RESULTS_PAGE_SIZE = 6
 SEARCHES: dict[str, dict[str, Any]] = {
     "a word of a caption": {"words": "wedding"},
     "a person": {"words": "person3"},
@@ -77,46 +77,48 @@ SEARCHES: dict[str, dict[str, Any]] = {
 Row = dict[str, object]
 
 
-class _Handlers(AlbumCalls, CleanupCalls, FileService):
+class _Handlers(AlbumRpcs, CleanupRpcs, FileService):
     def __init__(self, database: db.Database) -> None:
         self._albums = Albums(database)
-        self._searching = Searching(database)
-        self._cleanup = Cleanup(database)
-        self._on_this_day = OnThisDay(database)
+        self._searching = FileSearch(database)
+        self._cleanup = StorageCleanup(database)
+        self._on_this_day = OnThisDayPhotos(database)
 
 
-def calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], object]]]:
+def prepare_calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], object]]]:
     """Fill an empty database, and yield (name, call) pairs. Measure each call before fetching the next."""
     say(f"generating the rows of {file_count:,} photos and videos …")
     database.run(schema.migrate)
     database.run(schema.cluster_id)
-    person = database.enroll(quota=1 << 50)
-    folder_ids = [database.mkdir(person, f"album {number}") for number in range(0, file_count, FILES_PER_FOLDER)]
-    file_ids = database.run(_add_files, person, folder_ids, file_count)
-    usual_calls.tidy(database)
+    caller = database.enroll(quota=1 << 50)
+    folder_ids = [database.mkdir(caller, f"album {number}") for number in range(0, file_count, FILES_PER_FOLDER)]
+    file_ids = database.run(_add_files, caller, folder_ids, file_count)
+    common_requests.vacuum_analyse(database)
     for first in range(0, file_count, ALBUM_EVERY):
         database.run(
-            albums.create, person, f"Trip {first}" if first else "Wedding", file_ids[first : first + ALBUM_SIZE]
+            albums.create, caller, f"Trip {first}" if first else "Wedding", file_ids[first : first + ALBUM_SIZE]
         )
     for folder_id in folder_ids[1::DELETED_EVERY]:
-        database.run(changes.trash, person, folder_id)
-    usual_calls.tidy(database)
+        database.run(changes.trash, caller, folder_id)
+    common_requests.vacuum_analyse(database)
 
     say("measuring the views …")
     handlers = _Handlers(database.database)
 
     def answer(handler: Callable[[Any, Caller], Any], request: object) -> bytes:
-        return bytes(asyncio.run(handler(request, person)).SerializeToString())
+        return bytes(asyncio.run(handler(request, caller)).SerializeToString())
 
     yield "on this day", partial(answer, handlers.ListOnThisDay, pb.ListOnThisDayRequest(today=TODAY.isoformat()))
     yield "search for a name", partial(answer, handlers.SearchFiles, pb.SearchFilesRequest(name="*wedding*"))
     yield "search for an album", partial(answer, handlers.ListAlbums, pb.ListAlbumsRequest(words="wedding"))
     for name, terms in SEARCHES.items():
-        request = pb.ListPhotosRequest(search=pb.PhotoSearch(**terms), page_size=FOUND_TILES, join_live_photos=True)
+        request = pb.ListPhotosRequest(
+            search=pb.PhotoSearch(**terms), page_size=RESULTS_PAGE_SIZE, join_live_photos=True
+        )
         yield f"search for {name}", partial(answer, handlers.ListPhotos, request)
     for name in ("a person", "videos"):
-        wanted = timeline.PhotoFilter(search=PhotoSearch(**SEARCHES[name]), joins_live_photos=True)
-        yield f"months with {name}", partial(database.read, timeline.months, person, wanted)
+        photo_filter = timeline.PhotoFilter(search=PhotoSearch(**SEARCHES[name]), joins_live_photos=True)
+        yield f"months with {name}", partial(database.read, timeline.list_months, caller, photo_filter)
     yield "largest files", partial(answer, handlers.ListLargestFiles, pb.ListLargestFilesRequest())
     yield "largest videos", partial(answer, handlers.ListLargestFiles, pb.ListLargestFilesRequest(only_videos=True))
     list_duplicates = partial(answer, handlers.ListDuplicates, pb.ListDuplicatesRequest())
@@ -126,25 +128,25 @@ def calls(database: Meta, file_count: int) -> Iterator[tuple[str, Callable[[], o
     # decryption.
     for case, size in (("no two files have one size", "modified_ns"), ("all files have one size", "1")):
         database.run(_set_sizes, size)
-        usual_calls.tidy(database)
+        common_requests.vacuum_analyse(database)
         yield f"duplicates if {case}", list_duplicates
 
 
 def _add_files(person: Caller, folder_ids: list[str], file_count: int) -> list[str]:
-    db.lift_timeouts()
+    db.disable_timeouts()
     tables: dict[str, list[Row]] = {"entry": [], "version": [], "media": []}
-    for rows_of_file in _files(person, folder_ids, file_count):
-        for table, row in zip(tables.values(), rows_of_file, strict=True):
+    for file_rows in _generate_files(person, folder_ids, file_count):
+        for table, row in zip(tables.values(), file_rows, strict=True):
             table.append(row)
-    with bulk.keeping_stamps():
+    with bulk.preserve_change_tokens():
         for name, table in tables.items():
             _insert(name, table)
     file_ids = [str(entry["entry_id"]) for entry in tables["entry"]]
-    _insert("caption", list(_captions(person, file_ids)))
+    _insert("caption", list(_generate_captions(person, file_ids)))
     return file_ids
 
 
-def _captions(person: Caller, file_ids: list[str]) -> Iterator[Row]:
+def _generate_captions(person: Caller, file_ids: list[str]) -> Iterator[Row]:
     for number, file_id in enumerate(file_ids[::CAPTION_EVERY]):
         text = "An afternoon at the beach with the cousins" if number % WEDDING_EVERY else "The wedding"
         name = f"Person{number % PEOPLE} Mbarga"
@@ -152,20 +154,20 @@ def _captions(person: Caller, file_ids: list[str]) -> Iterator[Row]:
         yield {"entry_id": file_id, "account_id": person.account_id, "text": text, "people": name, "search_key": key}
 
 
-def _files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[tuple[Row, Row, Row]]:
+def _generate_files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[tuple[Row, Row, Row]]:
     """Yield the rows of each file in the tables `entry`, `version` and `media`."""
-    dice = random.Random(0)  # noqa: S311 - each run must measure the same library
+    rng = random.Random(0)  # noqa: S311 - each run must measure the same library
     sealing.account_key(person.account_id)
-    owners_key = sealing.wrapped_of(person.account_id)
-    today_at, _ = anniversaries.span_of(TODAY)
+    owner_key = sealing.get_wrapped_key(person.account_id)
+    today_at, _ = anniversaries.day_bounds(TODAY)
     for number in range(file_count):
         # A duplicate reuses the content from the previous iteration.
         if number % DUPLICATE_EVERY != 1:
-            is_video = dice.randrange(VIDEO_EVERY) == 0
-            size_bytes = dice.randrange(10 * MB, 500 * MB) if is_video else dice.randrange(2 * MB, 5 * MB)
-            digest = f"blake3:{dice.randbytes(32).hex()}"
-            taken_at = today_at - dice.randrange(YEARS * 365 * DAY_US)
-        wrapped_key, seal = sealing.new_data_key(person.account_id, owners_key)
+            is_video = rng.randrange(VIDEO_EVERY) == 0
+            size_bytes = rng.randrange(10 * MB, 500 * MB) if is_video else rng.randrange(2 * MB, 5 * MB)
+            digest = f"blake3:{rng.randbytes(32).hex()}"
+            taken_at = today_at - rng.randrange(YEARS * 365 * DAY_US)
+        wrapped_key, seal = sealing.new_data_key(person.account_id, owner_key)
         name = f"IMG_{number}.{'mp4' if is_video else 'jpg'}"
         ids = {"entry_id": new_id(), "version_id": new_id()}
         entry: Row = {
@@ -184,7 +186,7 @@ def _files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[t
             "owner_id": person.account_id,
             "number": 1,
             "size_bytes": size_bytes,
-            "digest": seal.close_digest(digest) if seal else digest,
+            "digest": seal.encrypt_digest(digest) if seal else digest,
             "wrapped_key": wrapped_key,
             "mime_type": "video/mp4" if is_video else "image/jpeg",
             "created_at": today_at,
@@ -203,12 +205,12 @@ def _files(person: Caller, folder_ids: list[str], file_count: int) -> Iterator[t
 def _insert(table: str, rows: list[Row]) -> None:
     """Insert rows with raw SQL, as peewee would take longer to compile the query than the database to run it."""
     columns = ", ".join(rows[0])
-    marks = ", ".join([DATABASE.param] * len(rows[0]))
+    placeholders = ", ".join([DATABASE.param] * len(rows[0]))
     for batch in chunked(rows, ROWS_PER_STATEMENT):
-        statement = f"INSERT INTO {table} ({columns}) VALUES " + ", ".join([f"({marks})"] * len(batch))  # noqa: S608
+        statement = f"INSERT INTO {table} ({columns}) VALUES " + ", ".join([f"({placeholders})"] * len(batch))  # noqa: S608
         DATABASE.execute_sql(statement, [value for row in batch for value in row.values()])
 
 
 def _set_sizes(expression: str) -> None:
-    db.lift_timeouts()
+    db.disable_timeouts()
     DATABASE.execute_sql(f"UPDATE version SET size_bytes = {expression}")  # noqa: S608 - our own expressions

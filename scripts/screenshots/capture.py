@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from PIL import Image
 
-from support.media_files import encoded
+from support.media_files import encode_image
 
 if TYPE_CHECKING:
-    from support.clients.browser_tab import Tab
+    from support.clients.browser_tab import BrowserTab
 
 # Uses the same font on every machine, and hides the local URL and the sandbox note.
 AS_DEPLOYED = """() => {
@@ -22,9 +22,9 @@ AS_DEPLOYED = """() => {
 IMAGES_LOADED = "Promise.allSettled([...document.images].map((image) => image.decode())).then(() => {})"
 
 
-def capture(tab: Tab, quality: int) -> bytes:
+def capture(tab: BrowserTab, quality: int) -> bytes:
     """Return a screenshot of the tab in WebP format."""
     tab.page.evaluate(IMAGES_LOADED)
     tab.page.evaluate(AS_DEPLOYED)
     with Image.open(io.BytesIO(tab.page.screenshot(animations="disabled"))) as picture:
-        return encoded(picture.convert("RGB"), "WEBP", quality=quality, method=6)
+        return encode_image(picture.convert("RGB"), "WEBP", quality=quality, method=6)

@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from PIL import ExifTags, Image
 
-from cloudgrpc.actions.monitoring.traffic import SPAN_S, SPANS, Traffic
+from cloudgrpc.actions.monitoring.traffic import BUCKET_S, BUCKETS_PER_DAY, TrafficLog
 from cloudgrpc.system.clock import utc_now
-from support.cluster import Cluster
-from support.media_files import encoded
+from support.cluster import LocalCluster
+from support.media_files import encode_image
 from support.program import ROOT
 from support.servers.campay_sandbox import SandboxServer
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 # docs/pictures/credits.md names the author and licence of each photo.
 PHOTOS = ROOT / "docs" / "pictures" / "photos"
@@ -62,49 +62,49 @@ MB = 1 << 20
 
 
 @contextmanager
-def running(folder: Path) -> Iterator[User]:
+def run_cluster(folder: Path) -> Iterator[GrpcUser]:
     """Run the demo cluster, and yield the customer whose account appears in the screenshots."""
     with SandboxServer() as campay:
         # Make the sandbox charge the full price instead of a test amount.
         settings: dict[str, Any] = campay.variables(demo_max_xaf=10_000)
-        with closing(Cluster(folder, nodes=0, production=True, **settings)) as cluster:
+        with closing(LocalCluster(folder, nodes=0, production=True, **settings)) as cluster:
             _record_traffic(cluster)
             cluster.start()
             # The admin console shows a warning until the master key has been backed up.
             cluster.run("secrets", "--data-dir", str(cluster.data), "backup", str(folder / "kit")).check_returncode()
             for town, capacity_gb in NODE_GB.items():
                 cluster.start_node(town, capacity_gb=capacity_gb, node_zone=town)
-            customer, buyer, *_ = enroll_people(cluster)
-            payment_id = buyer.buy(PAYING_PHONE, "premium").payment_id
-            _add_documents(customer, shared_with=buyer)
+            customer, payer, *_ = enroll_users(cluster)
+            payment_id = payer.buy(PAYING_PHONE, "premium").payment_id
+            _add_documents(customer, shared_with=payer)
             _add_photos(customer)
-            cluster.wait(lambda: buyer.payment(payment_id).status == "completed", what="the payment")
+            cluster.wait(lambda: payer.payment(payment_id).status == "completed", what="the payment")
             yield customer
 
 
-def enroll_people(cluster: Cluster) -> list[User]:
+def enroll_users(cluster: LocalCluster) -> list[GrpcUser]:
     return [cluster.enroll(f"{name.split()[0].lower()}@example.org", name) for name in NAMES]
 
 
-def _photo(name: str, taken_at: datetime) -> bytes:
+def _make_photo(name: str, taken_at: datetime) -> bytes:
     """Return a sample photo as a JPEG like one from a camera."""
     exif = Image.Exif()
     exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = f"{taken_at:%Y:%m:%d %H:%M:%S}"
     with Image.open(PHOTOS / f"{name}.webp") as picture:
-        return encoded(picture, "JPEG", quality=100, subsampling=0, exif=exif)
+        return encode_image(picture, "JPEG", quality=100, subsampling=0, exif=exif)
 
 
-def _record_traffic(cluster: Cluster) -> None:
+def _record_traffic(cluster: LocalCluster) -> None:
     """Record a day of past traffic for the admin console's charts."""
-    traffic = Traffic(cluster.data)
-    for spans_ago in reversed(range(SPANS)):
-        moment_s = time.time() - spans_ago * SPAN_S
-        hour = time.localtime(moment_s).tm_hour
-        traffic.add(moment_s, up_bytes=TRAFFIC_MB[hour] * MB, down_bytes=2 * TRAFFIC_MB[hour - 1] * MB)
+    traffic = TrafficLog(cluster.data)
+    for spans_ago in reversed(range(BUCKETS_PER_DAY)):
+        timestamp_s = time.time() - spans_ago * BUCKET_S
+        hour = time.localtime(timestamp_s).tm_hour
+        traffic.add(timestamp_s, up_bytes=TRAFFIC_MB[hour] * MB, down_bytes=2 * TRAFFIC_MB[hour - 1] * MB)
     traffic.save()
 
 
-def _add_documents(user: User, shared_with: User) -> None:
+def _add_documents(user: GrpcUser, shared_with: GrpcUser) -> None:
     user.mkdir("Documents")
     user.share(user.mkdir("Family"), shared_with.email)
     user.mkdir("Wedding")
@@ -114,13 +114,13 @@ def _add_documents(user: User, shared_with: User) -> None:
         user.delete(user.upload(name, os.urandom(size_bytes)).file_id)
 
 
-def _add_photos(user: User) -> None:
+def _add_photos(user: GrpcUser) -> None:
     camera = user.mkdir("Camera")
     last_month = utc_now().replace(day=1) - timedelta(days=1)
     for day, names in PHOTOS_BY_DAY.items():
         for number, name in enumerate(names):
             taken_at = last_month.replace(day=day, hour=16 - number)
-            content = _photo(name, taken_at)
+            content = _make_photo(name, taken_at)
             if name in NAMED_PHOTOS:
                 user.upload(NAMED_PHOTOS[name], content)
             else:

@@ -6,7 +6,7 @@ from contextlib import closing
 from typing import TYPE_CHECKING, Any
 
 from screenshots.capture import capture
-from support.clients.browser_tab import Tab
+from support.clients.browser_tab import BrowserTab
 from support.media_files import jpeg
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from playwright.sync_api import Browser, Route
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 SCREEN: dict[str, Any] = {
     "viewport": {"width": 360, "height": 600},
@@ -26,7 +26,7 @@ QUALITY = 40
 EMAIL = "alice@example.org"
 
 
-def sign_in(tab: Tab) -> None:
+def show_sign_in(tab: BrowserTab) -> None:
     def as_if_mailed(route: Route) -> None:
         route.fulfill(json={"success": True})
 
@@ -37,7 +37,7 @@ def sign_in(tab: Tab) -> None:
     tab.field("Code").fill("482913")
 
 
-def photos(tab: Tab) -> None:
+def show_photos(tab: BrowserTab) -> None:
     tab.page.goto("/backup")
     with tab.page.expect_file_chooser() as chooser:
         tab.press("Choose photos")
@@ -47,41 +47,41 @@ def photos(tab: Tab) -> None:
     tab.sees("{n} to upload", n=12)
 
 
-def computer(tab: Tab) -> None:
+def show_computer(tab: BrowserTab) -> None:
     tab.page.goto("/connect")
     tab.field("Platform").select_option("Windows")
 
 
-def share(tab: Tab) -> None:
+def show_share(tab: BrowserTab) -> None:
     tab.page.goto("/")
     tab.menu("Documents", "Share")
     tab.sees("Create link")
 
 
-def pay(tab: Tab) -> None:
+def show_payment(tab: BrowserTab) -> None:
     tab.page.goto("/buy")
     tab.page.get_by_role("radio").first.wait_for()
 
 
-def restore(tab: Tab) -> None:
+def restore(tab: BrowserTab) -> None:
     tab.page.goto("/trash")
     tab.sees("Empty trash")
 
 
-VIEWS: dict[str, Callable[[Tab], None]] = {
-    "sign-in": sign_in,
-    "photos": photos,
-    "computer": computer,
-    "share": share,
-    "pay": pay,
+VIEWS: dict[str, Callable[[BrowserTab], None]] = {
+    "sign-in": show_sign_in,
+    "photos": show_photos,
+    "computer": show_computer,
+    "share": show_share,
+    "pay": show_payment,
     "restore": restore,
 }
 
 
-def take(browser: Browser, customer: User, language: str) -> dict[str, bytes]:
+def take(browser: Browser, customer: GrpcUser, language: str) -> dict[str, bytes]:
     """Return the screenshots, keyed by file name."""
     pictures = {}
-    tab = Tab(browser, customer.cluster, "phone", language, **SCREEN)
+    tab = BrowserTab(browser, customer.cluster, "phone", language, **SCREEN)
     with closing(tab.context):
         for name, show in VIEWS.items():
             show(tab)

@@ -10,15 +10,15 @@ from playwright.sync_api import expect
 from screenshots import demo, guide
 from screenshots.capture import capture
 from support.clients.admin_cli import admin_key
-from support.clients.console_tab import Console
+from support.clients.console_tab import ConsoleTab
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from playwright.sync_api import Browser
 
-    from support.clients.browser_tab import Tab
-    from support.clients.grpc_user import User
+    from support.clients.browser_tab import BrowserTab
+    from support.clients.grpc_user import GrpcUser
 
 # Both screens produce images 1,080 pixels high, because the README shows them side by side.
 SCREENS: dict[str, dict[str, Any]] = {
@@ -28,18 +28,18 @@ SCREENS: dict[str, dict[str, Any]] = {
 QUALITY = 85
 
 
-def timeline(tab: Tab) -> None:
+def show_timeline(tab: BrowserTab) -> None:
     tab.page.goto("/photos")
     _wait_for_thumbnails(tab, sum(map(len, demo.PHOTOS_BY_DAY.values())))
 
 
-def files(tab: Tab) -> None:
+def files(tab: BrowserTab) -> None:
     tab.page.goto("/")
     tab.press("Grid view")
     _wait_for_thumbnails(tab, len(demo.NAMED_PHOTOS))
 
 
-def console(tab: Console) -> None:
+def show_console(tab: ConsoleTab) -> None:
     tab.page.goto("/admin")
     tab.enter(admin_key(tab.cluster))
     tab.sees("All files are fully replicated.")
@@ -47,23 +47,23 @@ def console(tab: Console) -> None:
         tab.sees(town)
 
 
-def _wait_for_thumbnails(tab: Tab, count: int) -> None:
+def _wait_for_thumbnails(tab: BrowserTab, count: int) -> None:
     expect(tab.page.locator("[data-id] img")).to_have_count(count)
 
 
-VIEWS: dict[str, tuple[str, Callable[[Console], None]]] = {
-    "timeline": ("phone", timeline),
+VIEWS: dict[str, tuple[str, Callable[[ConsoleTab], None]]] = {
+    "timeline": ("phone", show_timeline),
     "files": ("desktop", files),
-    "buying": ("phone", guide.pay),
-    "console": ("desktop", console),
+    "buying": ("phone", guide.show_payment),
+    "console": ("desktop", show_console),
 }
 
 
-def take(browser: Browser, customer: User) -> dict[str, bytes]:
+def take(browser: Browser, customer: GrpcUser) -> dict[str, bytes]:
     """Return the screenshots, keyed by file name."""
     pictures = {}
     for name, (screen, show) in VIEWS.items():
-        tab = Console(browser, customer.cluster, screen, service_workers="block", **SCREENS[screen])
+        tab = ConsoleTab(browser, customer.cluster, screen, service_workers="block", **SCREENS[screen])
         with closing(tab.context):
             tab.sign_in_as(customer)
             show(tab)

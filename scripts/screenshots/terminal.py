@@ -19,19 +19,19 @@ from rich.text import Text
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.dashboard.app import Dashboard
 from cloudgrpc.client.session import Gateway
-from screenshots.demo import MB, PAYING_PHONE, enroll_people
+from screenshots.demo import MB, PAYING_PHONE, enroll_users
 from support.clients.admin_cli import admin, admin_key
-from support.clients.shell_user import Person
-from support.clients.terminal_screen import COLUMNS, Screen
-from support.cluster import Cluster
+from support.clients.shell_user import ShellUser
+from support.clients.terminal_screen import COLUMNS, TerminalScreen
+from support.cluster import LocalCluster
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM
-from support.waiting import until
+from support.settings import IDLE
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 # Tall enough to fit the whole session.
 LINES = 80
@@ -47,7 +47,7 @@ SESSION = [
     "storage",
 ]
 # The screenshot ends at the last line that contains this text.
-LAST_WORDS = "free "
+LAST_LINE_MARKER = "free "
 # Background and text colour, then black, red, green, yellow, blue, magenta, cyan and white.
 THEME = TerminalTheme(
     (16, 21, 31),
@@ -83,10 +83,10 @@ class ColouredScreen(pyte.Screen):
         super().select_graphic_rendition(*([5] if attributes == (2,) else attributes))
 
 
-class Session(Screen):
+class Session(TerminalScreen):
     """A session at the shell's prompt, recorded with its colours."""
 
-    def __init__(self, person: Person) -> None:
+    def __init__(self, person: ShellUser) -> None:
         super().__init__(person.terminal())
         termios.tcsetwinsize(self.terminal.child_fd, (LINES, COLUMNS))
         self._screen = ColouredScreen(COLUMNS, LINES)
@@ -111,8 +111,8 @@ class Session(Screen):
 
 
 def draw_shell(folder: Path) -> str:
-    with closing(Cluster(folder / "cluster", nodes=2, **CALM)) as cluster:
-        alice = Person(cluster.start(), folder)
+    with closing(LocalCluster(folder / "cluster", nodes=2, **IDLE)) as cluster:
+        alice = ShellUser(cluster.start(), folder)
         for name, size in {"beach.jpg": 2_411_724, "boat.jpg": 1_800_000}.items():
             alice.write(f"holidays/{name}", bytes(size))
         alice.write("holidays/plan.txt", b"Monday: the beach.\n")
@@ -124,7 +124,7 @@ def draw_shell(folder: Path) -> str:
         for line in SESSION[1:]:
             session.answer(line)
         lines = [Text("$ cloudgrpc shell"), *session.lines()]
-    last = max(number for number, line in enumerate(lines) if LAST_WORDS in line.plain)
+    last = max(number for number, line in enumerate(lines) if LAST_LINE_MARKER in line.plain)
     shown = lines[: last + 1]
     console = Console(record=True, file=io.StringIO(), width=max(len(line) for line in shown) + 1)
     for line in shown:
@@ -134,28 +134,28 @@ def draw_shell(folder: Path) -> str:
 
 def draw_dashboard(folder: Path) -> str:
     with SandboxServer() as campay:
-        cluster = Cluster(folder, nodes=3, **SLOW_REPAIR, **campay.variables())
+        cluster = LocalCluster(folder, nodes=3, **SLOW_REPAIR, **campay.variables())
         with closing(cluster), Gateway(cluster.address) as gateway:
             cluster.start()
             app = Dashboard(AdminClient(gateway, admin_key(cluster)))
-            return asyncio.run(_watched(app, cluster))
+            return asyncio.run(_capture_repair(app, cluster))
 
 
-async def _watched(app: Dashboard, cluster: Cluster) -> str:
+async def _capture_repair(app: Dashboard, cluster: LocalCluster) -> str:
     """Return a screenshot of the dashboard while the cluster is restoring a failed node's copies."""
     async with app.run_test(size=DASHBOARD_SIZE):
-        await asyncio.to_thread(_use, cluster)
+        await asyncio.to_thread(_simulate_activity, cluster)
 
         def picture() -> str:
             shown = app.export_screenshot(title="cloudgrpc admin")
             return shown if REPAIR_TIME in shown else ""
 
-        return await until(picture, "a repair", 60, cluster.tail)
+        return await async_wait_until(picture, "a repair", 60, cluster.tail)
 
 
-def _use(cluster: Cluster) -> None:
+def _simulate_activity(cluster: LocalCluster) -> None:
     """Create users, transfers and events, so that the dashboard has data. Then kill a node."""
-    users = enroll_people(cluster)
+    users = enroll_users(cluster)
     for megabytes in (9, 5):
         for user in users:
             _transfer(user, megabytes)
@@ -167,7 +167,7 @@ def _use(cluster: Cluster) -> None:
     cluster.programs["node2"].kill()
 
 
-def _transfer(user: User, megabytes: int) -> None:
+def _transfer(user: GrpcUser, megabytes: int) -> None:
     for number in range(3):
         file = user.upload(f"photo-{megabytes}-{number}.jpg", os.urandom(megabytes * MB))
         user.download(file.file_id)

@@ -17,11 +17,11 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from cloudgrpc.api.calls import NODE_SERVICE
-from cloudgrpc.api.grpc.identities import AT_GATEWAYS, AT_NODES, CERTIFICATE, Identities
+from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, ALLOWED_ON_NODES, CERTIFICATE_KEY, CertificateInterceptor
 from cloudgrpc.errors import CertificateOver, CertificateRevoked, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, node_identity
 
 pytestmark = pytest.mark.quick
 
@@ -50,11 +50,11 @@ def call(allowed, method, certificate, request=None, *, metadata=(), refusal=Non
     """Pass a request through the certificate check, as gRPC does after the TLS handshake."""
     context = SimpleNamespace(
         peer=lambda: "ipv4:127.0.0.1:1",
-        auth_context=lambda: {CERTIFICATE: [certificate]} if certificate else {},
+        auth_context=lambda: {CERTIFICATE_KEY: [certificate]} if certificate else {},
         invocation_metadata=lambda: metadata,
     )
     handler = grpc.unary_unary_rpc_method_handler(lambda *_: ACCEPTED)
-    identities = Identities(allowed, lambda _: asyncio.sleep(0, refusal))
+    identities = CertificateInterceptor(allowed, lambda _: asyncio.sleep(0, refusal))
 
     async def send():
         details = SimpleNamespace(method=NODE_SERVICE + method)
@@ -66,28 +66,33 @@ def call(allowed, method, certificate, request=None, *, metadata=(), refusal=Non
 
 def test_node_can_only_read_single_chunks_from_another_node():
     methods = ["StoreChunk", "StoreChunks", "DeleteChunk", "DeleteChunks", "ListChunks", "CopyChunk", "GetDirectAccess"]
-    node, gateway = make_certificate(NODE1), make_certificate(THE_GATEWAY)
-    assert call(AT_NODES, "RetrieveChunk", node) == ACCEPTED
+    node, gateway = make_certificate(NODE1), make_certificate(GATEWAY_IDENTITY)
+    assert call(ALLOWED_ON_NODES, "RetrieveChunk", node) == ACCEPTED
     for method in methods:
-        assert call(AT_NODES, method, gateway) == ACCEPTED
+        assert call(ALLOWED_ON_NODES, method, gateway) == ACCEPTED
         with pytest.raises(IdentityWrong):
-            call(AT_NODES, method, node)
+            call(ALLOWED_ON_NODES, method, node)
 
 
 def test_node_cannot_impersonate_another_node():
     certificate = make_certificate(NODE1)
-    assert call(AT_GATEWAYS, "Heartbeat", certificate, pb.HeartbeatRequest(node_id="node1")) == ACCEPTED
-    assert call(AT_GATEWAYS, "Tunnel", certificate, metadata=[(NODE_KEY, "node1")]) == ACCEPTED
+    assert call(ALLOWED_ON_GATEWAYS, "Heartbeat", certificate, pb.HeartbeatRequest(node_id="node1")) == ACCEPTED
+    assert call(ALLOWED_ON_GATEWAYS, "Tunnel", certificate, metadata=[(NODE_KEY, "node1")]) == ACCEPTED
     with pytest.raises(IdentityWrong):
-        call(AT_GATEWAYS, "Heartbeat", certificate, pb.HeartbeatRequest(node_id="node2"))
+        call(ALLOWED_ON_GATEWAYS, "Heartbeat", certificate, pb.HeartbeatRequest(node_id="node2"))
     with pytest.raises(IdentityWrong):
-        call(AT_GATEWAYS, "Tunnel", certificate, metadata=[(NODE_KEY, "node2")])
+        call(ALLOWED_ON_GATEWAYS, "Tunnel", certificate, metadata=[(NODE_KEY, "node2")])
 
 
 def test_missing_expired_and_revoked_certificates_are_rejected():
     with pytest.raises(IdentityWrong):
-        call(AT_NODES, "RetrieveChunk", None)
+        call(ALLOWED_ON_NODES, "RetrieveChunk", None)
     with pytest.raises(CertificateOver):
-        call(AT_NODES, "RetrieveChunk", make_certificate(NODE1, days_left=-1))
+        call(ALLOWED_ON_NODES, "RetrieveChunk", make_certificate(NODE1, days_left=-1))
     with pytest.raises(CertificateRevoked):
-        call(AT_NODES, "RetrieveChunk", make_certificate(NODE1), refusal=CertificateRevoked(name="node1", serial="1"))
+        call(
+            ALLOWED_ON_NODES,
+            "RetrieveChunk",
+            make_certificate(NODE1),
+            refusal=CertificateRevoked(name="node1", serial="1"),
+        )

@@ -16,18 +16,18 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.api.message_limits import MAX_TEXT_BYTES
-from support.clients.dav_client import Dav
+from support.clients.dav_client import DavClient
 from support.clients.json_client import WebClient
-from support.every_rpc import METHODS, RPCS, Needs, admin_key, call, names, settle
+from support.every_rpc import METHODS, RPCS, RequiredCredentials, admin_key, call, create_person, methods_needing
 from support.program import HOST, PATIENCE_S, free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from google.protobuf.descriptor import Descriptor
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
@@ -38,19 +38,19 @@ FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     settings = {"web_port": free_port(), "http_port": free_port(), "campay_webhook_key": "a key"}
-    return make_shared_cluster(nodes=1, capacity_gb=200, **settings, **CALM)
+    return make_shared_cluster(nodes=1, capacity_gb=200, **settings, **IDLE)
 
 
 @pytest.fixture(scope="module")
-def member(cluster: Cluster) -> WebClient:
+def member(cluster: LocalCluster) -> WebClient:
     browser = WebClient(cluster)
     browser.sign_in("member@example.com")
     return browser
 
 
-def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
+def measure_cpu_ms(cluster: LocalCluster, request: Callable[[], object]) -> float:
     """Return the event loop CPU time that a request uses, in milliseconds.
 
     A request that exceeds the limit is measured again, because imports and unrelated work can inflate the result.
@@ -64,22 +64,22 @@ def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
     return min(costs)
 
 
-def assert_cheap(cluster: Cluster, requests: dict[str, Callable[[], object]]) -> None:
-    costs = {name: round(cost_ms(cluster, request)) for name, request in requests.items()}
+def assert_cheap(cluster: LocalCluster, requests: dict[str, Callable[[], object]]) -> None:
+    costs = {name: round(measure_cpu_ms(cluster, request)) for name, request in requests.items()}
     print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # run pytest with `-rP` to see these
     assert {name: cost for name, cost in costs.items() if cost > MAX_MS} == {}
 
 
-def filled(start: str, element: str, end: str, size: int = MIB) -> bytes:
+def build_body(start: str, element: str, end: str, size: int = MIB) -> bytes:
     return (start + element * ((size - len(start) - len(end)) // len(element)) + end).encode()
 
 
-def refused(browser: WebClient, path: str, body: bytes, headers: dict[str, str], verb: str = "POST") -> None:
+def assert_rejected(browser: WebClient, path: str, body: bytes, headers: dict[str, str], verb: str = "POST") -> None:
     response = browser.session.request(verb, browser.address + path, data=body, headers=headers, timeout=PATIENCE_S)
     assert 400 <= response.status_code < 500, response.text
 
 
-def test_json_with_very_many_elements_is_refused_cheaply(cluster: Cluster, member: WebClient) -> None:
+def test_json_with_many_elements_is_rejected_cheaply(cluster: LocalCluster, member: WebClient) -> None:
     operator = WebClient(cluster)
     operator.session.post(f"{operator.address}/admin/api/SignIn", json={"adminKey": admin_key(cluster)})
     cases = {
@@ -92,7 +92,7 @@ def test_json_with_very_many_elements_is_refused_cheaply(cluster: Cluster, membe
     assert_cheap(
         cluster,
         {
-            f"{path} of {size} by {who}": partial(refused, browser, path, filled(*parts, size), JSON)
+            f"{path} of {size} by {who}": partial(assert_rejected, browser, path, build_body(*parts, size), JSON)
             for path, parts in cases.items()
             for size in (15_000, 70_000, MIB)
             for who, browser in {"nobody": WebClient(cluster), "member": member, "operator": operator}.items()
@@ -100,53 +100,72 @@ def test_json_with_very_many_elements_is_refused_cheaply(cluster: Cluster, membe
     )
 
 
-def test_a_large_body_is_not_awaited_from_a_stranger(cluster: Cluster) -> None:
+def test_unauthenticated_request_is_rejected_before_large_body_is_read(cluster: LocalCluster) -> None:
     head = "POST /api/FileService/UploadFiles HTTP/1.1\r\nHost: x\r\nSec-Fetch-Site: none\r\nCookie: a=b\r\n"
-    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), 10) as line:
-        line.sendall(f"{head}Content-Length: {MIB}\r\n\r\n".encode())
-        assert line.recv(100).startswith(b"HTTP/1.1 401")
+    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), 10) as connection:
+        connection.sendall(f"{head}Content-Length: {MIB}\r\n\r\n".encode())
+        assert connection.recv(100).startswith(b"HTTP/1.1 401")
 
 
-def field(number: int, content: bytes) -> bytes:
+def encode_field(number: int, content: bytes) -> bytes:
     def varint(value: int) -> bytes:
         return bytes([value]) if value < 0x80 else bytes([value & 0x7F | 0x80]) + varint(value >> 7)
 
     return varint(number << 3 | 2) + varint(len(content)) + content
 
 
-def swollen(kind: Descriptor) -> Iterator[tuple[str, Callable[[], bytes]]]:
+def huge_field_builders(kind: Descriptor) -> Iterator[tuple[str, Callable[[], bytes]]]:
     """Yield labelled builders that each make one field huge, with very many elements or a long path."""
-    for one in kind.fields:
-        if one.is_repeated:
-            yield f"{one.name}[]", partial(lambda empty: empty * (4_000_000 // len(empty)), field(one.number, b""))
-        if one.message_type:
-            for name, inner in swollen(one.message_type):
-                yield f"{one.name}.{name}", partial(lambda number, make: field(number, make()), one.number, inner)
-        elif one.type == one.TYPE_STRING:
+    for spec in kind.fields:
+        if spec.is_repeated:
+            yield (
+                f"{spec.name}[]",
+                partial(lambda empty: empty * (4_000_000 // len(empty)), encode_field(spec.number, b"")),
+            )
+        if spec.message_type:
+            for name, inner in huge_field_builders(spec.message_type):
+                yield (
+                    f"{spec.name}.{name}",
+                    partial(lambda number, make: encode_field(number, make()), spec.number, inner),
+                )
+        elif spec.type == spec.TYPE_STRING:
             for size in (MAX_TEXT_BYTES, MIB):
-                yield f"{one.name}*{size}", partial(lambda n, size: field(n, b"a/" * (size // 2)), one.number, size)
+                yield (
+                    f"{spec.name}*{size}",
+                    partial(lambda n, size: encode_field(n, b"a/" * (size // 2)), spec.number, size),
+                )
 
 
-def send(cluster: Cluster, method: str, start: bytes, make: Callable[[], bytes]) -> None:
+def send(cluster: LocalCluster, method: str, start: bytes, make: Callable[[], bytes]) -> None:
     call(cluster.channel, method, [start + make()])
 
 
-def test_grpc_messages_with_huge_fields_are_refused_cheaply(cluster: Cluster) -> None:
-    person = settle(cluster, "costly", cluster.enroll("giver@example.com"))
+def test_grpc_messages_with_huge_fields_are_rejected_cheaply(cluster: LocalCluster) -> None:
+    person = create_person(cluster, "costly", cluster.enroll("giver@example.com"))
     calls: dict[str, Callable[[], object]] = {}
-    for method in names(Needs.NOTHING, Needs.PROOF, Needs.SESSION, Needs.JOIN_CODE, Needs.MAIL_TOKEN, Needs.ADMIN_KEY):
+    for method in methods_needing(
+        RequiredCredentials.NOTHING,
+        RequiredCredentials.PROOF,
+        RequiredCredentials.SESSION,
+        RequiredCredentials.JOIN_CODE,
+        RequiredCredentials.MAIL_TOKEN,
+        RequiredCredentials.ADMIN_KEY,
+    ):
         has_session = (
-            RPCS[method].needs is Needs.SESSION and "session_token" in METHODS[method].input_type.fields_by_name
+            RPCS[method].needs is RequiredCredentials.SESSION
+            and "session_token" in METHODS[method].input_type.fields_by_name
         )
-        valid = field(1, person.token.encode()) if has_session else b""
-        for name, make in swollen(METHODS[method].input_type):
+        valid = encode_field(1, person.token.encode()) if has_session else b""
+        for name, make in huge_field_builders(METHODS[method].input_type):
             calls[f"{method} {name}"] = partial(send, cluster, method, valid, make)
     assert_cheap(cluster, calls)
 
 
-def test_forms_xml_and_headers_with_very_many_elements_are_refused_cheaply(cluster: Cluster, member: WebClient) -> None:
+def test_forms_xml_and_headers_with_many_elements_are_rejected_cheaply(
+    cluster: LocalCluster, member: WebClient
+) -> None:
     user, nobody = cluster.enroll("forms@example.com"), WebClient(cluster)
-    dav = {"Authorization": f"Bearer {Dav(user).key}"}
+    dav = {"Authorization": f"Bearer {DavClient(user).key}"}
     link = "/s/" + user.link(user.mkdir("public")).url.rpartition("/s/")[2]
     tus = {"Tus-Resumable": "1.0.0", "Upload-Length": "1", "Upload-Metadata": "a," * 15_000}
     hook = WebClient(cluster)
@@ -157,9 +176,9 @@ def test_forms_xml_and_headers_with_very_many_elements_are_refused_cheaply(clust
         return f'<propertyupdate xmlns="DAV:"><set><prop>{properties}</prop></set></propertyupdate>'.encode()
 
     cases: dict[str, tuple[Any, ...]] = {
-        "zip by nobody": (nobody, "/zip", filled("", "id=x&", ""), FORM),
-        "zip": (member, "/zip", filled("", "id=x&", ""), FORM),
-        "zip with escapes": (member, "/zip", filled("id=", "%41", ""), FORM),
+        "zip by nobody": (nobody, "/zip", build_body("", "id=x&", ""), FORM),
+        "zip": (member, "/zip", build_body("", "id=x&", ""), FORM),
+        "zip with escapes": (member, "/zip", build_body("id=", "%41", ""), FORM),
         "query": (member, "/files?" + "a&" * 15_000, b"", {}, "PUT"),
         "cookies": (nobody, "/files", b"", {"Cookie": "a=b;" * 7500}, "PUT"),
         "tus": (member, "/uploads", b"", tus),
@@ -168,29 +187,29 @@ def test_forms_xml_and_headers_with_very_many_elements_are_refused_cheaply(clust
         "if": (nobody, "/dav/a", b"", {**dav, "If": f"({'<a>' * 10_000})"}, "DELETE"),
         "properties": (nobody, "/dav/none", patch(7000), dav, "PROPPATCH"),
         "fewer properties": (nobody, "/dav/none", patch(2400), dav, "PROPPATCH"),
-        "webhook": (hook, "/webhooks/campay?" + "a&" * 15_000, filled('{"a":[', "[],", "1]}", 16_000), JSON),
+        "webhook": (hook, "/webhooks/campay?" + "a&" * 15_000, build_body('{"a":[', "[],", "1]}", 16_000), JSON),
     }
-    assert_cheap(cluster, {name: partial(refused, *case) for name, case in cases.items()})
+    assert_cheap(cluster, {name: partial(assert_rejected, *case) for name, case in cases.items()})
 
 
-def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: Cluster) -> None:
-    dav, other = Dav(cluster.enroll("chunks@example.com")), WebClient(cluster)
+def test_body_in_one_byte_chunks_does_not_block_other_requests(cluster: LocalCluster) -> None:
+    dav, other = DavClient(cluster.enroll("chunks@example.com")), WebClient(cluster)
     assert other.get("/").ok
-    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
-        assert line.recv(100).startswith(b"HTTP/1.1 100")
-        line.sendall(b"1\r\na\r\n" * 80_000 + b"0\r\n\r\n")  # seconds of work, to outlast any stall here
+    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as connection:
+        assert connection.recv(100).startswith(b"HTTP/1.1 100")
+        connection.sendall(b"1\r\na\r\n" * 80_000 + b"0\r\n\r\n")  # seconds of work, to outlast any stall here
         assert other.get("/").ok
-        assert not select.select([line], [], [], 0)[0]  # the gateway is still reading the chunks
-        assert line.recv(100).startswith(b"HTTP/1.1 201")
+        assert not select.select([connection], [], [], 0)[0]  # the gateway is still reading the chunks
+        assert connection.recv(100).startswith(b"HTTP/1.1 201")
 
 
-def test_a_refused_body_in_chunks_of_one_byte_is_not_read_to_its_end(cluster: Cluster) -> None:
+def test_rejected_body_in_one_byte_chunks_is_not_read_to_end(cluster: LocalCluster) -> None:
     def send_chunks(start: str) -> None:
         head = f"{start} HTTP/1.1\r\nHost: x\r\nOrigin: http://x\r\nTransfer-Encoding: chunked\r\nConnection: close"
-        with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as line:
-            line.sendall(f"{head}\r\n\r\n".encode() + b"1\r\na\r\n" * 15_000 + b"0\r\n\r\n")
+        with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as connection:
+            connection.sendall(f"{head}\r\n\r\n".encode() + b"1\r\na\r\n" * 15_000 + b"0\r\n\r\n")
             with suppress(ConnectionError):
-                while line.recv(10_000):
+                while connection.recv(10_000):
                     pass
 
     starts = ("PUT /dav/a", "POST /api/AuthService/Login")

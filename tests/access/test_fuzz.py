@@ -26,23 +26,23 @@ from cloudgrpc.errors import CATALOGUE, Status
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import upload_messages
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.every_rpc import (
     CONTENT,
-    FREE,
     METHODS,
     RPCS,
+    UNKNOWN_ID,
     UNLIMITED,
-    Needs,
-    Outcome,
-    Person,
+    RequiredCredentials,
+    RpcOutcome,
+    SeededUser,
+    add_admin_key,
+    add_open_payment,
+    add_session,
     call,
     cluster_secret,
-    give_key_again,
-    names,
-    pay_again,
-    settle,
-    sign_in_again,
+    create_person,
+    methods_needing,
 )
 from support.settings import UNHURRIED
 
@@ -59,30 +59,39 @@ pytestmark = pytest.mark.slow
 MIB = 1 << 20
 EXAMPLES = 8  # generated requests per RPC
 SOAK_TIMES = 10
-ANSWER_S = 40.0
+RESPONSE_TIMEOUT_S = 40.0
 MAX_GROWTH_MIB = 250.0  # a message with two million empty parts needs 150 MiB, which the process doesn't release
-DOCUMENTED = {status.value for status in Status} - {"INTERNAL", "UNIMPLEMENTED"}
-UNTRUE = {"internal", "unexpected", "database_unavailable", "disk_failed"}  # errors a healthy server must not return
-FAULTS = re.compile(r"failed, reference|Traceback|never retrieved|Exception in ")
+DOCUMENTED_STATUSES = {status.value for status in Status} - {"INTERNAL", "UNIMPLEMENTED"}
+SERVER_FAULT_CODES = {
+    "internal",
+    "unexpected",
+    "database_unavailable",
+    "disk_failed",
+}  # errors a healthy server must not return
+LOG_ERROR_PATTERN = re.compile(r"failed, reference|Traceback|never retrieved|Exception in ")
 # The size cap for one repeated field. It already exceeds the message size limit, so anything larger would be rejected
 # in the same way.
 MAX_REPEATED_BYTES = 2 * rpc.MESSAGE_BYTES
-SPEND_PROOF = {"AuthService/Enroll", "AuthService/Login", "AuthService/CloseAccount"}
+TOKEN_CONSUMING_RPCS = {"AuthService/Enroll", "AuthService/Login", "AuthService/CloseAccount"}
 UPLOAD = "FileService/UploadFile"
-# This stream never ends, so the request times out after `FOLLOW_S`.
-FOLLOWS, FOLLOW_S = "AdminService/StreamSystemEvents", 0.2
+# This stream never ends, so the request times out after `ENDLESS_TIMEOUT_S`.
+ENDLESS_RPC, ENDLESS_TIMEOUT_S = "AdminService/StreamSystemEvents", 0.2
 # The header message type of each request stream.
-HEADS = {UPLOAD: pb.FileMetadata.DESCRIPTOR, "UploadService/PutChunks": pb.PutChunksHeader.DESCRIPTOR}
+STREAM_HEADERS = {UPLOAD: pb.FileMetadata.DESCRIPTOR, "UploadService/PutChunks": pb.PutChunksHeader.DESCRIPTOR}
 # Channel options for a dedicated connection that can send oversized messages.
-OPTIONS = [("grpc.max_send_message_length", -1), ("grpc.use_local_subchannel_pool", 1), ("grpc.enable_http_proxy", 0)]
+CHANNEL_OPTIONS = [
+    ("grpc.max_send_message_length", -1),
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.enable_http_proxy", 0),
+]
 # Nothing listens at this Campay URL, so payments proceed until the request to Campay fails. A gateway on PostgreSQL
 # rejects a Campay URL on the local machine.
-SELLS: dict[str, Any] = {
+CAMPAY_SETTINGS: dict[str, Any] = {
     "campay_base_url": "http://127.0.0.1:1/api",
     "campay_username": "drive",
     "campay_password": "a password",
 }
-HALVES = names(Needs.SECRET_OF_GATEWAY, Needs.SECRET_OF_NODE)
+NODE_RPCS = methods_needing(RequiredCredentials.SECRET_OF_GATEWAY, RequiredCredentials.SECRET_OF_NODE)
 
 _numbers = itertools.count(1)
 
@@ -91,14 +100,14 @@ KEEP = "as it works"
 
 
 @dataclass(frozen=True)
-class Real:
+class ExistingValue:
     """A placeholder for an existing value, such as an ID. It's resolved when the request is sent."""
 
     what: str
 
 
 @dataclass(frozen=True)
-class Long:
+class LongValue:
     """A long string or byte string, built by repeating `piece`. `length` is in bytes."""
 
     piece: Any
@@ -111,7 +120,7 @@ class Long:
 # Field values
 
 LENGTHS = st.sampled_from([65, 129, 201, 255, 256, 257, 4095, 8193, 65_536, MIB])
-ODD = [
+ODD_STRINGS = [
     *(
         "",
         " ",
@@ -148,10 +157,10 @@ ODD = [
         "٣٣٣٣٣٣",
     ),
     *(
-        FREE,
-        FREE.upper(),
-        FREE[:-1],
-        FREE + "0",
+        UNKNOWN_ID,
+        UNKNOWN_ID.upper(),
+        UNKNOWN_ID[:-1],
+        UNKNOWN_ID + "0",
         "NaN",
         "null",
         "true",
@@ -180,7 +189,7 @@ PIECES = [
     "\u0327\u0301",
     "\u202e",
 ]
-REAL = [
+REAL_VALUE_NAMES = [
     *(
         "file_id",
         "inner_id",
@@ -222,7 +231,7 @@ PAGE_TOKENS = st.one_of(
 HOSTS = st.sampled_from(
     ["127.0.0.1", "localhost", "::1", "[::1]", "", "no host", "a\0b", "unix:/tmp", "127.0.0.1:1", "-", "é", "a" * 300]
 )
-MOMENTS = st.sampled_from(
+TIMESTAMPS = st.sampled_from(
     [
         *("2099-12-31T23:59:59Z", "1969-12-31T23:59:60Z", "0001-01-01T00:00:00+14:00", "9999-12-31T23:59:59-23:59"),
         *("2099-02-30T00:00:00Z", "2099-12-31 23:59:59.999999999+00:00", "2099-W01-1", "20991231T000000Z", "now"),
@@ -230,19 +239,19 @@ MOMENTS = st.sampled_from(
 )
 PATHS = st.lists(st.sampled_from(["", "a", ".", "..", "\0", "é", "alice-folder", "x" * 256]), max_size=6).map("/".join)
 TEXTS = st.one_of(
-    st.sampled_from(REAL).map(Real),
-    st.sampled_from(ODD),
+    st.sampled_from(REAL_VALUE_NAMES).map(ExistingValue),
+    st.sampled_from(ODD_STRINGS),
     st.text(max_size=30),
-    st.builds(Long, st.sampled_from(PIECES), LENGTHS),
+    st.builds(LongValue, st.sampled_from(PIECES), LENGTHS),
 )
-BY_NAME: dict[str, st.SearchStrategy[Any]] = {
+FIELD_STRATEGIES: dict[str, st.SearchStrategy[Any]] = {
     "email": EMAILS,
     "share_with_email": EMAILS,
     "page_token": PAGE_TOKENS,
     "path": PATHS,
-    "until": MOMENTS,
-    "newer_than": MOMENTS,
-    "since": MOMENTS,
+    "until": TIMESTAMPS,
+    "newer_than": TIMESTAMPS,
+    "since": TIMESTAMPS,
     "types": st.sampled_from(["node.", "node.joined", "refused.", "nothing."]),
     "phone_number": st.from_regex(r"(\+?237)?6[0-9]{8}", fullmatch=True, alphabet="+0123456789"),
     "provider": st.sampled_from(["mtn_momo", "orange_money", "mtn"]),
@@ -252,10 +261,10 @@ BY_NAME: dict[str, st.SearchStrategy[Any]] = {
     "kind": st.sampled_from(["file", "folder", "root"]),
     "host": HOSTS,
     "source_host": HOSTS,
-    "otp": st.from_regex(r"\d{5,7}", fullmatch=True) | st.just(Real("code")),
+    "otp": st.from_regex(r"\d{5,7}", fullmatch=True) | st.just(ExistingValue("code")),
 }
 # Fields that only take values from `HOSTS`, because random text could trigger a DNS lookup outside this machine.
-ONLY = {"host", "source_host"}
+HOST_FIELDS = {"host", "source_host"}
 ACCESS_FIELDS = {
     "session_token",
     "admin_key",
@@ -263,7 +272,7 @@ ACCESS_FIELDS = {
     "instance_id",
     "checksum",
 }  # usually kept valid, because a wrong value fails the request early
-BYTES = st.one_of(st.binary(max_size=100), st.builds(Long, st.sampled_from([b"\0", b"a", b"\xff\x0a"]), LENGTHS))
+BYTES = st.one_of(st.binary(max_size=100), st.builds(LongValue, st.sampled_from([b"\0", b"a", b"\xff\x0a"]), LENGTHS))
 RANGES = {
     FieldDescriptor.TYPE_INT32: (-(1 << 31), (1 << 31) - 1),
     FieldDescriptor.TYPE_INT64: (-(1 << 63), (1 << 63) - 1),
@@ -271,13 +280,13 @@ RANGES = {
     FieldDescriptor.TYPE_UINT32: (0, (1 << 32) - 1),
 }
 
-WORST: dict[int, list[Any]] = {
+WORST_VALUES: dict[int, list[Any]] = {
     FieldDescriptor.TYPE_STRING: [
         "\0",
         "a\0b",
-        *(Long(piece, MIB) for piece in ("a", "\u0301\u0327")),
+        *(LongValue(piece, MIB) for piece in ("a", "\u0301\u0327")),
     ],
-    FieldDescriptor.TYPE_BYTES: [b"", Long(b"\0", 4 * MIB)],
+    FieldDescriptor.TYPE_BYTES: [b"", LongValue(b"\0", 4 * MIB)],
     FieldDescriptor.TYPE_INT32: [*RANGES[FieldDescriptor.TYPE_INT32], -1, 0],
     FieldDescriptor.TYPE_INT64: [*RANGES[FieldDescriptor.TYPE_INT64], -1, 0],
     FieldDescriptor.TYPE_SINT64: [*RANGES[FieldDescriptor.TYPE_SINT64], -1, 0],
@@ -290,139 +299,141 @@ def numbers(low: int, high: int) -> st.SearchStrategy[int]:
     return st.sampled_from(edges) | st.integers(low, high)
 
 
-def values(told: FieldDescriptor) -> st.SearchStrategy[Any]:
+def field_values(field: FieldDescriptor) -> st.SearchStrategy[Any]:
     """Return a strategy for a field's values.
 
     It often keeps the valid value, so that requests aren't rejected too early.
     """
-    if told.type == FieldDescriptor.TYPE_MESSAGE:
-        one: st.SearchStrategy[Any] = recipes(told.message_type)
-    elif told.type == FieldDescriptor.TYPE_STRING:
-        special = BY_NAME.get(told.name)
-        one = TEXTS if special is None else special if told.name in ONLY else special | TEXTS
-    elif told.type == FieldDescriptor.TYPE_BYTES:
-        one = BYTES
-    elif told.type == FieldDescriptor.TYPE_BOOL:
-        one = st.booleans()
-    elif told.type in RANGES:
-        one = numbers(*RANGES[told.type])
+    if field.type == FieldDescriptor.TYPE_MESSAGE:
+        strategy: st.SearchStrategy[Any] = recipes(field.message_type)
+    elif field.type == FieldDescriptor.TYPE_STRING:
+        special = FIELD_STRATEGIES.get(field.name)
+        strategy = TEXTS if special is None else special if field.name in HOST_FIELDS else special | TEXTS
+    elif field.type == FieldDescriptor.TYPE_BYTES:
+        strategy = BYTES
+    elif field.type == FieldDescriptor.TYPE_BOOL:
+        strategy = st.booleans()
+    elif field.type in RANGES:
+        strategy = numbers(*RANGES[field.type])
     else:
-        raise AssertionError(f"{told.full_name}: no strategy for this type")
-    if told.is_repeated:
-        many = st.builds(repeated, one, st.sampled_from([100, 10_001]))
-        one = st.lists(one, max_size=4) if told.message_type else st.lists(one, max_size=4) | many
-    return one if told.message_type else mostly_kept(one, 85 if told.name in ACCESS_FIELDS else 50)
+        raise AssertionError(f"{field.full_name}: no strategy for this type")
+    if field.is_repeated:
+        many = st.builds(repeat_capped, strategy, st.sampled_from([100, 10_001]))
+        strategy = st.lists(strategy, max_size=4) if field.message_type else st.lists(strategy, max_size=4) | many
+    return strategy if field.message_type else keep_or_draw(strategy, 85 if field.name in ACCESS_FIELDS else 50)
 
 
-def repeated(value: Any, times: int) -> list[Any]:
+def repeat_capped(value: Any, times: int) -> list[Any]:
     """Repeat a value, capping the total size so that the test process doesn't run out of memory."""
-    size = value.length if isinstance(value, Long) else len(value) if isinstance(value, str) else 1
+    size = value.length if isinstance(value, LongValue) else len(value) if isinstance(value, str) else 1
     return [value] * min(times, MAX_REPEATED_BYTES // max(size, 1))
 
 
 @st.composite
-def mostly_kept(draw: st.DrawFn, one: st.SearchStrategy[Any], percent: int) -> Any:
-    """Keep the valid value `percent`% of the time. Otherwise draw from `one`, or omit the field (None).
+def keep_or_draw(draw: st.DrawFn, strategy: st.SearchStrategy[Any], percent: int) -> Any:
+    """Keep the valid value `percent`% of the time. Otherwise draw from `strategy`, or omit the field (None).
 
-    `st.one_of` would weight each alternative inside `one` separately, so it would keep the valid value too rarely.
+    `st.one_of` would weight each alternative inside `strategy` separately, so it would keep the valid value too rarely.
     """
     chance = draw(st.integers(0, 99))
     if chance < percent:
         return KEEP
-    return None if chance < percent + 5 else draw(one)
+    return None if chance < percent + 5 else draw(strategy)
 
 
 def recipes(kind: Descriptor) -> st.SearchStrategy[Recipe]:
     """Return a strategy that keeps, omits or replaces each field of a message."""
-    return st.fixed_dictionaries({told.name: values(told) for told in kind.fields})
+    return st.fixed_dictionaries({field.name: field_values(field) for field in kind.fields})
 
 
-def harsh(kind: Descriptor) -> Iterator[Recipe]:
+def worst_case_recipes(kind: Descriptor) -> Iterator[Recipe]:
     """Yield recipes that each set one field to a worst-case value and keep the other fields valid.
 
     Random generation would rarely produce these cases.
     """
-    kept = {told.name: KEEP for told in kind.fields}
-    for told in kind.fields:
-        if told.message_type:
-            inside = [{**recipe} for recipe in harsh(told.message_type)]
-            yield from ({**kept, told.name: [recipe] if told.is_repeated else recipe} for recipe in inside)
-        elif told.is_repeated and told.type in RANGES:
-            yield from ({**kept, told.name: many} for many in (WORST[told.type], [1] * 100_000))
-        elif told.is_repeated:
-            yield from ({**kept, told.name: many} for many in ([Long("a", MIB)], [FREE] * 10_001, ["\0"] * 100_000))
+    kept = {field.name: KEEP for field in kind.fields}
+    for field in kind.fields:
+        if field.message_type:
+            inside = [{**recipe} for recipe in worst_case_recipes(field.message_type)]
+            yield from ({**kept, field.name: [recipe] if field.is_repeated else recipe} for recipe in inside)
+        elif field.is_repeated and field.type in RANGES:
+            yield from ({**kept, field.name: many} for many in (WORST_VALUES[field.type], [1] * 100_000))
+        elif field.is_repeated:
+            yield from (
+                {**kept, field.name: many} for many in ([LongValue("a", MIB)], [UNKNOWN_ID] * 10_001, ["\0"] * 100_000)
+            )
         else:
-            yield from ({**kept, told.name: value} for value in WORST.get(told.type, []))
+            yield from ({**kept, field.name: value} for value in WORST_VALUES.get(field.type, []))
 
 
-def cook(message: Any, recipe: Recipe, real: Callable[[str], str]) -> None:
+def apply_recipe(message: Any, recipe: Recipe, real: Callable[[str], str]) -> None:
     """Apply a recipe to a valid message in place, clearing any fields that the recipe doesn't mention."""
-    for told in message.DESCRIPTOR.fields:
-        value = recipe.get(told.name)
+    for field in message.DESCRIPTOR.fields:
+        value = recipe.get(field.name)
         if value is None:
-            message.ClearField(told.name)
+            message.ClearField(field.name)
         elif isinstance(value, dict):
-            cook(getattr(message, told.name), value, real)
-            getattr(message, told.name).SetInParent()
-        elif told.is_repeated and value != KEEP:
-            message.ClearField(told.name)
-            many = getattr(message, told.name)
-            for one in value:
-                if told.message_type and told.message_type.GetOptions().map_entry:
+            apply_recipe(getattr(message, field.name), value, real)
+            getattr(message, field.name).SetInParent()
+        elif field.is_repeated and value != KEEP:
+            message.ClearField(field.name)
+            container = getattr(message, field.name)
+            for item in value:
+                if field.message_type and field.message_type.GetOptions().map_entry:
                     # The only map fields in requests map a language code to text.
-                    entry = many.GetEntryClass()(key="fr", value="Un texte")
-                    cook(entry, one, real)
-                    many[entry.key] = entry.value
-                elif told.message_type:
-                    cook(many.add(), one, real)
-                elif one != KEEP:
-                    many.append(_made(one, real))
+                    entry = container.GetEntryClass()(key="fr", value="Un texte")
+                    apply_recipe(entry, item, real)
+                    container[entry.key] = entry.value
+                elif field.message_type:
+                    apply_recipe(container.add(), item, real)
+                elif item != KEEP:
+                    container.append(_resolve_value(item, real))
         elif value != KEEP:
-            setattr(message, told.name, _made(value, real))
+            setattr(message, field.name, _resolve_value(value, real))
 
 
-def _made(value: Any, real: Callable[[str], str]) -> Any:
-    if isinstance(value, Real):
+def _resolve_value(value: Any, real: Callable[[str], str]) -> Any:
+    if isinstance(value, ExistingValue):
         return real(value.what)
-    return value.make() if isinstance(value, Long) else value
+    return value.make() if isinstance(value, LongValue) else value
 
 
 # The cluster under test
 
 
-class World:
+class FuzzCluster:
     """The cluster under test, with a user whose data the requests can destroy. Checks every response."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
-        self.gateway = grpc.insecure_channel(cluster.address, options=OPTIONS)
-        self.node = grpc.insecure_channel(f"127.0.0.1:{cluster.node_port('node1')}", options=OPTIONS)
+        self.gateway = grpc.insecure_channel(cluster.address, options=CHANNEL_OPTIONS)
+        self.node = grpc.insecure_channel(f"127.0.0.1:{cluster.node_port('node1')}", options=CHANNEL_OPTIONS)
         self.secret = cluster_secret(cluster)
         self.calls = 0
         self.statuses: dict[str, int] = {}
         self.read = dict.fromkeys(cluster.logs.glob("*.err"), 0)
         self.giver = cluster.enroll("giver@example.org")
-        self.renew()
+        self.reset_user()
         for channel, service in ((self.gateway, "AuthService/WhoAmI"), (self.node, "NodeService/StoreChunk")):
             # Grow the buffers up front, so that any later growth indicates a leak.
-            call(channel, service, [b"\x0a\x04" + b"x" * (4 * MIB)], timeout_s=ANSWER_S)
-        self.idle = self.resident()
+            call(channel, service, [b"\x0a\x04" + b"x" * (4 * MIB)], timeout_s=RESPONSE_TIMEOUT_S)
+        self.idle = self.measure_rss_mib()
 
-    def renew(self) -> None:
+    def reset_user(self) -> None:
         self._is_worn = False
-        self.person: Person = settle(self.cluster, f"person{next(_numbers)}", self.giver)
+        self.person: SeededUser = create_person(self.cluster, f"person{next(_numbers)}", self.giver)
 
-    def _mend(self, name: str) -> None:  # noqa: C901 - a table, read by looking up
+    def _replenish(self, name: str) -> None:  # noqa: C901 - a table, read by looking up
         """Recreate whatever a successful request consumed, so that the next request can succeed too."""
         person = self.person
         if name == "AuthService/CloseAccount":
             call(self.gateway, "AuthService/ReopenAccount", [pb.ReopenAccountRequest(session_token=person.token)])
-        if name in SPEND_PROOF:
-            person.proof = self.cluster.prove(person.email)
+        if name in TOKEN_CONSUMING_RPCS:
+            person.proof = self.cluster.verify_email(person.email)
         elif name == "AuthService/Logout":
             person.user = self.cluster.login(person.email)
         elif name == "AuthService/EndSession":
-            sign_in_again(person)
+            add_session(person)
         elif name in {"FileService/DeleteFile", "StorageService/TrashDuplicate"}:
             person.file_id = person.user.upload(f"more{next(_numbers)}", CONTENT).file_id
             self._is_worn = True
@@ -442,9 +453,9 @@ class World:
         elif name in {"SharingService/EndLink", "AdminService/EndLinks"}:
             person.link_id = person.user.link(person.folder_id).link_id
         elif name == "AdminService/RevokeAdminKey":
-            give_key_again(person)
+            add_admin_key(person)
         elif name.startswith(("PaymentService/", "AdminService/")):
-            pay_again(person)
+            add_open_payment(person)
         elif name in {"HistoryService/RestoreFile", "HistoryService/EmptyTrash"}:
             person.trashed_id = person.user.upload(f"more{next(_numbers)}", CONTENT).file_id
             person.user.delete(person.trashed_id)
@@ -454,7 +465,7 @@ class World:
             person.upload_id = person.user.begin(f"more{next(_numbers)}", len(CONTENT))
             person.whole_upload_id = person.user.begin(f"more{next(_numbers)}", 0)
 
-    def real(self, what: str) -> str:
+    def real_value(self, what: str) -> str:
         more = {
             "token": self.person.token,
             "email": self.person.email,
@@ -464,53 +475,60 @@ class World:
         }
         return more[what] if what in more else str(getattr(self.person, what))
 
-    def throw(
+    def send(
         self,
         channel: grpc.Channel,
         name: str,
         messages: Sequence[Message | bytes],
         *metadata: tuple[str, str],
-        **how: Any,
-    ) -> Outcome:
+        **options: Any,
+    ) -> RpcOutcome:
         """Send a request and check that the outcome is a documented one."""
-        is_endless = name == FOLLOWS and channel is self.gateway
-        outcome = call(channel, name, messages, metadata, timeout_s=FOLLOW_S if is_endless else ANSWER_S, **how)
+        is_endless = name == ENDLESS_RPC and channel is self.gateway
+        outcome = call(
+            channel,
+            name,
+            messages,
+            metadata,
+            timeout_s=ENDLESS_TIMEOUT_S if is_endless else RESPONSE_TIMEOUT_S,
+            **options,
+        )
         self.calls += 1
         if is_endless and outcome.status == "DEADLINE_EXCEEDED":
             return outcome  # the stream was open, but no more events arrived
         self.statuses[outcome.status] = self.statuses.get(outcome.status, 0) + 1
-        check_documented(name, outcome, offers=self.offers(channel, name))
+        check_documented(name, outcome, offers=self.is_offered(channel, name))
         if outcome.status == "OK":
-            self._mend(name)
+            self._replenish(name)
         return outcome
 
-    def offers(self, channel: grpc.Channel, name: str) -> bool:
+    def is_offered(self, channel: grpc.Channel, name: str) -> bool:
         needs = RPCS[name].needs
         at_node = channel is self.node
-        return at_node == (needs is Needs.SECRET_OF_NODE)
+        return at_node == (needs is RequiredCredentials.SECRET_OF_NODE)
 
-    def resident(self) -> dict[str, float]:
+    def measure_rss_mib(self) -> dict[str, float]:
         """Return each process's resident memory in MiB."""
         return {
             name: psutil.Process(program.pid).memory_info().rss / MIB for name, program in self.cluster.programs.items()
         }
 
-    def check_whole(self) -> None:
+    def check_health(self) -> None:
         """Check that the logs have no unexpected errors, memory hasn't grown much, and uploads still work."""
         for path, start in self.read.items():
             with path.open("rb") as log:
                 log.seek(start)
-                told = log.read().decode(errors="replace")
+                output = log.read().decode(errors="replace")
                 self.read[path] = log.tell()
-            fault = FAULTS.search(told)
-            assert not fault, f"{path.name}: {told[max(0, fault.start() - 300) : fault.end() + 3000]}"
-        for name, mib in self.resident().items():
+            fault = LOG_ERROR_PATTERN.search(output)
+            assert not fault, f"{path.name}: {output[max(0, fault.start() - 300) : fault.end() + 3000]}"
+        for name, mib in self.measure_rss_mib().items():
             assert mib - self.idle[name] < MAX_GROWTH_MIB, f"{name} grew by {mib - self.idle[name]:.0f} MiB"
         if self._is_worn:
-            self.renew()
-        self.cluster.wait(self._is_served, what="an ordinary upload and download")
+            self.reset_user()
+        self.cluster.wait(self._can_upload_and_download, what="an ordinary upload and download")
 
-    def _is_served(self) -> bool:
+    def _can_upload_and_download(self) -> bool:
         """Return whether a normal upload and download succeed.
 
         They can fail briefly, until the gateway notices that a node registered by a fuzzed request doesn't exist.
@@ -518,7 +536,7 @@ class World:
         name = f"ordinary{next(_numbers)}"
         sent = call(self.gateway, UPLOAD, list(upload_messages(self.person.token, name, CONTENT)))
         if sent.status == "UNAUTHENTICATED" or sent.code == "account_closed":
-            self.renew()
+            self.reset_user()
         if sent.status != "OK":
             return False
         file_id = pb.UploadFileResponse.FromString(sent.replies[0]).file_id
@@ -529,36 +547,36 @@ class World:
         self.node.close()
 
 
-def check_documented(name: str, outcome: Outcome, *, offers: bool) -> None:
+def check_documented(name: str, outcome: RpcOutcome, *, offers: bool) -> None:
     if outcome.status in {"OK", "CANCELLED"}:
         return
-    allowed = DOCUMENTED if offers else DOCUMENTED | {"UNIMPLEMENTED"}
+    allowed = DOCUMENTED_STATUSES if offers else DOCUMENTED_STATUSES | {"UNIMPLEMENTED"}
     assert outcome.status in allowed, f"{name}: {outcome}"
     if not outcome.code:  # the error came from gRPC itself, not from CloudGrpc
         by_grpc = {"RESOURCE_EXHAUSTED"} if offers else {"RESOURCE_EXHAUSTED", "UNIMPLEMENTED"}
         assert outcome.status in by_grpc, f"{name}: {outcome}"
         return
-    assert outcome.code in CATALOGUE.keys() - UNTRUE, f"{name}: {outcome}"
+    assert outcome.code in CATALOGUE.keys() - SERVER_FAULT_CODES, f"{name}: {outcome}"
     assert CATALOGUE[outcome.code].status == outcome.status, f"{name}: {outcome}"
     assert outcome.words, f"{name}: {outcome}"
 
 
 @pytest.fixture(scope="module", params=["sqlite", pytest.param("postgres", marks=pytest.mark.soak)])
-def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
-    database, sells = None, SELLS
+def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[FuzzCluster]:
+    database, sells = None, CAMPAY_SETTINGS
     if request.param == "postgres":
         server: Postgres = request.getfixturevalue("postgres")
         database, sells = server.fresh_database(), {}
     folder = tmp_path_factory.mktemp("fuzz")
-    how: dict[str, Any] = {**UNHURRIED, **UNLIMITED, **sells, "logging_level": "info"}
-    cluster = Cluster(folder, nodes=0, capacity_gb=4000, database=database, **how)
+    overrides: dict[str, Any] = {**UNHURRIED, **UNLIMITED, **sells, "logging_level": "info"}
+    cluster = LocalCluster(folder, nodes=0, capacity_gb=4000, database=database, **overrides)
     try:
         cluster.start()
         for node_id in ("node1", "node2"):  # two zones, or a tiny fuzzed node would limit all quotas
             cluster.start_node(node_id, node_zone=node_id)
-        world = World(cluster)
+        world = FuzzCluster(cluster)
         yield world
-        print(f"{world.calls} calls: {world.statuses}; MiB at first {world.idle}, at last {world.resident()}")
+        print(f"{world.calls} calls: {world.statuses}; MiB at first {world.idle}, at last {world.measure_rss_mib()}")
         world.close()
     finally:
         cluster.close()
@@ -567,9 +585,9 @@ def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPa
 
 
 @pytest.fixture
-def world(shared_world: World) -> Iterator[World]:
+def world(shared_world: FuzzCluster) -> Iterator[FuzzCluster]:
     yield shared_world
-    shared_world.check_whole()
+    shared_world.check_health()
 
 
 Fuzz = Any  # the type of the `fuzz` fixture
@@ -601,29 +619,31 @@ def fuzz(pytestconfig: pytest.Config) -> Fuzz:
 # Single-request RPCs
 
 
-@pytest.mark.parametrize("name", [name for name in METHODS if name not in HEADS])
-def test_whatever_the_fields_hold_the_answer_is_documented(world: World, fuzz: Fuzz, name: str) -> None:
+@pytest.mark.parametrize("name", [name for name in METHODS if name not in STREAM_HEADERS])
+def test_fuzzed_fields_get_documented_response(world: FuzzCluster, fuzz: Fuzz, name: str) -> None:
     """Most requests between gateway and nodes carry the correct cluster secret, so that they aren't rejected
     immediately.
     """
-    is_node = RPCS[name].needs is Needs.SECRET_OF_NODE
+    is_node = RPCS[name].needs is RequiredCredentials.SECRET_OF_NODE
     channel = world.node if is_node else world.gateway
-    shown = st.sampled_from([world.secret] * 4 + ["", "x"]) if name in HALVES else st.sampled_from(["", world.secret])
+    secrets = (
+        st.sampled_from([world.secret] * 4 + ["", "x"]) if name in NODE_RPCS else st.sampled_from(["", world.secret])
+    )
     takes = st.sampled_from([None, None, 1, 2])
 
     def check(drawn: tuple[Recipe, str, int | None]) -> None:
         recipe, secret, take = drawn
         (request,) = RPCS[name].ask(world.person)
-        cook(request, recipe, world.real)
-        _spare_real_nodes(request)
-        world.throw(channel, name, [request], *([(rpc.SECRET_KEY, secret)] if secret else []), take=take)
+        apply_recipe(request, recipe, world.real_value)
+        _protect_real_nodes(request)
+        world.send(channel, name, [request], *([(rpc.SECRET_KEY, secret)] if secret else []), take=take)
 
-    for recipe in harsh(METHODS[name].input_type):
-        check((recipe, world.secret if name in HALVES else "", None))
-    fuzz(st.tuples(recipes(METHODS[name].input_type), shown, takes), check)
+    for recipe in worst_case_recipes(METHODS[name].input_type):
+        check((recipe, world.secret if name in NODE_RPCS else "", None))
+    fuzz(st.tuples(recipes(METHODS[name].input_type), secrets, takes), check)
 
 
-def _spare_real_nodes(request: Any) -> None:
+def _protect_real_nodes(request: Any) -> None:
     """Change the node ID in a registration request if it could match a real node.
 
     Otherwise a request with the cluster secret could change a real node's address.
@@ -633,7 +653,7 @@ def _spare_real_nodes(request: Any) -> None:
 
 
 @pytest.mark.parametrize("name", METHODS)
-def test_bytes_that_are_no_message_are_refused(world: World, fuzz: Fuzz, name: str) -> None:
+def test_malformed_protobuf_is_rejected(world: FuzzCluster, fuzz: Fuzz, name: str) -> None:
     """Send corrupted messages to both the right port and the wrong one."""
 
     def mangled(cut: tuple[int, bytes]) -> bytes:
@@ -648,23 +668,23 @@ def test_bytes_that_are_no_message_are_refused(world: World, fuzz: Fuzz, name: s
         st.sampled_from(
             [b"\x0a\xff\xff\xff\xff\x07", b"\x0a\x02\xc3\x28", b"\x0b" * 5000, b"\xff" * 20, b"\x0a" * 9999]
         ),
-        st.builds(Long, st.sampled_from([b"\0", b"\x0a\x00", b"\x12\x00", b"\x0a\x01\xff"]), st.just(100_000)),
+        st.builds(LongValue, st.sampled_from([b"\0", b"\x0a\x00", b"\x12\x00", b"\x0a\x01\xff"]), st.just(100_000)),
     )
     secrets = st.sampled_from([(), ((rpc.SECRET_KEY, world.secret),)])
 
     def check(drawn: tuple[Any, tuple[tuple[str, str], ...], bool]) -> None:
-        data, shown, at_node = drawn
-        raw = mangled(data) if isinstance(data, tuple) else data.make() if isinstance(data, Long) else data
-        world.throw(world.node if at_node else world.gateway, name, [raw], *shown)
+        data, metadata, at_node = drawn
+        raw = mangled(data) if isinstance(data, tuple) else data.make() if isinstance(data, LongValue) else data
+        world.send(world.node if at_node else world.gateway, name, [raw], *metadata)
 
     fuzz(st.tuples(junk, secrets, st.booleans()), check, EXAMPLES // 2)
 
 
 @pytest.mark.parametrize("name", {name.partition("/")[0]: name for name in METHODS}.values())
-def test_a_message_over_the_limit_is_refused(world: World, name: str) -> None:
-    shown = (rpc.SECRET_KEY, world.secret)
+def test_oversized_message_is_rejected(world: FuzzCluster, name: str) -> None:
+    metadata = (rpc.SECRET_KEY, world.secret)
     for channel in (world.gateway, world.node):
-        outcome = world.throw(channel, name, [b"\x0a" + b"a" * (5 * MIB)], shown)
+        outcome = world.send(channel, name, [b"\x0a" + b"a" * (5 * MIB)], metadata)
         assert outcome.status in {"RESOURCE_EXHAUSTED", "UNIMPLEMENTED"}, outcome
 
 
@@ -673,50 +693,52 @@ def test_a_message_over_the_limit_is_refused(world: World, name: str) -> None:
 STEPS = st.one_of(
     st.tuples(st.just("data"), BYTES),
     st.tuples(st.just("data"), st.just(CONTENT)),
-    st.tuples(st.just("data"), st.just(Long(b"a", MIB))),
+    st.tuples(st.just("data"), st.just(LongValue(b"a", MIB))),
     st.tuples(st.just("raw"), st.binary(max_size=30)),
-    st.tuples(st.just("raw"), st.just(Long(b"a", 5 * MIB))),
+    st.tuples(st.just("raw"), st.just(LongValue(b"a", 5 * MIB))),
     st.tuples(st.just("raw"), st.just(b"")),
 )
 
 
 @pytest.mark.parametrize("end", ["closed", "left", "connection lost"])
-@pytest.mark.parametrize("name", HEADS)
-def test_an_upload_of_any_messages_cut_anywhere_is_answered(world: World, fuzz: Fuzz, name: str, end: str) -> None:
+@pytest.mark.parametrize("name", STREAM_HEADERS)
+def test_fuzzed_or_interrupted_upload_stream_gets_documented_response(
+    world: FuzzCluster, fuzz: Fuzz, name: str, end: str
+) -> None:
     def check(steps: list[tuple[str, Any]]) -> None:
         if not steps and end != "closed":
             return
-        messages = [_message(world, name, *step) for step in steps]
-        with closing(grpc.insecure_channel(world.cluster.address, options=OPTIONS)) as own:
+        messages = [_build_message(world, name, *step) for step in steps]
+        with closing(grpc.insecure_channel(world.cluster.address, options=CHANNEL_OPTIONS)) as own:
             leaves: dict[str, Any] = {"closed": None, "left": lambda under_way: under_way.cancel()}
             leave = leaves.get(end, lambda _: own.close())
-            world.throw(own if end == "connection lost" else world.gateway, name, messages, leave=leave)
+            world.send(own if end == "connection lost" else world.gateway, name, messages, leave=leave)
 
-    for recipe in harsh(HEADS[name]):
+    for recipe in worst_case_recipes(STREAM_HEADERS[name]):
         check([("head", recipe), ("data", CONTENT)])
     right = st.tuples(st.just("right head"), st.sampled_from([0, 1, len(CONTENT), 3 * MIB]))
-    few = st.lists(STEPS | right | st.tuples(st.just("head"), recipes(HEADS[name])), max_size=5)
+    few = st.lists(STEPS | right | st.tuples(st.just("head"), recipes(STREAM_HEADERS[name])), max_size=5)
     fuzz(few | st.builds(lambda first, rest: [first, *rest], right, few), check)
 
 
-def _message(world: World, name: str, kind: str, value: Any) -> Message | bytes:
+def _build_message(world: FuzzCluster, name: str, kind: str, value: Any) -> Message | bytes:
     if kind == "raw":
-        return bytes(_made(value, world.real))
+        return bytes(_resolve_value(value, world.real_value))
     message: Any = RPCS[name].ask(world.person)[0]
     if kind == "head":
-        cook(message, {message.WhichOneof("data"): value}, world.real)
+        apply_recipe(message, {message.WhichOneof("data"): value}, world.real_value)
     elif kind == "data":
-        message.chunk_data = _made(value, world.real)  # data sent in place of the stream's header
+        message.chunk_data = _resolve_value(value, world.real_value)  # data sent in place of the stream's header
     elif name == UPLOAD:
         message = next(upload_messages(world.person.token, f"fuzz{value}", b"", size=value))
-    told: Message = message
-    return told
+    result: Message = message
+    return result
 
 
 # Connections
 
 
-def test_bytes_that_are_no_http2_end_only_their_own_connection(world: World, fuzz: Fuzz) -> None:
+def test_invalid_http2_affects_only_its_own_connection(world: FuzzCluster, fuzz: Fuzz) -> None:
     preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
     frames = st.builds(
         lambda length, kind, flags, stream, data: (
@@ -728,7 +750,7 @@ def test_bytes_that_are_no_http2_end_only_their_own_connection(world: World, fuz
         st.sampled_from([0, 1, 2, 3, 0x7FFFFFFF]),
         st.binary(max_size=100),
     )
-    talk = st.tuples(
+    payloads = st.tuples(
         st.sampled_from([b"", preface, preface[:10], b"GET / HTTP/1.1\r\n\r\n"]), st.lists(frames, max_size=5)
     )
 
@@ -737,23 +759,23 @@ def test_bytes_that_are_no_http2_end_only_their_own_connection(world: World, fuz
             with closing(socket.create_connection(("127.0.0.1", port), timeout=5)) as connection:
                 connection.sendall(drawn[0] + b"".join(drawn[1]))
 
-    fuzz(talk, check)
+    fuzz(payloads, check)
 
 
 # Small messages that use a lot of memory
 
 
 @pytest.mark.parametrize("where", ["gateway", "node"])
-def test_two_million_empty_parts_of_one_message_take_little_memory(world: World, where: str) -> None:
+def test_message_with_two_million_empty_parts_uses_bounded_memory(world: FuzzCluster, where: str) -> None:
     """StoreChunks takes a list of messages, and 4 MiB of empty messages expand to 140 MiB of Python objects."""
     channel = world.node if where == "node" else world.gateway
-    world.throw(channel, "NodeService/StoreChunks", [b"\x0a\x00" * (2 * MIB)], (rpc.SECRET_KEY, world.secret))
+    world.send(channel, "NodeService/StoreChunks", [b"\x0a\x00" * (2 * MIB)], (rpc.SECRET_KEY, world.secret))
 
 
 # Tests for the helpers above
 
 
-def test_no_field_of_the_contract_is_without_a_strategy() -> None:
+def test_every_request_field_has_a_strategy() -> None:
     for method in METHODS.values():
         recipes(method.input_type)
 
@@ -761,15 +783,15 @@ def test_no_field_of_the_contract_is_without_a_strategy() -> None:
 @pytest.mark.parametrize(
     "outcome",
     [
-        Outcome("INTERNAL", "internal", "Something went wrong.", ()),
-        Outcome("UNKNOWN", "", "Unexpected", ()),
-        Outcome("UNIMPLEMENTED", "not_offered", "No.", ()),
-        Outcome("UNAVAILABLE", "", "Socket closed", ()),
-        Outcome("DEADLINE_EXCEEDED", "", "Deadline Exceeded", ()),
-        Outcome("NOT_FOUND", "invented", "No.", ()),
-        Outcome("NOT_FOUND", "invalid_field", "No.", ()),
+        RpcOutcome("INTERNAL", "internal", "Something went wrong.", ()),
+        RpcOutcome("UNKNOWN", "", "Unexpected", ()),
+        RpcOutcome("UNIMPLEMENTED", "not_offered", "No.", ()),
+        RpcOutcome("UNAVAILABLE", "", "Socket closed", ()),
+        RpcOutcome("DEADLINE_EXCEEDED", "", "Deadline Exceeded", ()),
+        RpcOutcome("NOT_FOUND", "invented", "No.", ()),
+        RpcOutcome("NOT_FOUND", "invalid_field", "No.", ()),
     ],
 )
-def test_answers_that_are_not_documented_are_seen(outcome: Outcome) -> None:
+def test_undocumented_responses_are_detected(outcome: RpcOutcome) -> None:
     with pytest.raises(AssertionError):
         check_documented("FileService/ListFiles", outcome, offers=True)

@@ -14,24 +14,24 @@ from cloudgrpc.client.session import client_words
 from cloudgrpc.errors import Exit, LocalFile, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.commands.account import _check_target
-from cloudgrpc.shell.commands.sessions import _named
-from support.clients.grpc_user import CALL_S, refused
-from support.clients.shell_user import Person, Terminal, other_than
-from support.cluster import Cluster
+from cloudgrpc.shell.commands.sessions import _find_session
+from support.clients.grpc_user import CALL_S, rejected
+from support.clients.shell_user import ShellTerminal, ShellUser, wrong_code
+from support.cluster import LocalCluster
 from support.program import HOST, free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 pytestmark = pytest.mark.slow
 
-CODE = "Code: "
+CODE_PROMPT = "Code: "
 
 
-def running(cluster: Cluster) -> Iterator[Cluster]:
+def run_cluster(cluster: LocalCluster) -> Iterator[LocalCluster]:
     try:
         yield cluster.start()
     finally:
@@ -39,45 +39,45 @@ def running(cluster: Cluster) -> Iterator[Cluster]:
 
 
 @pytest.fixture(scope="module")
-def hasty(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def fast_resend_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """Start a gateway that sends a new code on every request."""
     folder = tmp_path_factory.mktemp("hasty")
-    yield from running(Cluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **CALM))
+    yield from run_cluster(LocalCluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **IDLE))
 
 
 @pytest.fixture(scope="module")
-def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def throttled_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """Start a gateway that limits how often codes are sent and allows three attempts per hour."""
     folder = tmp_path_factory.mktemp("patient")
-    yield from running(
-        Cluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=30, limits_tries_per_hour=3, **CALM)
+    yield from run_cluster(
+        LocalCluster(folder, nodes=1, drive_new_account_mb=1, limits_resend_s=30, limits_tries_per_hour=3, **IDLE)
     )
 
 
 @pytest.fixture
-def person(hasty: Cluster, tmp_path: Path) -> Person:
-    return Person(hasty, tmp_path)
+def person(fast_resend_cluster: LocalCluster, tmp_path: Path) -> ShellUser:
+    return ShellUser(fast_resend_cluster, tmp_path)
 
 
 @pytest.fixture
-def waiting(patient: Cluster, tmp_path: Path) -> Person:
-    return Person(patient, tmp_path)
+def throttled(throttled_cluster: LocalCluster, tmp_path: Path) -> ShellUser:
+    return ShellUser(throttled_cluster, tmp_path)
 
 
 @pytest.fixture
-def alice(person: Person) -> User:
+def alice(person: ShellUser) -> GrpcUser:
     """Create a user and sign them in to this shell."""
     user = person.cluster.enroll(f"alice-{person.folder.name}@example.org", "Alice Ndi")
-    person.is_signed_in_as(user)
+    person.use_session(user)
     return user
 
 
-def answer(terminal: Terminal, typed: str) -> None:
-    terminal.expect_exact(CODE)
+def enter_code(terminal: ShellTerminal, typed: str) -> None:
+    terminal.expect_exact(CODE_PROMPT)
     terminal.sendline(typed)
 
 
-def end_behind_its_back(user: User) -> None:
+def sign_out_remotely(user: GrpcUser) -> None:
     user.cluster.auth.EndSession(
         pb.EndSessionRequest(session_token=user.cluster.login(user.email).token, others=True), timeout=CALL_S
     )
@@ -86,101 +86,101 @@ def end_behind_its_back(user: User) -> None:
 # Signing up and in
 
 
-def test_enter_and_resend_send_another_code_and_a_spent_one_is_replaced_at_once(person: Person) -> None:
+def test_enter_or_resend_sends_new_code_and_spent_code_is_replaced(person: ShellUser) -> None:
     email = "many-codes@example.org"
     terminal = person.terminal("enroll", email, "Many Codes")
-    answer(terminal, "")
+    enter_code(terminal, "")
     terminal.expect_exact("6-digit code was printed in its terminal or log")
-    answer(terminal, "resend")
+    enter_code(terminal, "resend")
     terminal.expect_exact("6-digit code was printed in its terminal or log")
     for attempt in range(5):
-        answer(terminal, other_than(person.codes(email)[-1]))
+        enter_code(terminal, wrong_code(person.codes(email)[-1]))
         terminal.expect_exact(f"Attempts left: {4 - attempt}.")
-    answer(terminal, person.codes(email)[-1])
+    enter_code(terminal, person.codes(email)[-1])
     terminal.expect_exact("no valid code")
     terminal.expect_exact("6-digit code was printed in its terminal or log")
     assert len(person.codes(email)) == 4
-    answer(terminal, person.codes(email)[-1])
+    enter_code(terminal, person.codes(email)[-1])
     terminal.expect_exact("Welcome, Many Codes")
-    assert terminal.left() == Exit.OK
+    assert terminal.wait_for_exit() == Exit.OK
 
 
-def test_too_early_for_another_code_the_seconds_are_told_and_the_one_that_was_sent_works(waiting: Person) -> None:
-    terminal = waiting.terminal("enroll", "hasty@example.org", "Hasty")
-    answer(terminal, "")
+def test_early_resend_shows_wait_and_existing_code_still_works(throttled: ShellUser) -> None:
+    terminal = throttled.terminal("enroll", "hasty@example.org", "Hasty")
+    enter_code(terminal, "")
     terminal.expect(r"another code in \d+ s. In the meantime, you can still use your most recent code")
-    answer(terminal, waiting.codes("hasty@example.org")[-1])
+    enter_code(terminal, throttled.codes("hasty@example.org")[-1])
     terminal.expect_exact("Welcome, Hasty")
-    assert terminal.left() == Exit.OK
+    assert terminal.wait_for_exit() == Exit.OK
 
 
-def test_a_code_that_was_asked_for_elsewhere_is_enough_to_enter(waiting: Person) -> None:
-    code = waiting.cluster.send_code("elsewhere@example.org")
-    told = waiting.shell("enroll", "elsewhere@example.org", "Somebody", said=f"{code}\n")
-    assert re.search(r"another code in \d+ s. If you already have an unused code, you can still use it", told)
-    assert "Welcome, Somebody" in told
-    assert "a moment ago" in told
-    assert "Too many" not in told
-    assert waiting.cluster.login("elsewhere@example.org")  # once a code is used, there's no wait for the next
+def test_enroll_accepts_code_requested_elsewhere(throttled: ShellUser) -> None:
+    code = throttled.cluster.send_code("elsewhere@example.org")
+    output = throttled.shell("enroll", "elsewhere@example.org", "Somebody", said=f"{code}\n")
+    assert re.search(r"another code in \d+ s. If you already have an unused code, you can still use it", output)
+    assert "Welcome, Somebody" in output
+    assert "a moment ago" in output
+    assert "Too many" not in output
+    assert throttled.cluster.login("elsewhere@example.org")  # once a code is used, there's no wait for the next
 
 
-def test_a_shell_that_has_signed_in_before_gets_its_own_code_and_takes_one_from_elsewhere(waiting: Person) -> None:
-    email, cluster = "regular@example.org", waiting.cluster
-    waiting.shell("enroll", email, "Regular", said=f"{cluster.send_code(email)}\n")
-    waiting.shell("logout")
+def test_known_shell_gets_own_code_and_accepts_code_requested_elsewhere(throttled: ShellUser) -> None:
+    email, cluster = "regular@example.org", throttled.cluster
+    throttled.shell("enroll", email, "Regular", said=f"{cluster.send_code(email)}\n")
+    throttled.shell("logout")
     elsewhere = cluster.send_code(email)  # an unknown device would now have to wait 30 s for a code
-    told = waiting.shell("login", email, said=f"{elsewhere}\n")
-    assert f"You're signed in as {email}" in told
-    assert "a moment ago" not in told
-    assert len(waiting.codes(email)) == 3
+    output = throttled.shell("login", email, said=f"{elsewhere}\n")
+    assert f"You're signed in as {email}" in output
+    assert "a moment ago" not in output
+    assert len(throttled.codes(email)) == 3
 
 
-def test_the_address_changes_after_a_code_to_both_and_the_shell_remembers_it(person: Person, alice: User) -> None:
-    person.here("account", "email", alice.email.upper(), exit_code=Exit.BAD_INPUT)
+def test_email_change_verifies_both_addresses_and_shell_remembers_new_one(person: ShellUser, alice: GrpcUser) -> None:
+    person.run_in_process("account", "email", alice.email.upper(), exit_code=Exit.BAD_INPUT)
     terminal = person.terminal("account", "email", "Moved@example.org")
     for email in (alice.email, "moved@example.org"):
-        terminal.expect_exact(CODE)
+        terminal.expect_exact(CODE_PROMPT)
         terminal.sendline(person.codes(email)[-1])
     terminal.expect_exact("address is now moved@example.org.")
-    assert terminal.left() == Exit.OK
-    assert "Signed out of moved@example.org" in person.here("logout")
+    assert terminal.wait_for_exit() == Exit.OK
+    assert "Signed out of moved@example.org" in person.run_in_process("logout")
 
 
-def test_too_many_tries_keep_a_person_in_the_flow_and_end_a_script(waiting: Person) -> None:
+def test_too_many_attempts_exit_script_but_prompt_again_in_terminal(throttled: ShellUser) -> None:
     email = "guesses@example.org"
-    wrong = other_than(waiting.cluster.send_code(email))
-    told = waiting.shell("login", email, said=f"{wrong}\n" * 9, exit_code=Exit.LIMIT)
-    assert told.count("Attempts left:") == 3
-    terminal = waiting.terminal("login", email)
-    answer(terminal, wrong)
+    wrong = wrong_code(throttled.cluster.send_code(email))
+    output = throttled.shell("login", email, said=f"{wrong}\n" * 9, exit_code=Exit.LIMIT)
+    assert output.count("Attempts left:") == 3
+    terminal = throttled.terminal("login", email)
+    enter_code(terminal, wrong)
     terminal.expect("Try again in [0-9]+ s")
-    answer(terminal, "quit")
-    assert terminal.left() == Exit.NOT_SIGNED_IN
+    enter_code(terminal, "quit")
+    assert terminal.wait_for_exit() == Exit.NOT_SIGNED_IN
 
 
 @pytest.mark.parametrize("typed", [" QUIT\n", ""])
-def test_there_is_a_friendly_way_out(person: Person, typed: str) -> None:
-    told = person.shell("login", "leaves@example.org", said=typed, exit_code=Exit.NOT_SIGNED_IN)
-    assert "Sign-in was cancelled" in told
+def test_quit_or_end_of_input_cancels_sign_in(person: ShellUser, typed: str) -> None:
+    output = person.shell("login", "leaves@example.org", said=typed, exit_code=Exit.NOT_SIGNED_IN)
+    assert "Sign-in was cancelled" in output
 
 
-def test_a_code_that_cannot_be_mailed_ends_the_sign_in(make_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
+def test_sign_in_fails_if_code_cannot_be_emailed(make_cluster: Callable[..., LocalCluster], tmp_path: Path) -> None:
     mail = {"mail_host": HOST, "mail_port": free_port(), "mail_user": "sender@example.org", "mail_password": "secret"}
-    person = Person(make_cluster(nodes=0, **mail), tmp_path)
-    told = person.shell("login", "alice@example.org", said="123456\n", exit_code=Exit.UNAVAILABLE)
-    assert "Couldn't email the code" in told
-    assert len(told.splitlines()) == 2
+    person = ShellUser(make_cluster(nodes=0, **mail), tmp_path)
+    output = person.shell("login", "alice@example.org", said="123456\n", exit_code=Exit.UNAVAILABLE)
+    assert "Couldn't email the code" in output
+    assert len(output.splitlines()) == 2
 
 
 # Sessions
 
 
-def test_a_person_sees_where_they_are_signed_in_and_ends_it(person: Person) -> None:
-    told = person.sign_in("enroll", "many@example.org", "Many Places")
-    assert "signed in as many@example.org" in told
+def test_sessions_command_lists_and_ends_sessions(person: ShellUser) -> None:
+    output = person.sign_in("enroll", "many@example.org", "Many Places")
+    assert "signed in as many@example.org" in output
     phone, tablet, desk = (person.cluster.login("many@example.org") for _ in range(3))
-    told = person.script("sessions", "sessions --json")
-    table, _, listed = told.partition("[\n")
+    output = person.script("sessions", "sessions --json")
+    table, _, listed = output.partition("[\n")
     sessions = json.loads(f"[{listed}")
     assert len(sessions) == 4
     (own,) = (session for session in sessions if session["is_current"])
@@ -190,51 +190,53 @@ def test_a_person_sees_where_they_are_signed_in_and_ends_it(person: Person) -> N
     assert HOST in line
     assert own["client"] in line
     newest = sessions[0]["session_id"]
-    told = person.shell("sessions", "end", newest[:8])
-    assert f"Signed out of session {newest[:8]}." in told
+    output = person.shell("sessions", "end", newest[:8])
+    assert f"Signed out of session {newest[:8]}." in output
     person.shell("sessions", "end", newest, exit_code=Exit.NOT_FOUND)
     assert "Signed out of 2 other sessions." in person.shell("sessions", "end", "--others")
     for user in (phone, tablet, desk):
-        with refused("UNAUTHENTICATED", "session_ended"):
+        with rejected("UNAUTHENTICATED", "session_ended"):
             user.ls()
-    told = person.shell("sessions", "end", own["session_id"])
-    assert "you're now signed out" in told
+    output = person.shell("sessions", "end", own["session_id"])
+    assert "you're now signed out" in output
     assert person.store.known(person.cluster.address) is None
 
 
 @pytest.mark.parametrize("words", [["end"], ["end", "abc", "--others"]])
-def test_wrong_words_about_sessions_end_none(person: Person, alice: User, words: list[str]) -> None:
+def test_sessions_command_with_invalid_arguments_ends_no_session(
+    person: ShellUser, alice: GrpcUser, words: list[str]
+) -> None:
     person.shell("sessions", *words, exit_code=Exit.USAGE)
     assert alice.names() == []
 
 
-def test_a_session_is_named_by_any_beginning_that_is_its_own() -> None:
+def test_session_is_selected_by_unique_id_prefix() -> None:
     sessions = [pb.SessionInfo(session_id=session_id) for session_id in ("abcd", "abef")]
-    assert _named("abe", sessions).session_id == "abef"
-    for several in ("a", "ab"):
+    assert _find_session("abe", sessions).session_id == "abef"
+    for ambiguous in ("a", "ab"):
         with pytest.raises(UsageWrong, match="2 session IDs"):
-            _named(several, sessions)
-    for nobodys in ("x", "abefg", ""):
+            _find_session(ambiguous, sessions)
+    for unknown in ("x", "abefg", ""):
         with pytest.raises(Missing):
-            _named(nobodys, sessions)
+            _find_session(unknown, sessions)
 
 
 @pytest.mark.parametrize(("host", "words"), [("desk", "desk"), ("büro\n\x1b[2J.local", "bro[2J.local"), ("研究室", "")])
-def test_the_client_names_itself_in_printable_ascii(host: str, words: str) -> None:
+def test_client_name_is_printable_ascii(host: str, words: str) -> None:
     assert client_words(host) == f"shell {__version__} on {words}".strip()
 
 
 # Expired sessions
 
 
-def test_a_session_that_ended_leads_back_to_sign_in_and_the_command_goes_on(person: Person, alice: User) -> None:
-    end_behind_its_back(alice)
+def test_ended_session_prompts_for_sign_in_and_then_runs_command(person: ShellUser, alice: GrpcUser) -> None:
+    sign_out_remotely(alice)
     seen = len(person.codes(alice.email))
     terminal = person.terminal()
     terminal.expect(f"{alice.email}.*/.*>")
     terminal.sendline("mkdir /made")
     terminal.expect_exact("You've been signed out. Sign in again to continue.")
-    terminal.expect_exact(CODE)
+    terminal.expect_exact(CODE_PROMPT)
     assert len(person.codes(alice.email)) == seen + 1
     terminal.sendline(person.codes(alice.email)[-1])
     terminal.expect_exact("Created /made/")
@@ -242,21 +244,21 @@ def test_a_session_that_ended_leads_back_to_sign_in_and_the_command_goes_on(pers
     terminal.sendline("ls")
     terminal.expect(r"0 files .*made/")
     terminal.expect(f"{alice.email}.*/.*>")
-    assert terminal.leave() == Exit.OK
+    assert terminal.send_eof_and_wait() == Exit.OK
 
 
-def test_who_leaves_that_sign_in_gets_the_exit_code_of_one_not_signed_in(person: Person, alice: User) -> None:
-    end_behind_its_back(alice)
+def test_cancelling_sign_in_after_ended_session_exits_not_signed_in(person: ShellUser, alice: GrpcUser) -> None:
+    sign_out_remotely(alice)
     terminal = person.terminal("whoami")
-    answer(terminal, "exit")
-    assert terminal.left() == Exit.NOT_SIGNED_IN
+    enter_code(terminal, "exit")
+    assert terminal.wait_for_exit() == Exit.NOT_SIGNED_IN
 
 
-def test_without_a_terminal_an_ended_session_fails_and_the_address_stays_known(person: Person, alice: User) -> None:
-    end_behind_its_back(alice)
+def test_ended_session_without_terminal_fails_but_remembers_email(person: ShellUser, alice: GrpcUser) -> None:
+    sign_out_remotely(alice)
     seen = len(person.codes(alice.email))
-    told = person.shell(said="mkdir /made\nwhoami\n", exit_code=Exit.NOT_SIGNED_IN)
-    assert len(told.splitlines()) == 2
+    output = person.shell(said="mkdir /made\nwhoami\n", exit_code=Exit.NOT_SIGNED_IN)
+    assert len(output.splitlines()) == 2
     assert len(person.codes(alice.email)) == seen, "no code was sent"
     assert f"signed in as {alice.email}" in person.sign_in("login")
 
@@ -264,74 +266,74 @@ def test_without_a_terminal_an_ended_session_fails_and_the_address_stays_known(p
 # Account settings
 
 
-def test_a_name_is_changed_and_shown(person: Person, alice: User) -> None:
-    told = person.script('account name "Alice Ndi Che"', "account", "whoami")
-    assert "Your name is now Alice Ndi Che." in told
-    assert told.count(f"Alice Ndi Che <{alice.email}>") == 2
-    assert "closed" not in told
+def test_account_name_is_changed_and_shown(person: ShellUser, alice: GrpcUser) -> None:
+    output = person.script('account name "Alice Ndi Che"', "account", "whoami")
+    assert "Your name is now Alice Ndi Che." in output
+    assert output.count(f"Alice Ndi Che <{alice.email}>") == 2
+    assert "closed" not in output
     person.shell("account", "name", "x" * 201, exit_code=Exit.BAD_INPUT)
 
 
-def test_who_is_signed_in_is_told_as_json(person: Person, alice: User) -> None:
-    told = [json.loads(person.here(command, "--json")) for command in ("whoami", "account")]
-    assert told[0] == told[1]
-    me = told[0]
+def test_whoami_and_account_print_same_json(person: ShellUser, alice: GrpcUser) -> None:
+    output = [json.loads(person.run_in_process(command, "--json")) for command in ("whoami", "account")]
+    assert output[0] == output[1]
+    me = output[0]
     assert (me["email"], me["user_id"], me["closes_at"]) == (alice.email, alice.user_id, None)
     assert me["created_at"] < me["session_expires_at"]
     assert me["gateway"] == person.cluster.address
     assert me["full_name"]
 
 
-def test_an_export_is_whole_private_and_replaces_nothing_unasked(person: Person, alice: User) -> None:
+def test_export_is_complete_private_and_overwrites_only_with_force(person: ShellUser, alice: GrpcUser) -> None:
     alice.mkdir("photos")
     printed = person.start("account", "export").communicate(timeout=60)[0]
     assert "photos" in str(json.loads(printed))
     person.shell("account", "export", "me.json")
-    kept = person.folder / "me.json"
-    assert json.loads(kept.read_bytes()).keys() == json.loads(printed).keys()
-    assert kept.stat().st_mode & 0o777 == 0o600
-    kept.write_text("mine")
-    told = person.shell("account", "export", "me.json", exit_code=Exit.EXISTS)
-    assert "--force" in told
-    assert kept.read_text() == "mine"
+    export_file = person.folder / "me.json"
+    assert json.loads(export_file.read_bytes()).keys() == json.loads(printed).keys()
+    assert export_file.stat().st_mode & 0o777 == 0o600
+    export_file.write_text("mine")
+    output = person.shell("account", "export", "me.json", exit_code=Exit.EXISTS)
+    assert "--force" in output
+    assert export_file.read_text() == "mine"
     person.shell("account", "export", "me.json", "--force")
-    assert "photos" in str(json.loads(kept.read_bytes()))
+    assert "photos" in str(json.loads(export_file.read_bytes()))
     person.shell("account", "export", "no/where.json", exit_code=Exit.NOT_NOW)
     assert {path.name for path in person.folder.iterdir()} == {"home", "me.json"}
 
 
-def test_what_is_no_file_is_not_replaced_even_by_force(tmp_path: Path) -> None:
-    for place in (tmp_path, Path("/dev/null")):
+def test_export_never_overwrites_non_regular_file(tmp_path: Path) -> None:
+    for path in (tmp_path, Path("/dev/null")):
         with pytest.raises(LocalFile, match="isn't a regular file"):
-            _check_target(place, may_replace=True)
+            _check_target(path, may_replace=True)
 
 
-def test_an_export_that_is_refused_leaves_nothing_behind(person: Person, alice: User) -> None:
-    end_behind_its_back(alice)
+def test_rejected_export_leaves_no_file(person: ShellUser, alice: GrpcUser) -> None:
+    sign_out_remotely(alice)
     person.shell("account", "export", "me.json", exit_code=Exit.NOT_SIGNED_IN)
     assert {path.name for path in person.folder.iterdir()} == {"home"}
 
 
-def test_an_account_is_closed_by_a_code_and_taken_back(person: Person, alice: User) -> None:
+def test_account_is_closed_with_code_and_can_be_reopened(person: ShellUser, alice: GrpcUser) -> None:
     phone = person.cluster.login(alice.email)
     terminal = person.terminal("account", "close")
     terminal.expect_exact(f"close the account for {alice.email}")
     terminal.expect_exact("account reopen")
-    terminal.expect_exact(CODE)
+    terminal.expect_exact(CODE_PROMPT)
     terminal.sendline(person.codes(alice.email)[-1])
     terminal.expect(r"Your account is closed. Your files will be deleted on (\d{4}-\d\d-\d\d)")
     assert isinstance(terminal.match, re.Match)
     day = terminal.match[1]
-    assert terminal.left() == Exit.OK
-    with refused("UNAUTHENTICATED", "session_ended"):
+    assert terminal.wait_for_exit() == Exit.OK
+    with rejected("UNAUTHENTICATED", "session_ended"):
         phone.ls()
-    told = person.script("whoami", "account", "sessions")
-    assert told.count(f"closed: your files will be deleted on {day}") == 2
+    output = person.script("whoami", "account", "sessions")
+    assert output.count(f"closed: your files will be deleted on {day}") == 2
     assert "account reopen" in person.shell("ls", exit_code=Exit.NOT_NOW)
     assert day in person.shell("account", "close", exit_code=Exit.NOT_NOW)
     assert "has been reopened" in person.script("account reopen", "ls")
 
 
-def test_an_account_whose_owner_leaves_at_the_code_stays_open(person: Person, alice: User) -> None:
+def test_account_stays_open_if_close_is_cancelled_at_code_prompt(person: ShellUser, alice: GrpcUser) -> None:
     person.shell("account", "close", said="exit\n", exit_code=Exit.NOT_SIGNED_IN)
     assert alice.names() == []

@@ -18,7 +18,7 @@ def remove(database, person):
     database.run(account_admin.remove, person.email, person.email, "boss", visitor())
 
 
-def test_a_removal_erases_the_keys_trash_and_personal_data_of_that_account_alone(database, alice, bob):
+def test_removal_erases_keys_trash_and_personal_data_of_only_that_account(database, alice, bob):
     for person in (alice, bob):
         database.run(changes.trash, person, database.put(person, "trashed", 10))
         add_credentials(database, person)
@@ -34,11 +34,11 @@ def test_a_removal_erases_the_keys_trash_and_personal_data_of_that_account_alone
     ):
         assert database.rows(f"SELECT account_id FROM {rows}") == [(bob.account_id,)], rows
     database.sweep()
-    database.run(closed_accounts.forget, 10)
+    database.run(closed_accounts.delete_emptied, 10)
     assert database.rows("SELECT account_id FROM account") == [(bob.account_id,)]
 
 
-def test_a_removal_ends_only_the_uploads_by_that_account_or_into_its_drive(database, alice, bob):
+def test_removal_aborts_only_uploads_by_that_account_or_into_its_drive(database, alice, bob):
     for owner, member in ((alice, bob), (bob, alice)):
         folder_id = database.mkdir(owner, "shared")
         database.run(sharing.share, owner, folder_id, member.email, sharing.Terms("write", None))

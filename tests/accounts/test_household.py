@@ -12,72 +12,72 @@ import pytest
 from cloudgrpc.actions.accounts.household import MAX_MEMBERS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.processes.rounds import CLOCK_CHECK
+from support.processes.maintenance_runs import CLOCK_CHECK
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 # The phone's IP address, as reported by the proxy. It's reserved for documentation, so it can't belong to this machine.
-PHONE = "198.51.100.7"
-TIME_OFF = timedelta(weeks=5)
+PHONE_IP = "198.51.100.7"
+DOWNTIME = timedelta(weeks=5)
 
 
 @pytest.fixture
 def mother(make_cluster):
     web = {"web_port": free_port(), "web_public_url": "http://drive.home.arpa", "gateway_behind_proxy": "true"}
-    drive = make_cluster(nodes=1, movable=True, site_sells="false", **web, **CALM)
-    user = drive.enroll("mother@example.org")
-    admin(drive, "site", "set", "--join", "invitation", "--yes")
+    cluster = make_cluster(nodes=1, movable=True, site_sells="false", **web, **IDLE)
+    user = cluster.enroll("mother@example.org")
+    admin(cluster, "site", "set", "--join", "invitation", "--yes")
     return user
 
 
-def names_seen_by(user):
-    listed = user.cluster.auth.ListHousehold(pb.ListHouseholdRequest(session_token=user.token))
-    return [member.full_name for member in listed.members]
+def list_household(user):
+    response = user.cluster.auth.ListHousehold(pb.ListHouseholdRequest(session_token=user.token))
+    return [member.full_name for member in response.members]
 
 
-def confirms_time(user, ahead, host):
+def can_confirm_time(user, ahead, host):
     request = pb.ReportTimeRequest(session_token=user.token, time=(datetime.now(UTC) + ahead).isoformat())
     user.cluster.auth.ReportTime(request, metadata=[("x-forwarded-for", host)])
     user.cluster.run_round(CLOCK_CHECK)
     return admin_json(user.cluster, "clock")["confirmed"]
 
 
-def test_only_a_small_private_drive_at_home_lists_its_people(mother):
-    drive = mother.cluster
-    admin(drive, "user", "add", "lea@no-mail.invalid", "Léa", "--quota", "0MB", "--yes")
-    admin(drive, "user", "add", "lodger@no-mail.invalid", "Lodger", "--quota", "0MB", "--yes")
-    admin(drive, "user", "disable", "lodger", "--reason", "Moved out", "--yes")
-    assert names_seen_by(mother) == ["Léa"]
+def test_household_is_listed_only_on_small_private_home_server(mother):
+    cluster = mother.cluster
+    admin(cluster, "user", "add", "lea@no-mail.invalid", "Léa", "--quota", "0MB", "--yes")
+    admin(cluster, "user", "add", "lodger@no-mail.invalid", "Lodger", "--quota", "0MB", "--yes")
+    admin(cluster, "user", "disable", "lodger", "--reason", "Moved out", "--yes")
+    assert list_household(mother) == ["Léa"]
 
     for option, public, private in [("--join", "open", "closed"), ("--sells", "yes", "no")]:
-        admin(drive, "site", "set", option, public, "--yes")
-        assert names_seen_by(mother) == []
-        admin(drive, "site", "set", option, private, "--yes")
+        admin(cluster, "site", "set", option, public, "--yes")
+        assert list_household(mother) == []
+        admin(cluster, "site", "set", option, private, "--yes")
 
     for number in range(MAX_MEMBERS - 1):
-        assert names_seen_by(mother)
-        admin(drive, "user", "add", f"pupil{number}@no-mail.invalid", "Pupil", "--quota", "0MB", "--yes")
-    assert names_seen_by(mother) == []
+        assert list_household(mother)
+        admin(cluster, "user", "add", f"pupil{number}@no-mail.invalid", "Pupil", "--quota", "0MB", "--yes")
+    assert list_household(mother) == []
 
 
-def test_a_drive_with_a_public_address_lists_nobody(mother):
-    drive = mother.cluster
-    admin(drive, "user", "add", "lea@no-mail.invalid", "Léa", "--quota", "0MB", "--yes")
-    drive.kill_gateway()
-    drive.start_gateway(web_public_url="https://drive.example.org")
-    assert names_seen_by(mother) == []
+def test_household_is_not_listed_on_server_with_public_url(mother):
+    cluster = mother.cluster
+    admin(cluster, "user", "add", "lea@no-mail.invalid", "Léa", "--quota", "0MB", "--yes")
+    cluster.kill_gateway()
+    cluster.start_gateway(web_public_url="https://drive.example.org")
+    assert list_household(mother) == []
 
 
-def test_a_phone_confirms_the_time_after_weeks_off_without_a_time_server(mother):
-    drive = mother.cluster
-    drive.kill_gateway()
-    drive.set_wrong_clock(TIME_OFF)
-    drive.start_gateway()
-    mother = drive.login(mother.email)
-    assert not confirms_time(mother, timedelta(), PHONE)
-    assert not confirms_time(mother, TIME_OFF, "127.0.0.1")
+def test_phone_confirms_clock_after_weeks_of_downtime_without_time_server(mother):
+    cluster = mother.cluster
+    cluster.kill_gateway()
+    cluster.set_wrong_clock(DOWNTIME)
+    cluster.start_gateway()
+    mother = cluster.login(mother.email)
+    assert not can_confirm_time(mother, timedelta(), PHONE_IP)
+    assert not can_confirm_time(mother, DOWNTIME, "127.0.0.1")
 
-    admin(drive, "site", "set", "--sells", "yes", "--yes")
-    assert not confirms_time(mother, TIME_OFF, PHONE)
-    admin(drive, "site", "set", "--sells", "no", "--yes")
-    assert confirms_time(mother, TIME_OFF, PHONE)
+    admin(cluster, "site", "set", "--sells", "yes", "--yes")
+    assert not can_confirm_time(mother, DOWNTIME, PHONE_IP)
+    admin(cluster, "site", "set", "--sells", "no", "--yes")
+    assert can_confirm_time(mother, DOWNTIME, PHONE_IP)

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from accounts.test_pairing import DAY_S, first_device, owner_of, prove
+from accounts.test_pairing import DAY_S, log_in_by_link, session_email, verify_code
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.clients.grpc_user import CALL_S, refused
-from support.settings import CALM
+from support.clients.grpc_user import CALL_S, rejected
+from support.settings import IDLE
 
 DIGEST_KEY = "a digest key that this test knows, like the server"
 
 
 @pytest.fixture(scope="module")
 def drive(make_shared_cluster):
-    return make_shared_cluster(nodes=1, drive_new_account_mb=1, gateway_digest_key=DIGEST_KEY, **CALM)
+    return make_shared_cluster(nodes=1, drive_new_account_mb=1, gateway_digest_key=DIGEST_KEY, **IDLE)
 
 
 def begin_import(drive, email):
@@ -27,7 +27,7 @@ def begin_import(drive, email):
 
 def test_import_session_creates_no_lasting_access(drive):
     email = "lea@no-mail.invalid"
-    first_device(drive, email)
+    log_in_by_link(drive, email)
     token = begin_import(drive, email)
     folder_id = drive.files.CreateFolder(pb.CreateFolderRequest(session_token=token, folder_name="Old")).folder_id
     for call, request in (
@@ -39,14 +39,14 @@ def test_import_session_creates_no_lasting_access(drive):
         (drive.sharing.CreateLink, pb.CreateLinkRequest(session_token=token, file_id=folder_id)),
         (drive.files.ShareFile, pb.ShareFileRequest(session_token=token, file_id=folder_id)),
     ):
-        with refused("PERMISSION_DENIED", "import_session_limited"):
+        with rejected("PERMISSION_DENIED", "import_session_limited"):
             call(request, timeout=CALL_S)
 
 
 def test_import_session_expires_one_day_after_last_use(drive):
     email = "noah@no-mail.invalid"
-    first_device(drive, email)
-    owner_of(drive, begin_import(drive, email))
+    log_in_by_link(drive, email)
+    session_email(drive, begin_import(drive, email))
     query = f"""SELECT expires_at - last_used_at FROM session JOIN account USING (account_id)
         WHERE email = '{email}' AND client = 'cloudgrpc admin import' AND last_used_at > session.created_at"""
     drive.wait(lambda: drive.rows(query))
@@ -55,10 +55,10 @@ def test_import_session_expires_one_day_after_last_use(drive):
 
 def test_import_rejects_closed_account(drive):
     email = "emma@no-mail.invalid"
-    session = first_device(drive, email)
+    session = log_in_by_link(drive, email)
     link = drive.admin.MakeSignInLink(pb.MakeSignInLinkRequest(admin_key=admin_key(drive), email=email), timeout=CALL_S)
-    closing = pb.CloseAccountRequest(session_token=session, verification_token=prove(drive, link.code, email))
+    closing = pb.CloseAccountRequest(session_token=session, verification_token=verify_code(drive, link.code, email))
     drive.auth.CloseAccount(closing, timeout=CALL_S)
-    with refused("FAILED_PRECONDITION", "account_closed"):
+    with rejected("FAILED_PRECONDITION", "account_closed"):
         begin_import(drive, email)
     assert len(drive.auth.ListSessions(pb.ListSessionsRequest(session_token=session), timeout=CALL_S).sessions) == 1

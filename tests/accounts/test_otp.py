@@ -6,7 +6,7 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.accounts.otp import EMAIL_BYTES, MAX_ATTEMPTS, SentCode, Verdict, check_code, check_email
+from cloudgrpc.core.accounts.otp import MAX_ATTEMPTS, MAX_EMAIL_BYTES, CodeVerdict, SentCode, check_code, check_email
 from cloudgrpc.errors import InvalidField
 
 pytestmark = pytest.mark.quick
@@ -17,30 +17,30 @@ EXPIRES = 1_000_000
 
 
 @given(DIGESTS, TIMES, st.integers(0, 2 * MAX_ATTEMPTS), TIMES)
-def test_the_right_code_in_time_and_within_the_attempts_is_ok_and_nothing_else_is(
+def test_only_correct_unexpired_code_within_attempt_limit_is_accepted(
     digest: str, expires_at: int, attempts: int, now: int
 ) -> None:
     alive = now < expires_at and attempts < MAX_ATTEMPTS
     sent = SentCode(digest, expires_at, attempts)
-    assert check_code(sent, digest, now) is (Verdict.OK if alive else Verdict.SPENT)
-    assert check_code(sent, digest + "0", now) is (Verdict.WRONG if alive else Verdict.SPENT)
+    assert check_code(sent, digest, now) is (CodeVerdict.OK if alive else CodeVerdict.SPENT)
+    assert check_code(sent, digest + "0", now) is (CodeVerdict.WRONG if alive else CodeVerdict.SPENT)
 
 
 @pytest.mark.parametrize(
-    ("now", "verdict"), [(EXPIRES - 1, Verdict.OK), (EXPIRES, Verdict.SPENT), (EXPIRES + 1, Verdict.SPENT)]
+    ("now", "verdict"), [(EXPIRES - 1, CodeVerdict.OK), (EXPIRES, CodeVerdict.SPENT), (EXPIRES + 1, CodeVerdict.SPENT)]
 )
-def test_a_code_is_spent_from_the_very_moment_it_expires(now: int, verdict: Verdict) -> None:
+def test_code_is_spent_exactly_at_expiry_time(now: int, verdict: CodeVerdict) -> None:
     assert check_code(SentCode("d", EXPIRES, 0), "d", now) is verdict
 
 
 @given(DIGESTS, st.integers(MAX_ATTEMPTS, 1000), TIMES)
-def test_no_code_is_ever_ok_once_the_attempts_are_used_up(digest: str, attempts: int, now: int) -> None:
-    assert check_code(SentCode(digest, now + 1, attempts), digest, now) is Verdict.SPENT
+def test_code_is_spent_after_max_attempts(digest: str, attempts: int, now: int) -> None:
+    assert check_code(SentCode(digest, now + 1, attempts), digest, now) is CodeVerdict.SPENT
 
 
 @given(DIGESTS, TIMES)
-def test_a_code_that_was_never_sent_is_spent(typed: str, now: int) -> None:
-    assert check_code(None, typed, now) is Verdict.SPENT
+def test_code_that_was_never_sent_is_spent(typed: str, now: int) -> None:
+    assert check_code(None, typed, now) is CodeVerdict.SPENT
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_a_code_that_was_never_sent_is_spent(typed: str, now: int) -> None:
         ("x" * 64 + "@example.org", "x" * 64 + "@example.org"),
     ],
 )
-def test_an_address_is_stored_in_one_form(typed: str, stored: str) -> None:
+def test_email_address_is_normalised(typed: str, stored: str) -> None:
     assert check_email(typed) == stored
 
 
@@ -85,7 +85,7 @@ def test_an_address_is_stored_in_one_form(typed: str, stored: str) -> None:
         "x@" + "abc." * 63 + "org",
     ],
 )
-def test_what_is_no_address_is_refused_by_its_field(typed: str) -> None:
+def test_invalid_email_address_is_rejected_with_field_name(typed: str) -> None:
     with pytest.raises(InvalidField, match=r"^recipient: isn't a valid email address"):
         check_email(typed, "recipient")
 
@@ -94,7 +94,7 @@ def test_what_is_no_address_is_refused_by_its_field(typed: str) -> None:
 @given(st.text() | st.from_regex(r"\A\s*[^@]{1,70}@[A-Za-z0-9.-]{1,40}\s*\Z"))
 @example("İ@example.org")
 @pytest.mark.lengthy
-def test_an_accepted_address_is_printable_short_and_its_own_stored_form(typed: str) -> None:
+def test_accepted_email_address_is_printable_short_and_normalised(typed: str) -> None:
     try:
         stored = check_email(typed)
     except InvalidField:
@@ -102,6 +102,6 @@ def test_an_accepted_address_is_printable_short_and_its_own_stored_form(typed: s
     assert stored.count("@") == 1
     assert stored.isprintable()
     assert " " not in stored
-    assert len(stored.encode()) <= EMAIL_BYTES
+    assert len(stored.encode()) <= MAX_EMAIL_BYTES
     assert check_email(stored) == stored
     assert check_email(stored.upper()) == stored or stored.upper().lower() != stored

@@ -7,37 +7,37 @@ import random
 
 import pytest
 
-from cloudgrpc.core.accounts.operator_links import expand_user_name
-from cloudgrpc.core.accounts.sessions import LASTING_SESSION_WITHOUT_MAIL_US
-from cloudgrpc.integrations.webauthn import host_of
+from cloudgrpc.core.accounts.sessions import NO_EMAIL_SESSION_US
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name
+from cloudgrpc.integrations.webauthn import get_passkey_host
 from cloudgrpc.meta.accounts.passkeys import MAX_PASSKEYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.authenticator import FLAG, PAGE, Authenticator, add, challenge_in, listed, log_in
-from support.clients.file_transfers import someone
-from support.clients.grpc_user import CALL_S, refused
+from support.clients.authenticator import FLAG, PAGE, Authenticator, add_passkey, list_passkeys, log_in, parse_challenge
+from support.clients.file_transfers import new_user
+from support.clients.grpc_user import CALL_S, rejected
 from support.every_rpc import UNLIMITED, admin_key
-from support.settings import CALM
+from support.settings import IDLE
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])
 def drive(make_shared_cluster, request):
     database = request.getfixturevalue("postgres").fresh_database() if request.param == "postgres" else None
-    settings = {**CALM, **UNLIMITED, "web_public_url": PAGE}
+    settings = {**IDLE, **UNLIMITED, "web_public_url": PAGE}
     return make_shared_cluster(nodes=1, capacity_gb=500, movable=True, database=database, **settings)
 
 
 @pytest.fixture
-def her(drive):
-    return someone(drive)
+def account(drive):
+    return new_user(drive)
 
 
 @pytest.fixture
-def phone(her):
-    return Authenticator(her.email).add_to(her)
+def phone(account):
+    return Authenticator(account.email).add_to(account)
 
 
-def is_refused():
-    return refused("FAILED_PRECONDITION", "passkey_refused")
+def expect_rejected():
+    return rejected("FAILED_PRECONDITION", "passkey_refused")
 
 
 def call(user, name, **fields):
@@ -46,30 +46,34 @@ def call(user, name, **fields):
 
 
 def session_id(user):
-    return next(one.session_id for one in call(user, "ListSessions").sessions if one.is_current)
+    return next(item.session_id for item in call(user, "ListSessions").sessions if item.is_current)
 
 
-def test_a_passkey_opens_its_account_and_is_listed_told_and_exported(drive, her, phone):
-    phone.add_to(her)  # a retry, as if the first response had been lost
-    assert call(phone.log_in(drive), "WhoAmI").email == her.email
-    (passkey,) = listed(her).passkeys
+def test_passkey_signs_in_and_is_listed_notified_and_exported(drive, account, phone):
+    phone.add_to(account)  # a retry, as if the first response had been lost
+    assert call(phone.log_in(drive), "WhoAmI").email == account.email
+    (passkey,) = list_passkeys(account).passkeys
     assert (passkey.host, bool(passkey.last_used_at)) == ("drive.example.org", True)
-    told = drive.history.ListNotices(pb.ListNoticesRequest(session_token=her.token), timeout=CALL_S).notices
-    assert [one.subject for one in told] == ["A passkey (fingerprint or screen lock) was added to your account"]
-    export = json.loads(b"".join(piece.data for piece in call(her, "ExportAccount")))
-    assert [one["id"] for one in export["passkeys"]] == [passkey.passkey_id]
+    notifications = drive.history.ListNotices(
+        pb.ListNoticesRequest(session_token=account.token), timeout=CALL_S
+    ).notices
+    assert [item.subject for item in notifications] == [
+        "A passkey (fingerprint or screen lock) was added to your account"
+    ]
+    export = json.loads(b"".join(piece.data for piece in call(account, "ExportAccount")))
+    assert [item["id"] for item in export["passkeys"]] == [passkey.passkey_id]
 
 
-def test_a_signed_challenge_outlasts_a_restart_and_works_once_for_ten_minutes(drive, phone):
-    first, late = phone.signed(drive), phone.signed(drive)
+def test_signed_challenge_survives_restart_and_works_once_within_ten_minutes(drive, phone):
+    first, late = phone.sign_new_challenge(drive), phone.sign_new_challenge(drive)
     drive.kill_gateway()
     drive.start_gateway()
     log_in(drive, first)
     drive.advance(300)
-    with is_refused():
+    with expect_rejected():
         log_in(drive, first)
     drive.advance(301)
-    with is_refused():
+    with expect_rejected():
         log_in(drive, late)
 
 
@@ -83,127 +87,132 @@ def test_a_signed_challenge_outlasts_a_restart_and_works_once_for_ten_minutes(dr
     ],
     ids=["another name", "another port", "no fingerprint", "another key"],
 )
-def test_a_response_with_one_fault_opens_nothing(drive, phone, change):
+def test_response_with_wrong_origin_flags_or_key_is_rejected(drive, phone, change):
     vars(phone).update(change)
-    with is_refused():
+    with expect_rejected():
         phone.log_in(drive)
 
 
-def test_passkey_sign_in_without_email_gets_the_accounts_session_lifetime(drive, her, phone):
-    is_account = f"account_id = '{her.user_id}'"
+def test_passkey_sign_in_without_email_gets_the_accounts_session_lifetime(drive, account, phone):
+    is_account = f"account_id = '{account.user_id}'"
     drive.change(f"UPDATE account SET email = '{expand_user_name('lea')}' WHERE {is_account}")
-    drive.auth.Login(pb.LoginRequest(passkey=phone.signed(drive), stay_signed_in=True), timeout=CALL_S)
+    drive.auth.Login(pb.LoginRequest(passkey=phone.sign_new_challenge(drive), stay_signed_in=True), timeout=CALL_S)
     lifetimes = drive.rows(f"SELECT renewal_us FROM session WHERE {is_account} AND passkey_id != ''")
-    assert lifetimes == [(LASTING_SESSION_WITHOUT_MAIL_US,)]
+    assert lifetimes == [(NO_EMAIL_SESSION_US,)]
 
 
-def test_malformed_responses_are_refused(drive, her, phone):
-    signed = phone.signed(drive)
+def test_malformed_responses_are_rejected(drive, account, phone):
+    signed = phone.sign_new_challenge(drive)
     for text in ("x", "[]", "{}", "[" * 9000, signed[:-9], signed.replace('Data": "', 'Data": "AAAA')):
-        with is_refused():
+        with expect_rejected():
             log_in(drive, text)
-        with is_refused():
-            add(her, text)
+        with expect_rejected():
+            add_passkey(account, text)
 
 
-def test_a_passkey_whose_id_is_longer_than_the_standard_allows_is_refused(her):
-    odd = Authenticator(her.email)
+def test_passkey_with_oversized_id_is_rejected(account):
+    odd = Authenticator(account.email)
     odd.id = random.Random(0).randbytes(3000)
-    with is_refused():
-        odd.add_to(her)
+    with expect_rejected():
+        odd.add_to(account)
 
 
-def test_a_passkey_and_its_challenge_serve_one_account(drive, her, phone):
-    other = someone(drive)
-    with is_refused():
+def test_passkey_and_challenge_are_bound_to_one_account(drive, account, phone):
+    other = new_user(drive)
+    with expect_rejected():
         phone.log_in(drive, other.email)
-    with is_refused():
+    with expect_rejected():
         phone.add_to(other)
-    with is_refused():
-        add(other, Authenticator(other.email).created(challenge_in(listed(her).options)))
-    call(other, "RemovePasskey", passkey_id=listed(her).passkeys[0].passkey_id)
-    assert phone.log_in(drive, her.email.upper()).user_id == her.user_id
+    with expect_rejected():
+        add_passkey(
+            other, Authenticator(other.email).create_credential(parse_challenge(list_passkeys(account).options))
+        )
+    call(other, "RemovePasskey", passkey_id=list_passkeys(account).passkeys[0].passkey_id)
+    assert phone.log_in(drive, account.email.upper()).user_id == account.user_id
 
 
-def test_only_a_passkey_that_no_account_has_is_called_unknown(drive, her, phone):
+def test_passkey_is_reported_unknown_only_if_no_account_has_it(drive, account, phone):
     """The web app tells the browser to delete any passkey that is reported as unknown."""
-    signed = phone.signed(drive)
+    signed = phone.sign_new_challenge(drive)
     log_in(drive, signed)
-    with is_refused() as replayed:
+    with expect_rejected() as replayed:
         log_in(drive, signed)
-    with is_refused() as for_another_account:
-        phone.log_in(drive, someone(drive).email)
-    call(her, "RemovePasskey", passkey_id=listed(her).passkeys[0].passkey_id)
-    with is_refused() as removed:
+    with expect_rejected() as for_another_account:
+        phone.log_in(drive, new_user(drive).email)
+    call(account, "RemovePasskey", passkey_id=list_passkeys(account).passkeys[0].passkey_id)
+    with expect_rejected() as removed:
         phone.log_in(drive)
     assert [error.is_unknown for error in (*replayed, *for_another_account, *removed)] == [False, False, True]
 
 
-def test_removing_a_passkey_ends_the_other_sessions_that_it_opened(drive, her, phone):
+def test_removing_passkey_ends_other_sessions_it_opened(drive, account, phone):
     here, elsewhere = phone.log_in(drive), phone.log_in(drive)
-    call(here, "RemovePasskey", passkey_id=listed(her).passkeys[0].passkey_id)
-    assert not listed(here).passkeys
-    with refused("UNAUTHENTICATED"):
+    call(here, "RemovePasskey", passkey_id=list_passkeys(account).passkeys[0].passkey_id)
+    assert not list_passkeys(here).passkeys
+    with rejected("UNAUTHENTICATED"):
         elsewhere.names()
-    with is_refused():
+    with expect_rejected():
         phone.log_in(drive)
 
 
 @pytest.mark.parametrize(
     "how", ["added", "opened", "all others", "new address", "by the operator", "closed", "removed"]
 )
-def test_a_lost_phone_cannot_sign_in_again_after_it_was_signed_out(drive, her, phone, how):
-    laptop, new = drive.login(her.email), f"new-{her.email}"
+def test_lost_phone_cannot_sign_in_again_after_being_signed_out(drive, account, phone, how):
+    laptop, new = drive.login(account.email), f"new-{account.email}"
     match how:
         case "added" | "opened":
-            call(laptop, "EndSession", session_id=session_id(her if how == "added" else phone.log_in(drive)))
+            call(laptop, "EndSession", session_id=session_id(account if how == "added" else phone.log_in(drive)))
         case "all others":
             call(laptop, "EndSession", others=True)
         case "new address":
-            proofs = {"verification_token": drive.prove(her.email), "new_verification_token": drive.prove(new)}
+            proofs = {
+                "verification_token": drive.verify_email(account.email),
+                "new_verification_token": drive.verify_email(new),
+            }
             call(laptop, "ChangeEmail", new_email=new, **proofs)
         case "by the operator":
-            drive.admin.RenameUser(pb.RenameUserRequest(admin_key=admin_key(drive), user=her.email, new_email=new))
+            drive.admin.RenameUser(pb.RenameUserRequest(admin_key=admin_key(drive), user=account.email, new_email=new))
         case "closed":
-            call(laptop, "CloseAccount", verification_token=drive.prove(her.email))
+            call(laptop, "CloseAccount", verification_token=drive.verify_email(account.email))
         case "removed":
             drive.admin.RemoveUser(
-                pb.RemoveUserRequest(admin_key=admin_key(drive), user=her.email, confirmation=her.email)
+                pb.RemoveUserRequest(admin_key=admin_key(drive), user=account.email, confirmation=account.email)
             )
-    with is_refused():
+    with expect_rejected():
         phone.log_in(drive)
 
 
-def test_a_passkey_outlasts_its_own_sign_out_and_that_of_an_unrelated_device(drive, her, phone):
-    call(her, "EndSession", session_id=session_id(drive.login(her.email)))
-    call(her, "EndSession", session_id=session_id(her))
+def test_passkey_survives_own_sign_out_and_sign_out_of_unrelated_device(drive, account, phone):
+    call(account, "EndSession", session_id=session_id(drive.login(account.email)))
+    call(account, "EndSession", session_id=session_id(account))
     call(phone.log_in(drive), "Logout")
-    assert phone.log_in(drive).user_id == her.user_id
+    assert phone.log_in(drive).user_id == account.user_id
 
 
-def test_a_passkey_rests_while_its_account_is_disabled(drive, her, phone):
-    request = pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=her.email, disabled=True)
+def test_passkey_is_rejected_only_while_account_is_disabled(drive, account, phone):
+    request = pb.SetUserDisabledRequest(admin_key=admin_key(drive), user=account.email, disabled=True)
     drive.admin.SetUserDisabled(request)
-    with refused("PERMISSION_DENIED", "account_disabled"):
+    with rejected("PERMISSION_DENIED", "account_disabled"):
         phone.log_in(drive)
     request.disabled = False
     drive.admin.SetUserDisabled(request)
-    assert phone.log_in(drive).user_id == her.user_id
+    assert phone.log_in(drive).user_id == account.user_id
 
 
-def test_an_account_has_a_limited_number_of_passkeys(her):
+def test_passkeys_per_account_are_limited(account):
     for number in range(MAX_PASSKEYS):
-        Authenticator(f"{number} {her.email}").add_to(her)
-    with refused("RESOURCE_EXHAUSTED", "too_many_passkeys"):
-        Authenticator(her.email).add_to(her)
+        Authenticator(f"{number} {account.email}").add_to(account)
+    with rejected("RESOURCE_EXHAUSTED", "too_many_passkeys"):
+        Authenticator(account.email).add_to(account)
 
 
-def test_without_a_host_name_there_are_no_passkeys(user):
-    assert [host_of(url) for url in ("", "http://192.0.2.1:80", "http://[::1]", "https://A.cm/")] == [
+def test_passkeys_are_unavailable_without_hostname(user):
+    assert [get_passkey_host(url) for url in ("", "http://192.0.2.1:80", "http://[::1]", "https://A.cm/")] == [
         "",
         "",
         "",
         "a.cm",
     ]
-    assert not listed(user).options
+    assert not list_passkeys(user).options
     assert not user.cluster.auth.BeginPasskey(pb.BeginPasskeyRequest(), timeout=CALL_S).options

@@ -15,7 +15,7 @@ from cloudgrpc.errors import LocalFile, SessionEnded
 
 ALICE = SignIn("alice@example.org", "token-a")
 BOB = SignIn("bob@example.org", "token-b")
-WRITER = """
+WRITER_SCRIPT = """
 import sys
 from pathlib import Path
 from cloudgrpc.client.session import SessionStore, SignIn
@@ -36,12 +36,12 @@ def _mode(path: Path) -> int:
     return stat.S_IMODE(path.stat().st_mode)
 
 
-def test_a_sign_in_is_there_in_the_next_run(store: SessionStore, tmp_path: Path) -> None:
+def test_sign_in_persists_across_runs(store: SessionStore, tmp_path: Path) -> None:
     store.remember("localhost:50051", ALICE)
     assert SessionStore(tmp_path / "cloudgrpc").signed_in("LocalHost:50051") == ALICE
 
 
-def test_every_gateway_has_its_own_sign_in(store: SessionStore) -> None:
+def test_sign_ins_are_stored_per_gateway(store: SessionStore) -> None:
     store.remember("one:1", ALICE)
     store.remember("two:2", BOB)
     store.forget("one:1")
@@ -49,13 +49,13 @@ def test_every_gateway_has_its_own_sign_in(store: SessionStore) -> None:
     assert store.signed_in("two:2") == BOB
 
 
-def test_nobody_signed_in_is_told_as_such(store: SessionStore) -> None:
+def test_missing_sign_in_raises_session_ended(store: SessionStore) -> None:
     store.forget("one:1")
     with pytest.raises(SessionEnded):
         store.signed_in("one:1")
 
 
-def test_only_the_owner_can_read_it(store: SessionStore, tmp_path: Path) -> None:
+def test_session_file_is_readable_only_by_owner(store: SessionStore, tmp_path: Path) -> None:
     folder = tmp_path / "cloudgrpc"
     folder.mkdir(mode=0o755)
     store.remember("one:1", ALICE)
@@ -65,11 +65,11 @@ def test_only_the_owner_can_read_it(store: SessionStore, tmp_path: Path) -> None
     assert _mode(folder) == 0o700
 
 
-def test_two_shells_at_once_lose_nothing_of_each_other(tmp_path: Path) -> None:
+def test_concurrent_shells_do_not_lose_each_others_sign_ins(tmp_path: Path) -> None:
     folder = tmp_path / "cloudgrpc"
     writers = [
         subprocess.Popen(
-            [sys.executable, "-c", WRITER, str(folder), name], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            [sys.executable, "-c", WRITER_SCRIPT, str(folder), name], stdin=subprocess.PIPE, stdout=subprocess.PIPE
         )
         for name in ("one", "two")
     ]
@@ -83,15 +83,15 @@ def test_two_shells_at_once_lose_nothing_of_each_other(tmp_path: Path) -> None:
     for writer in writers:
         writer.communicate(timeout=60)
     assert [writer.returncode for writer in writers] == [0, 0]
-    kept = json.loads((folder / "sessions.json").read_text())
-    assert len(kept) == 100
+    saved = json.loads((folder / "sessions.json").read_text())
+    assert len(saved) == 100
     assert {path.name for path in folder.iterdir()} == {"sessions.json", "sessions.lock"}
 
 
 @pytest.mark.parametrize(
     "damage", [b"", b"{", b"\xff\xfe", b"[]", b'{"one:1": {"email": 7}}', b'{"one:1": null}', b"[" * 100_000]
 )
-def test_a_damaged_file_means_signed_out_and_heals_at_the_next_sign_in(
+def test_corrupt_file_counts_as_signed_out_and_is_fixed_by_next_sign_in(
     store: SessionStore, tmp_path: Path, damage: bytes
 ) -> None:
     store.remember("one:1", ALICE)
@@ -101,13 +101,13 @@ def test_a_damaged_file_means_signed_out_and_heals_at_the_next_sign_in(
     assert store.signed_in("two:2") == BOB
 
 
-def test_a_folder_that_cannot_be_made_is_told_by_its_path(tmp_path: Path) -> None:
+def test_folder_creation_error_includes_path(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("in the way")
     with pytest.raises(LocalFile, match="file"):
         SessionStore(tmp_path / "file" / "cloudgrpc").remember("one:1", ALICE)
 
 
-def test_the_folder_is_where_the_desktop_keeps_settings(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_config_folder_follows_xdg_config_home(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", "/home/alice")
     monkeypatch.setenv("XDG_CONFIG_HOME", "/settings")
     assert config_folder() == Path("/settings/cloudgrpc")

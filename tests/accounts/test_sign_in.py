@@ -17,19 +17,19 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceStub
-from support.clients.grpc_user import CALL_S, refused
-from support.every_rpc import METHODS, Needs, names
-from support.settings import CALM
+from support.clients.grpc_user import CALL_S, rejected
+from support.every_rpc import METHODS, RequiredCredentials, methods_needing
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 NODE_CALLS = [name for name in METHODS if name.startswith("NodeService/")]
 # RenewCertificate is left out because it also requires a certificate. It's covered by test_tls.py and test_joining.py.
-GATEWAYS_HALF = ["NodeService/RegisterNode", "NodeService/Heartbeat"]
-NODES_HALF = [name for name in names(Needs.SECRET_OF_NODE) if name in NODE_CALLS]
+SERVED_BY_GATEWAY = ["NodeService/RegisterNode", "NodeService/Heartbeat"]
+SERVED_BY_NODE = [name for name in methods_needing(RequiredCredentials.SECRET_OF_NODE) if name in NODE_CALLS]
 BAD_EMAILS = ["", "a", "@", "a@", "@b.org", "a@b", "a b@c.org", "a@b@c.org", "a@-b.org", "a@b..org", "a@b.org\n@c.org"]
 BAD_EMAILS += [
     "a\0@b.org",
@@ -46,9 +46,9 @@ _numbers = itertools.count(1)
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start a cluster with enough capacity for all the accounts that these tests create."""
-    return make_shared_cluster(nodes=1, capacity_gb=500, **CALM)
+    return make_shared_cluster(nodes=1, capacity_gb=500, **IDLE)
 
 
 @pytest.fixture
@@ -57,11 +57,11 @@ def email() -> str:
 
 
 @pytest.fixture
-def connect(cluster: Cluster) -> Iterator[Callable[..., AuthServiceStub]]:
+def connect(cluster: LocalCluster) -> Iterator[Callable[..., AuthServiceStub]]:
     """Yield a function that opens a new connection, which the gateway treats as a separate client."""
     channels: list[grpc.Channel] = []
 
-    def connect(to: Cluster = cluster) -> AuthServiceStub:
+    def connect(to: LocalCluster = cluster) -> AuthServiceStub:
         options = [*rpc.CHANNEL_OPTIONS, ("grpc.use_local_subchannel_pool", 1)]
         channels.append(grpc.insecure_channel(to.address, options=options))
         return AuthServiceStub(channels[-1])
@@ -71,7 +71,7 @@ def connect(cluster: Cluster) -> Iterator[Callable[..., AuthServiceStub]]:
         channel.close()
 
 
-def verify(cluster: Cluster, email: str, code: str, auth: AuthServiceStub | None = None) -> str:
+def verify(cluster: LocalCluster, email: str, code: str, auth: AuthServiceStub | None = None) -> str:
     request = pb.VerifyOTPRequest(email=email, otp=code)
     return (auth or cluster.auth).VerifyOTP(request, timeout=CALL_S).verification_token
 
@@ -85,33 +85,33 @@ def log_in(auth: AuthServiceStub, email: str, token: str = "") -> pb.LoginRespon
     return auth.Login(pb.LoginRequest(email=email, verification_token=token), timeout=CALL_S)
 
 
-def who_am_i(cluster: Cluster, session_token: str) -> pb.WhoAmIResponse:
+def who_am_i(cluster: LocalCluster, session_token: str) -> pb.WhoAmIResponse:
     return cluster.auth.WhoAmI(pb.WhoAmIRequest(session_token=session_token), timeout=CALL_S)
 
 
-def another(code: str) -> str:
+def wrong_code(code: str) -> str:
     """Return a six-digit code that differs from `code`."""
     return f"{(int(code) + 1) % 1_000_000:06}"
 
 
-def change(cluster: Cluster, statement: str) -> None:
+def update_row(cluster: LocalCluster, statement: str) -> None:
     """Update exactly one row directly in the metadata database, for example to backdate it."""
     path = cluster.data / "metadata.sqlite3"
     with closing(sqlite3.connect(path, timeout=10)) as connection, connection:
         assert connection.execute(statement).rowcount == 1, statement
 
 
-def call(cluster: Cluster, name: str, secret: str | None = None) -> None:
+def call(cluster: LocalCluster, name: str, secret: str | None = None) -> None:
     """Call an RPC by name with an empty request. Raises: grpc.RpcError."""
     method = METHODS[name]
     shape = f"unary_{'stream' if method.server_streaming else 'unary'}"
     metadata = () if secret is None else ((rpc.SECRET_KEY, secret),)
-    answer = getattr(cluster.channel, shape)(f"/cloudstorage.{name}")(b"", timeout=CALL_S, metadata=metadata)
+    response = getattr(cluster.channel, shape)(f"/cloudstorage.{name}")(b"", timeout=CALL_S, metadata=metadata)
     if method.server_streaming:
-        list(answer)
+        list(response)
 
 
-def outcomes(work: Callable[[int], object], times: int) -> Counter[str]:
+def count_outcomes(work: Callable[[int], object], times: int) -> Counter[str]:
     """Make `times` concurrent calls to `work` and count the outcomes, each "ok" or an error code."""
 
     def one(number: int) -> str:
@@ -128,106 +128,106 @@ def outcomes(work: Callable[[int], object], times: int) -> Counter[str]:
 # Sign-in codes
 
 
-def test_codes_and_tokens_are_told_once_and_written_down_nowhere(cluster: Cluster, email: str) -> None:
+def test_code_is_printed_once_and_codes_and_tokens_are_never_logged_or_stored(
+    cluster: LocalCluster, email: str
+) -> None:
     code = cluster.send_code(email)
-    with refused("INVALID_ARGUMENT", "code_wrong"):
-        verify(cluster, email, another(code))
+    with rejected("INVALID_ARGUMENT", "code_wrong"):
+        verify(cluster, email, wrong_code(code))
     proof = verify(cluster, email, code)
     session = enroll(cluster.auth, email, proof).session_token
     who_am_i(cluster, session)
     cluster.auth.Logout(pb.LogoutRequest(session_token=session), timeout=CALL_S)
     assert cluster.gateway.out.read_text().count(code) == 1
-    alone = re.compile(rf"(?<![0-9a-f]){code}(?![0-9a-f])")  # a digest may contain the same six digits by chance
+    code_pattern = re.compile(rf"(?<![0-9a-f]){code}(?![0-9a-f])")  # a digest may contain the same six digits by chance
     for log in cluster.logs.glob("*.err"):
-        assert not alone.search(log.read_text()), log
+        assert not code_pattern.search(log.read_text()), log
     tables = [name for (name,) in cluster.rows("SELECT name FROM sqlite_master WHERE type = 'table'")]
     values = [str(value) for table in tables for row in cluster.rows(f"SELECT * FROM {table}") for value in row]
-    assert not [value for value in values if alone.search(value)]
+    assert not [value for value in values if code_pattern.search(value)]
     for path in [*cluster.logs.iterdir(), *(path for path in cluster.data.rglob("*") if path.is_file())]:
         content = path.read_bytes()
         assert proof.encode() not in content, path
         assert session.encode() not in content, path
 
 
-def test_no_reply_holds_the_code(cluster: Cluster, email: str) -> None:
+def test_send_otp_response_does_not_contain_code(cluster: LocalCluster, email: str) -> None:
     answer = cluster.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
     assert answer.success
     assert email in answer.message
     assert not re.search(r"\d{6}", answer.message.replace(email, ""))
 
 
-def test_a_wrong_code_says_how_many_attempts_are_left(cluster: Cluster, email: str) -> None:
+def test_wrong_code_reports_remaining_attempts(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
     for left in (4, 3):
-        with refused("INVALID_ARGUMENT", "code_wrong") as errors:
-            verify(cluster, email, another(code))
+        with rejected("INVALID_ARGUMENT", "code_wrong") as errors:
+            verify(cluster, email, wrong_code(code))
         assert f"Attempts left: {left}." in str(errors[0])
     assert verify(cluster, email, code)
 
 
-def test_after_five_wrong_codes_the_right_one_is_refused_too(cluster: Cluster, email: str) -> None:
+def test_correct_code_is_rejected_after_five_wrong_attempts(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
     for _ in range(5):
-        with refused("INVALID_ARGUMENT", "code_wrong"):
-            verify(cluster, email, another(code))
-    for typed in (code, another(code)):
-        with refused("FAILED_PRECONDITION", "code_spent"):
+        with rejected("INVALID_ARGUMENT", "code_wrong"):
+            verify(cluster, email, wrong_code(code))
+    for typed in (code, wrong_code(code)):
+        with rejected("FAILED_PRECONDITION", "code_spent"):
             verify(cluster, email, typed)
     assert verify(cluster, email, cluster.send_code(email)), "a new code starts afresh"
 
 
-def test_guessing_in_parallel_gives_no_more_attempts(cluster: Cluster, email: str) -> None:
-    wrong = another(cluster.send_code(email))
-    assert outcomes(lambda _: verify(cluster, email, wrong), 16) == {"code_wrong": 5, "code_spent": 11}
+def test_concurrent_guesses_get_no_extra_attempts(cluster: LocalCluster, email: str) -> None:
+    wrong = wrong_code(cluster.send_code(email))
+    assert count_outcomes(lambda _: verify(cluster, email, wrong), 16) == {"code_wrong": 5, "code_spent": 11}
 
 
-def test_asking_again_repeats_the_code_for_five_minutes_and_gives_no_further_attempts(
-    cluster: Cluster, email: str
-) -> None:
+def test_resend_renews_same_code_for_five_minutes_without_resetting_attempts(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
     for left in (4, 3, 2):
-        with refused("INVALID_ARGUMENT", "code_wrong") as errors:
-            verify(cluster, email, another(code))
+        with rejected("INVALID_ARGUMENT", "code_wrong") as errors:
+            verify(cluster, email, wrong_code(code))
         assert f"Attempts left: {left}." in str(errors[0])
-        change(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 150000000 WHERE email = '{email}'")
+        update_row(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 150000000 WHERE email = '{email}'")
         assert cluster.send_code(email) == code
     assert verify(cluster, email, code)
 
 
-def test_a_code_works_once_even_when_typed_twice_at_the_same_time(cluster: Cluster, email: str) -> None:
+def test_code_is_single_use_under_concurrent_requests(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
-    assert outcomes(lambda _: verify(cluster, email, code), 8) == {"ok": 1, "code_spent": 7}
+    assert count_outcomes(lambda _: verify(cluster, email, code), 8) == {"ok": 1, "code_spent": 7}
 
 
-def test_a_code_expires_after_five_minutes(cluster: Cluster, email: str) -> None:
+def test_code_expires_after_five_minutes(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
-    change(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 270000000 WHERE email = '{email}'")
-    with refused("INVALID_ARGUMENT", "code_wrong"):
-        verify(cluster, email, another(code))
-    change(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 30000000 WHERE email = '{email}'")
-    with refused("FAILED_PRECONDITION", "code_spent"):
+    update_row(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 270000000 WHERE email = '{email}'")
+    with rejected("INVALID_ARGUMENT", "code_wrong"):
+        verify(cluster, email, wrong_code(code))
+    update_row(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 30000000 WHERE email = '{email}'")
+    with rejected("FAILED_PRECONDITION", "code_spent"):
         verify(cluster, email, code)
 
 
-def test_a_code_is_good_for_its_own_address_only(cluster: Cluster, email: str) -> None:
+def test_code_is_valid_only_for_its_own_email(cluster: LocalCluster, email: str) -> None:
     code = cluster.send_code(email)
-    with refused("FAILED_PRECONDITION", "code_spent"):
+    with rejected("FAILED_PRECONDITION", "code_spent"):
         verify(cluster, f"other-{email}", code)
 
 
 @pytest.mark.parametrize("typed", ["", "12345", "1234567", "12345a", "１２３４５６", "-12345", "0x1234", "9" * 10_000])  # noqa: RUF001
-def test_what_is_no_code_is_bad_input_and_costs_no_attempt(cluster: Cluster, email: str, typed: str) -> None:
+def test_malformed_code_is_rejected_without_using_an_attempt(cluster: LocalCluster, email: str, typed: str) -> None:
     code = cluster.send_code(email)
-    with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+    with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         verify(cluster, email, typed)
     assert str(errors[0]).startswith("otp:")
-    with refused("INVALID_ARGUMENT") as errors:
-        verify(cluster, email, another(code))
+    with rejected("INVALID_ARGUMENT") as errors:
+        verify(cluster, email, wrong_code(code))
     assert "Attempts left: 4" in str(errors[0])
 
 
 @pytest.mark.parametrize("bad", BAD_EMAILS)
-def test_what_is_no_address_is_refused_everywhere(cluster: Cluster, bad: str) -> None:
+def test_invalid_email_is_rejected_by_every_sign_in_rpc(cluster: LocalCluster, bad: str) -> None:
     auth = cluster.auth
     for attempt in (
         lambda: auth.SendOTP(pb.SendOTPRequest(email=bad), timeout=CALL_S),
@@ -235,7 +235,7 @@ def test_what_is_no_address_is_refused_everywhere(cluster: Cluster, bad: str) ->
         lambda: enroll(auth, bad),
         lambda: log_in(auth, bad),
     ):
-        with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+        with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
             attempt()
         assert str(errors[0]).startswith("email:")
 
@@ -243,78 +243,78 @@ def test_what_is_no_address_is_refused_everywhere(cluster: Cluster, bad: str) ->
 # Verification tokens
 
 
-def test_a_verification_token_is_good_for_one_use(cluster: Cluster, email: str) -> None:
-    proof = cluster.prove(email)
+def test_verification_token_is_single_use(cluster: LocalCluster, email: str) -> None:
+    proof = cluster.verify_email(email)
     enroll(cluster.auth, email, proof)
-    with refused("UNAUTHENTICATED", "proof_missing"):
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         log_in(cluster.auth, email, proof)
 
 
-def test_a_verification_token_is_good_for_its_own_address_only(cluster: Cluster, email: str) -> None:
-    proof = cluster.prove(email)
-    with refused("UNAUTHENTICATED", "proof_missing"):
+def test_verification_token_is_valid_only_for_its_own_email(cluster: LocalCluster, email: str) -> None:
+    proof = cluster.verify_email(email)
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         enroll(cluster.auth, f"other-{email}", proof)
 
 
-def test_a_verification_token_expires_after_ten_minutes(cluster: Cluster, email: str) -> None:
-    proof = cluster.prove(email)
-    change(cluster, f"UPDATE proof SET expires_at = expires_at - 600000000 WHERE email = '{email}'")
-    with refused("UNAUTHENTICATED", "proof_missing"):
+def test_verification_token_expires_after_ten_minutes(cluster: LocalCluster, email: str) -> None:
+    proof = cluster.verify_email(email)
+    update_row(cluster, f"UPDATE proof SET expires_at = expires_at - 600000000 WHERE email = '{email}'")
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         enroll(cluster.auth, email, proof)
 
 
 @pytest.mark.parametrize("token", ["", "nonsense", "x" * 10_000, "\0"])
-def test_without_proof_nobody_gets_in(cluster: Cluster, email: str, token: str) -> None:
+def test_enroll_and_login_require_verified_email(cluster: LocalCluster, email: str, token: str) -> None:
     for attempt in (enroll, log_in):
-        with refused("UNAUTHENTICATED", "proof_missing"):
+        with rejected("UNAUTHENTICATED", "proof_missing"):
             attempt(cluster.auth, email, token)
 
 
-def test_a_client_that_knows_only_the_contract_enrolls_once_by_its_connection(
-    cluster: Cluster, connect: Callable[..., AuthServiceStub], email: str
+def test_verified_connection_can_be_used_once_without_token(
+    cluster: LocalCluster, connect: Callable[..., AuthServiceStub], email: str
 ) -> None:
     auth = connect()
     verify(cluster, email, cluster.send_code(email), auth)
     assert who_am_i(cluster, enroll(auth, email).session_token).email == email
-    with refused("UNAUTHENTICATED", "proof_missing"):
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         log_in(auth, email)
     verify(cluster, email, cluster.send_code(email), auth)
     assert log_in(auth, email).session_token
 
 
-def test_another_connection_gets_nothing_from_the_one_that_verified(
-    cluster: Cluster, connect: Callable[..., AuthServiceStub], email: str
+def test_verified_connection_does_not_verify_other_connections_or_emails(
+    cluster: LocalCluster, connect: Callable[..., AuthServiceStub], email: str
 ) -> None:
-    verifier, stranger = connect(), connect()
+    verifier, other_client = connect(), connect()
     verify(cluster, email, cluster.send_code(email), verifier)
     for attempt in (enroll, log_in):
-        with refused("UNAUTHENTICATED", "proof_missing"):
-            attempt(stranger, email)
-    with refused("UNAUTHENTICATED", "proof_missing"):
+        with rejected("UNAUTHENTICATED", "proof_missing"):
+            attempt(other_client, email)
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         enroll(verifier, f"other-{email}")
     assert enroll(verifier, email).success
 
 
-def test_a_connection_proves_for_a_minute_its_token_for_longer(
-    cluster: Cluster, connect: Callable[..., AuthServiceStub], email: str
+def test_connection_verification_expires_after_a_minute_but_token_stays_valid(
+    cluster: LocalCluster, connect: Callable[..., AuthServiceStub], email: str
 ) -> None:
     auth = connect()
     proof = verify(cluster, email, cluster.send_code(email), auth)
     aged = "expires_at = expires_at - 60000000, peer_expires_at = peer_expires_at - 60000000"
-    change(cluster, f"UPDATE proof SET {aged} WHERE email = '{email}'")
-    with refused("UNAUTHENTICATED", "proof_missing"):
+    update_row(cluster, f"UPDATE proof SET {aged} WHERE email = '{email}'")
+    with rejected("UNAUTHENTICATED", "proof_missing"):
         enroll(auth, email)
     assert enroll(auth, email, proof).success
 
 
-def test_behind_a_proxy_a_connection_proves_nothing(
-    make_cluster: Callable[..., Cluster], connect: Callable[..., AuthServiceStub], email: str
+def test_verification_token_is_required_behind_proxy(
+    make_cluster: Callable[..., LocalCluster], connect: Callable[..., AuthServiceStub], email: str
 ) -> None:
     proxied = make_cluster(nodes=1, gateway_behind_proxy=True)
     auth = connect(proxied)
     proof = verify(proxied, email, proxied.send_code(email), auth)
     for attempt in (enroll, log_in):
-        with refused("UNAUTHENTICATED", "proof_missing"):
+        with rejected("UNAUTHENTICATED", "proof_missing"):
             attempt(auth, email)
     assert enroll(auth, email, proof).success
 
@@ -322,75 +322,73 @@ def test_behind_a_proxy_a_connection_proves_nothing(
 # Accounts
 
 
-def test_an_address_enrolls_once_however_it_is_written(cluster: Cluster, email: str) -> None:
+def test_enroll_rejects_duplicate_email_ignoring_case_and_whitespace(cluster: LocalCluster, email: str) -> None:
     cluster.enroll(email)
-    proof = cluster.prove(email)
-    with refused("ALREADY_EXISTS", "already_enrolled"):
+    proof = cluster.verify_email(email)
+    with rejected("ALREADY_EXISTS", "already_enrolled"):
         enroll(cluster.auth, f"  {email.upper()} ", proof)
     assert log_in(cluster.auth, email, proof).success, "the refusal used nothing up"
 
 
-def test_two_enrolments_at_once_make_one_account(cluster: Cluster, email: str) -> None:
-    proofs = [cluster.prove(email) for _ in range(4)]
-    ended = outcomes(lambda number: enroll(cluster.auth, email, proofs[number]), 4)
-    assert ended == {"ok": 1, "already_enrolled": 3}
+def test_concurrent_enrolments_create_one_account(cluster: LocalCluster, email: str) -> None:
+    proofs = [cluster.verify_email(email) for _ in range(4)]
+    results = count_outcomes(lambda number: enroll(cluster.auth, email, proofs[number]), 4)
+    assert results == {"ok": 1, "already_enrolled": 3}
 
 
-def test_login_of_an_unknown_address_is_not_found_and_leaves_the_proof_for_enrolling(
-    cluster: Cluster, email: str
-) -> None:
-    proof = cluster.prove(email)
-    with refused("NOT_FOUND", "account_unknown"):
+def test_login_with_unknown_email_is_not_found_and_keeps_token_valid(cluster: LocalCluster, email: str) -> None:
+    proof = cluster.verify_email(email)
+    with rejected("NOT_FOUND", "account_unknown"):
         log_in(cluster.auth, email, proof)
     assert enroll(cluster.auth, email, proof).success
 
 
 @pytest.mark.parametrize("full_name", ["", "   ", "a\0b", "a\nb", "a\x1b[31m", "x" * 201])
-def test_what_is_no_name_of_a_person_is_refused(cluster: Cluster, email: str, full_name: str) -> None:
-    proof = cluster.prove(email)
-    with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_enroll_rejects_invalid_full_name(cluster: LocalCluster, email: str, full_name: str) -> None:
+    proof = cluster.verify_email(email)
+    with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         enroll(cluster.auth, email, proof, full_name)
     assert str(errors[0]).startswith("full_name:")
     assert enroll(cluster.auth, email, proof, "Ngo Bélla 李").success
 
 
-def test_a_new_account_has_one_gigabyte(cluster: Cluster, email: str) -> None:
+def test_new_account_has_one_gigabyte_quota(cluster: LocalCluster, email: str) -> None:
     storage = cluster.enroll(email).storage()
     assert (storage.allocated_bytes, storage.used_bytes, storage.available_bytes) == (1 << 30, 0, 1 << 30)
 
 
-def test_without_a_node_there_is_nothing_to_promise_and_the_last_gigabyte_is_promised_once(
-    make_cluster: Callable[..., Cluster],
+def test_enroll_requires_capacity_and_allocates_last_gigabyte_only_once(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
     bare = make_cluster(nodes=0)
     emails = [f"early{number}@example.org" for number in range(4)]
-    proofs = {email: bare.prove(email) for email in emails}
-    with refused("RESOURCE_EXHAUSTED", "pool_promised") as errors:
+    proofs = {email: bare.verify_email(email) for email in emails}
+    with rejected("RESOURCE_EXHAUSTED", "pool_promised") as errors:
         enroll(bare.auth, emails[0], proofs[emails[0]])
     assert "can't allocate another" in str(errors[0])
     assert "storage node" in errors[0].hint
     # With two replicas and an overcommit factor of four, this is enough for exactly one account.
     bare.start_node("node1", capacity_gb=0.5)
-    ended = outcomes(lambda number: enroll(bare.auth, emails[number], proofs[emails[number]]), 4)
-    assert ended == {"ok": 1, "pool_promised": 3}
+    results = count_outcomes(lambda number: enroll(bare.auth, emails[number], proofs[emails[number]]), 4)
+    assert results == {"ok": 1, "pool_promised": 3}
 
 
 # Sessions
 
 
-def test_a_session_says_whose_it_is_until_it_is_signed_out(cluster: Cluster, email: str) -> None:
+def test_session_identifies_user_until_sign_out(cluster: LocalCluster, email: str) -> None:
     first = cluster.enroll(email, "Ada Lovelace")
     second = cluster.login(email)
     for user in (first, second):
         me = who_am_i(cluster, user.token)
         assert (me.user_id, me.email, me.full_name) == (first.user_id, email, "Ada Lovelace")
     assert cluster.auth.Logout(pb.LogoutRequest(session_token=first.token), timeout=CALL_S).success
-    with refused("UNAUTHENTICATED", "session_ended"):
+    with rejected("UNAUTHENTICATED", "session_ended"):
         who_am_i(cluster, first.token)
     assert who_am_i(cluster, second.token).email == email
 
 
-def test_a_session_lasts_24_hours_and_is_kept_over_a_restart(cluster: Cluster, email: str) -> None:
+def test_session_lasts_24_hours_and_survives_restart(cluster: LocalCluster, email: str) -> None:
     user = cluster.enroll(email)
     cluster.stop_gateway()
     cluster.start_gateway()
@@ -403,36 +401,36 @@ def test_a_session_lasts_24_hours_and_is_kept_over_a_restart(cluster: Cluster, e
 # Credentials required by each RPC
 
 
-@pytest.mark.parametrize("name", NODES_HALF)
-def test_a_gateway_is_no_node(cluster: Cluster, name: str) -> None:
-    with refused("UNIMPLEMENTED", "not_offered"):
+@pytest.mark.parametrize("name", SERVED_BY_NODE)
+def test_gateway_does_not_serve_storage_node_rpcs(cluster: LocalCluster, name: str) -> None:
+    with rejected("UNIMPLEMENTED", "not_offered"):
         call(cluster, name, secret=cluster_secret(cluster))
 
 
 @pytest.mark.parametrize("name", NODE_CALLS)
-def test_calls_between_machines_need_the_clusters_secret(cluster: Cluster, email: str, name: str) -> None:
+def test_node_service_rpcs_require_cluster_secret(cluster: LocalCluster, email: str, name: str) -> None:
     secret = cluster_secret(cluster)
     token = cluster.enroll(email).token
     before = cluster.rows("SELECT node_id, capacity_bytes, instance_id FROM node")
-    for shown in (None, "", "x", secret[:-1], f"{secret}x", secret.upper(), token):
-        with refused("UNAUTHENTICATED", "cluster_secret_wrong") as errors:
-            call(cluster, name, secret=shown)
+    for credential in (None, "", "x", secret[:-1], f"{secret}x", secret.upper(), token):
+        with rejected("UNAUTHENTICATED", "cluster_secret_wrong") as errors:
+            call(cluster, name, secret=credential)
         assert secret not in str(errors[0])
     assert cluster.rows("SELECT node_id, capacity_bytes, instance_id FROM node") == before
     assert secret not in cluster.gateway.err.read_text()
 
 
-@pytest.mark.parametrize("name", GATEWAYS_HALF)
-def test_the_secret_does_not_make_nonsense_a_node(cluster: Cluster, name: str) -> None:
-    with refused("NOT_FOUND" if name.endswith("Heartbeat") else "INVALID_ARGUMENT"):
+@pytest.mark.parametrize("name", SERVED_BY_GATEWAY)
+def test_empty_node_request_is_rejected_despite_valid_secret(cluster: LocalCluster, name: str) -> None:
+    with rejected("NOT_FOUND" if name.endswith("Heartbeat") else "INVALID_ARGUMENT"):
         call(cluster, name, secret=cluster_secret(cluster))
 
 
-def cluster_secret(cluster: Cluster) -> str:
+def cluster_secret(cluster: LocalCluster) -> str:
     return (cluster.data / "secrets" / "cluster.key").read_text().strip()
 
 
-def test_refused_requests_are_not_kept_in_memory(cluster: Cluster) -> None:
+def test_rejected_requests_do_not_leak_memory(cluster: LocalCluster) -> None:
     def memory_mib() -> float:
         return psutil.Process(cluster.gateway.pid).memory_info().rss / 2**20
 
@@ -440,8 +438,8 @@ def test_refused_requests_are_not_kept_in_memory(cluster: Cluster) -> None:
     wrong = pb.UploadFilesRequest(session_token="none", files=[pb.SmallFile(content=bytes(3 << 20))])
     before = memory_mib()
     for _ in range(100):
-        with refused("INVALID_ARGUMENT"):
+        with rejected("INVALID_ARGUMENT"):
             cluster.files.ListFiles(large, timeout=CALL_S)
-        with refused("UNAUTHENTICATED"):
+        with rejected("UNAUTHENTICATED"):
             cluster.files.UploadFiles(wrong, timeout=CALL_S)
     assert memory_mib() - before < 150

@@ -9,24 +9,24 @@ import re
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, refused
+from support.clients.grpc_user import CALL_S, rejected
 from support.program import free_port
-from support.servers.smtp import Certificate, MailServer
-from support.settings import CALM
+from support.servers.smtp import SelfSignedCertificate, SmtpServer
+from support.settings import IDLE
 
 PAGE = "https://drive.example.org"
 _numbers = itertools.count(1)
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory):
-    with MailServer(Certificate.make(tmp_path_factory.mktemp("mail"))) as server:
+def mail_server(tmp_path_factory):
+    with SmtpServer(SelfSignedCertificate.make(tmp_path_factory.mktemp("mail"))) as server:
         yield server
 
 
 @pytest.fixture(scope="module")
-def drive(make_shared_cluster, server):
-    return make_shared_cluster(nodes=1, web_port=free_port(), web_public_url=PAGE, **CALM, **server.variables())
+def drive(make_shared_cluster, mail_server):
+    return make_shared_cluster(nodes=1, web_port=free_port(), web_public_url=PAGE, **IDLE, **mail_server.variables())
 
 
 @pytest.fixture
@@ -35,75 +35,75 @@ def email():
 
 
 @pytest.fixture
-def ask(drive, server, email):
+def request_code(drive, mail_server, email):
     def ask(link_path="/", **more):
         drive.auth.SendOTP(pb.SendOTPRequest(email=email, link_path=link_path, **more), timeout=CALL_S)
-        return server.received[-1]
+        return mail_server.received[-1]
 
     return ask
 
 
-def token_in(mail):
+def link_token_from(mail):
     return mail.link.rpartition(".")[2]
 
 
-def verify(drive, email, **secret):
-    return drive.auth.VerifyOTP(pb.VerifyOTPRequest(email=email, **secret), timeout=CALL_S)
+def verify(cluster, email, **secret):
+    return cluster.auth.VerifyOTP(pb.VerifyOTPRequest(email=email, **secret), timeout=CALL_S)
 
 
-def link_is_refused():
-    return refused("FAILED_PRECONDITION", "sign_in_link_wrong")
+def expect_link_rejected():
+    return rejected("FAILED_PRECONDITION", "sign_in_link_wrong")
 
 
 @pytest.mark.parametrize("path", ["/connect/call-this-number", "https://call-this-number.example.org"])
-def test_a_link_has_its_secret_in_the_fragment_and_holds_no_path_of_the_caller(drive, ask, email, path):
-    mail = ask(path)
+def test_link_has_secret_in_fragment_and_omits_caller_supplied_path(drive, request_code, email, path):
+    mail = request_code(path)
     assert re.fullmatch(rf"{PAGE}/signin#\.[0-9a-f]{{32}}", mail.link)
     assert f'href="{html.escape(mail.link)}"' in mail.part("html")
     assert "call-this-number" not in mail.part("plain") + mail.part("html")
-    assert token_in(mail) not in str(drive.rows("SELECT * FROM otp_challenge"))
-    assert verify(drive, email, link_token=token_in(mail)).verification_token
-    assert token_in(mail) not in str(drive.rows("SELECT * FROM event")) + drive.gateway.out.read_text()
+    assert link_token_from(mail) not in str(drive.rows("SELECT * FROM otp_challenge"))
+    assert verify(drive, email, link_token=link_token_from(mail)).verification_token
+    assert link_token_from(mail) not in str(drive.rows("SELECT * FROM event")) + drive.gateway.out.read_text()
 
 
-def test_a_mail_works_once_by_its_link_or_its_code(drive, ask, email):
-    first = ask()
-    verify(drive, email, link_token=token_in(first))
-    with refused("FAILED_PRECONDITION", "code_spent"):
+def test_sign_in_email_is_single_use_by_link_or_code(drive, request_code, email):
+    first = request_code()
+    verify(drive, email, link_token=link_token_from(first))
+    with rejected("FAILED_PRECONDITION", "code_spent"):
         verify(drive, email, otp=first.code)
-    second = ask()
-    with link_is_refused():
-        verify(drive, email, link_token=token_in(first))
+    second = request_code()
+    with expect_link_rejected():
+        verify(drive, email, link_token=link_token_from(first))
     verify(drive, email, otp=second.code)
-    with link_is_refused():
-        verify(drive, email, link_token=token_in(second))
+    with expect_link_rejected():
+        verify(drive, email, link_token=link_token_from(second))
 
 
-def test_a_link_needs_its_address_and_outlasts_further_mails_and_wrong_codes(drive, ask, email):
-    mail = ask()
-    ask()
-    with link_is_refused():
-        verify(drive, f"other-{email}", link_token=token_in(mail))
+def test_link_requires_matching_email_and_survives_resends_and_wrong_codes(drive, request_code, email):
+    mail = request_code()
+    request_code()
+    with expect_link_rejected():
+        verify(drive, f"other-{email}", link_token=link_token_from(mail))
     for _ in range(5):
-        with refused("INVALID_ARGUMENT", "code_wrong"):
+        with rejected("INVALID_ARGUMENT", "code_wrong"):
             verify(drive, email, otp=f"{(int(mail.code) + 1) % 1_000_000:06}")
-    assert verify(drive, email, link_token=token_in(mail)).verification_token
+    assert verify(drive, email, link_token=link_token_from(mail)).verification_token
 
 
-def test_a_link_for_a_known_device_works_in_another_browser(drive, ask, email):
-    device = verify(drive, email, otp=ask().code).device_token
-    assert verify(drive, email, link_token=token_in(ask(device_token=device))).verification_token
+def test_link_requested_from_known_device_works_in_another_browser(drive, request_code, email):
+    device = verify(drive, email, otp=request_code().code).device_token
+    assert verify(drive, email, link_token=link_token_from(request_code(device_token=device))).verification_token
 
 
-def test_only_a_page_that_asks_for_a_link_gets_one(ask):
-    assert PAGE not in ask("").part("plain")
-    assert len(ask("/" + "x" * 5000).link) < 100
+def test_link_is_included_only_when_requested(request_code):
+    assert PAGE not in request_code("").part("plain")
+    assert len(request_code("/" + "x" * 5000).link) < 100
 
 
-def test_an_account_that_gets_mail_gets_no_pairing_code(drive, ask, email):
-    proof = verify(drive, email, otp=ask().code).verification_token
+def test_pairing_code_is_not_offered_to_account_that_receives_email(drive, request_code, email):
+    proof = verify(drive, email, otp=request_code().code).verification_token
     session = drive.auth.Enroll(
         pb.EnrollRequest(email=email, full_name="Awa", verification_token=proof), timeout=CALL_S
     )
-    with refused("FAILED_PRECONDITION", "pairing_not_offered"):
+    with rejected("FAILED_PRECONDITION", "pairing_not_offered"):
         drive.auth.MakePairingCode(pb.MakePairingCodeRequest(session_token=session.session_token), timeout=CALL_S)

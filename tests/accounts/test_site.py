@@ -9,10 +9,10 @@ from cloudgrpc import config
 from cloudgrpc.errors import Exit, SettingsWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.grpc_user import refused
+from support.clients.grpc_user import rejected
 from support.clients.json_client import WebClient
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -20,104 +20,109 @@ LOGO = b'<?xml version="1.0"?>\n<svg xmlns="http://www.w3.org/2000/svg"><script>
 
 
 @pytest.fixture(scope="module")
-def running(make_shared_cluster):
-    settings = {**CALM, "web_port": free_port(), "site_join": "invitation"}
+def shared_cluster(make_shared_cluster):
+    settings = {**IDLE, "web_port": free_port(), "site_join": "invitation"}
     return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 
 @pytest.fixture
-def drive(running):
-    admin(running, "site", "reset", "join", "domains", "name", "text", "terms_url", "logo", "--yes")
-    return running
+def server(shared_cluster):
+    admin(shared_cluster, "site", "reset", "join", "domains", "name", "text", "terms_url", "logo", "--yes")
+    return shared_cluster
 
 
-def cannot_join(drive, *emails):
+def assert_cannot_join(cluster, *emails):
     for email in emails:
-        for attempt in (drive.enroll, drive.login):
-            with refused("PERMISSION_DENIED", "not_invited"):
+        for attempt in (cluster.enroll, cluster.login):
+            with rejected("PERMISSION_DENIED", "not_invited"):
                 attempt(email)
 
 
-def test_an_invitation_admits_its_address_once(drive):
-    admin(drive, "invite", "add", "Ann@example.org, ben@example.org", "--yes")
-    admin(drive, "invite", "add", "cleo@example.org", "nonsense", "--yes", exit_code=Exit.BAD_INPUT)
-    admin(drive, "invite", "revoke", "ben@example.org", "--yes")
-    assert "ann@example.org" in admin(drive, "invite")
-    assert drive.rows("SELECT email FROM notice WHERE kind = 'invited'") == [("ann@example.org",)]
-    drive.enroll("ann@example.org")
-    assert "already has an account" in admin(drive, "invite", "add", "ann@example.org", "--yes")
-    admin(drive, "user", "remove", "ann@example.org", "--yes")
-    cannot_join(drive, "ann@example.org", "ben@example.org", "cleo@example.org")
+def test_invitation_lets_only_its_email_sign_up_once(server):
+    admin(server, "invite", "add", "Ann@example.org, ben@example.org", "--yes")
+    admin(server, "invite", "add", "cleo@example.org", "nonsense", "--yes", exit_code=Exit.BAD_INPUT)
+    admin(server, "invite", "revoke", "ben@example.org", "--yes")
+    assert "ann@example.org" in admin(server, "invite")
+    assert server.rows("SELECT email FROM notice WHERE kind = 'invited'") == [("ann@example.org",)]
+    server.enroll("ann@example.org")
+    assert "already has an account" in admin(server, "invite", "add", "ann@example.org", "--yes")
+    admin(server, "user", "remove", "ann@example.org", "--yes")
+    assert_cannot_join(server, "ann@example.org", "ben@example.org", "cleo@example.org")
 
 
-def test_a_class_list_invites_its_clear_addresses_and_names_the_others(drive):
+def test_invite_list_adds_valid_emails_and_reports_invalid_ones(server):
     rows = "Nom;Adresse\nZoé;Zoé Ndi <zoe@class.example>\nMarie;marie abena@class.example"
-    as_windows_saves_it = rows.encode("cp1252").decode(errors="surrogateescape")
-    admin(drive, "invite", "add", as_windows_saves_it, "--no-mail", "--yes", exit_code=Exit.BAD_INPUT)
-    assert drive.rows("SELECT email FROM invitation WHERE email LIKE '%@class.example'") == [("zoe@class.example",)]
+    windows_text = rows.encode("cp1252").decode(errors="surrogateescape")
+    admin(server, "invite", "add", windows_text, "--no-mail", "--yes", exit_code=Exit.BAD_INPUT)
+    assert server.rows("SELECT email FROM invitation WHERE email LIKE '%@class.example'") == [("zoe@class.example",)]
 
 
 @pytest.mark.parametrize("encoding", ["cp1252", "utf-16", "utf-8-sig"])
-def test_terms_are_read_from_a_file_as_a_word_processor_saves_it(drive, tmp_path, encoding):
+def test_terms_file_is_read_in_word_processor_encodings(server, tmp_path, encoding):
     path = tmp_path / "terms.txt"
     path.write_text(f"Règles d\u2019uti\u00adlisation\f5 € en {encoding}\n", encoding, newline="\r\n")
-    admin(drive, "site", "set", "--terms-fr-file", path, "--yes")
-    terms = admin(drive, "site", "terms")
-    admin(drive, "site", "reset", "terms_fr", "--yes")
+    admin(server, "site", "set", "--terms-fr-file", path, "--yes")
+    terms = admin(server, "site", "terms")
+    admin(server, "site", "reset", "terms_fr", "--yes")
     assert f"Règles d\u2019utilisation\n5 € en {encoding}" in terms
 
 
-def test_a_domain_admits_exactly_its_addresses_and_nobody_moves_out_of_it(drive):
-    admin(drive, "site", "set", "--join", "domain", "--domains", "@School.example", "--yes")
-    cannot_join(drive, "a@myschool.example", "a@school.example.org", "a@x.school.example", "school.example@example.org")
-    cannot_join(drive, "a%example.org@school.example", "example.org!a@school.example")
-    pupil, outside = drive.enroll("a@school.example"), "outside@example.org"
+def test_domain_restriction_matches_exactly_and_applies_to_email_changes(server):
+    admin(server, "site", "set", "--join", "domain", "--domains", "@School.example", "--yes")
+    assert_cannot_join(
+        server, "a@myschool.example", "a@school.example.org", "a@x.school.example", "school.example@example.org"
+    )
+    assert_cannot_join(server, "a%example.org@school.example", "example.org!a@school.example")
+    pupil, outside = server.enroll("a@school.example"), "outside@example.org"
     request = pb.ChangeEmailRequest(session_token=pupil.token, new_email=outside)
-    request.verification_token, request.new_verification_token = drive.prove(pupil.email), drive.prove(outside)
-    with refused("PERMISSION_DENIED", "not_invited"):
-        drive.auth.ChangeEmail(request)
-    admin(drive, "invite", "add", outside, "--no-mail", "--yes")
-    assert drive.auth.ChangeEmail(request).email == outside
+    request.verification_token, request.new_verification_token = (
+        server.verify_email(pupil.email),
+        server.verify_email(outside),
+    )
+    with rejected("PERMISSION_DENIED", "not_invited"):
+        server.auth.ChangeEmail(request)
+    admin(server, "invite", "add", outside, "--no-mail", "--yes")
+    assert server.auth.ChangeEmail(request).email == outside
 
 
-def test_a_closed_drive_gets_accounts_only_from_operators(drive):
-    admin(drive, "invite", "add", "late@example.org", "--no-mail", "--yes")
-    admin(drive, "site", "set", "--join", "closed", "--yes")
-    cannot_join(drive, "late@example.org")
-    admin(drive, "invite", "add", "later@example.org", "--yes", exit_code=Exit.NOT_NOW)
-    admin(drive, "user", "add", "late@example.org", "Late Comer", "--quota", "5MB", "--yes")
-    admin(drive, "user", "add", "late@example.org", "Twice", "--yes", exit_code=Exit.EXISTS)
-    assert drive.login("late@example.org").storage().allocated_bytes == 5 << 20
+def test_closed_sign_up_lets_only_admins_create_accounts(server):
+    admin(server, "invite", "add", "late@example.org", "--no-mail", "--yes")
+    admin(server, "site", "set", "--join", "closed", "--yes")
+    assert_cannot_join(server, "late@example.org")
+    admin(server, "invite", "add", "later@example.org", "--yes", exit_code=Exit.NOT_NOW)
+    admin(server, "user", "add", "late@example.org", "Late Comer", "--quota", "5MB", "--yes")
+    admin(server, "user", "add", "late@example.org", "Twice", "--yes", exit_code=Exit.EXISTS)
+    assert server.login("late@example.org").storage().allocated_bytes == 5 << 20
 
 
-def test_without_the_code_members_invited_people_and_strangers_look_the_same(drive):
-    admin(drive, "user", "add", "member@example.org", "Member", "--yes")
-    admin(drive, "invite", "add", "invited@example.org", "--no-mail", "--yes")
-    browser = WebClient(drive)
+def test_sign_in_responses_do_not_reveal_membership_or_invitation(server):
+    admin(server, "user", "add", "member@example.org", "Member", "--yes")
+    admin(server, "invite", "add", "invited@example.org", "--no-mail", "--yes")
+    browser = WebClient(server)
 
     def answers(email):
         guess = {"verificationToken": "guess"}
         calls = {"SendOTP": {}, "Login": guess, "Enroll": {**guess, "fullName": "X"}}
-        sent = [browser.post(f"AuthService/{name}", json={"email": email, **more}) for name, more in calls.items()]
-        assert [each.status_code for each in sent] == [200, 401, 401]
-        return [each.text.replace(email, "") for each in sent]
+        responses = [browser.post(f"AuthService/{name}", json={"email": email, **more}) for name, more in calls.items()]
+        assert [response.status_code for response in responses] == [200, 401, 401]
+        return [response.text.replace(email, "") for response in responses]
 
     assert answers("member@example.org") == answers("invited@example.org") == answers("stranger@example.org")
 
 
-def test_links_show_the_name_as_text_and_a_logo_that_cannot_run(drive, tmp_path):
+def test_link_pages_escape_site_name_and_logo_is_sandboxed(server, tmp_path):
     (logo := tmp_path / "logo.svg").write_bytes(LOGO)
     terms = "https://example.org/terms"
-    admin(drive, "site", "set", "--name", "<b>Ndi", "--logo", logo, "--terms-url", terms, "--yes")
-    admin(drive, "user", "add", "linker@example.org", "Linker", "--yes")
-    owner, browser, path = drive.login("linker@example.org"), WebClient(drive), admin_json(drive, "site")["logo"]
+    admin(server, "site", "set", "--name", "<b>Ndi", "--logo", logo, "--terms-url", terms, "--yes")
+    admin(server, "user", "add", "linker@example.org", "Linker", "--yes")
+    owner, browser, path = server.login("linker@example.org"), WebClient(server), admin_json(server, "site")["logo"]
     for page in (requests.get(owner.link(owner.mkdir("a")).url).text, browser.get("/s/ended").text):
         assert all(part in page for part in ("&lt;b&gt;Ndi", path, terms))
         assert not any(part in page for part in ("<b>Ndi", "CloudGrpc", "Get your own storage"))
     assert browser.get("/manifest.webmanifest").json()["name"] == "<b>Ndi"
     assert browser.get(path).content == LOGO
     assert browser.get(path).headers["Content-Security-Policy"].startswith("sandbox;")
-    admin(drive, "site", "set", "--logo", "", "--yes")
+    admin(server, "site", "set", "--logo", "", "--yes")
     assert browser.get(path).status_code == 404
 
 
@@ -137,25 +142,27 @@ def test_links_show_the_name_as_text_and_a_logo_that_cannot_run(drive, tmp_path)
         ("price", "set", "No ID", "--xaf", "1", "--size", "1GB"),
     ],
 )
-def test_a_bad_value_changes_nothing(drive, words):
-    admin(drive, *words, "--yes", exit_code=Exit.BAD_INPUT)
-    assert drive.rows("SELECT * FROM site_setting") == []
+def test_invalid_site_or_price_value_changes_nothing(server, words):
+    admin(server, *words, "--yes", exit_code=Exit.BAD_INPUT)
+    assert server.rows("SELECT * FROM site_setting") == []
 
 
-def test_the_configuration_obeys_the_same_rules(tmp_path):
+def test_site_settings_in_config_are_validated_too(tmp_path):
     with pytest.raises(SettingsWrong, match=r"\[site\] terms_url"):
         config.load(environment={"CLOUDGRPC_SITE_TERMS_URL": "javascript:alert(1)"}, folder=tmp_path)
 
 
-def test_buyers_see_new_prices_at_once(drive):
+def test_price_changes_reach_customers_immediately(server):
     def prices():
-        return {one.tier_id: one.price_xaf for one in drive.payments.GetStorageTiers(pb.GetStorageTiersRequest()).tiers}
+        return {
+            tier.tier_id: tier.price_xaf for tier in server.payments.GetStorageTiers(pb.GetStorageTiersRequest()).tiers
+        }
 
     configured = prices()
-    admin(drive, "price", "set", "basic", "--xaf", "1000", "--yes")
-    admin(drive, "price", "set", "family", "--size", "10GB", "--xaf", "9000", "--yes")
-    admin(drive, "price", "remove", "starter", "--yes")
+    admin(server, "price", "set", "basic", "--xaf", "1000", "--yes")
+    admin(server, "price", "set", "family", "--size", "10GB", "--xaf", "9000", "--yes")
+    admin(server, "price", "remove", "starter", "--yes")
     assert prices() == {"basic": 1000, "standard": 1500, "premium": 2500, "family": 9000}
-    assert admin_json(drive, "price")[-1]["storage_mb"] == 10240
-    admin(drive, "price", "reset", "--yes")
+    assert admin_json(server, "price")[-1]["storage_mb"] == 10240
+    admin(server, "price", "reset", "--yes")
     assert prices() == configured

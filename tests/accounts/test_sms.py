@@ -15,8 +15,8 @@ from werkzeug import Response
 from cloudgrpc import cli
 from cloudgrpc.config.settings import Sms
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.notice_texts import write_sms
-from cloudgrpc.core.accounts.notices import DeviceRefused
+from cloudgrpc.core.accounts.notification_texts import build_sms
+from cloudgrpc.core.accounts.notifications import DeviceUploadRejected
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.errors import AlertNotSent, Exit
 from cloudgrpc.integrations.sms import SmsSender
@@ -32,7 +32,7 @@ def send(sender):
     asyncio.run(sender.send(PHONE, TEXT))
 
 
-def from_manual(host, httpserver):
+def sender_from_manual(host, httpserver):
     """Return a sender that uses the manual's example settings for `host`, with URLs pointing at the mock."""
     (example,) = [block for block in re.findall(r"```toml\n(.*?)```", MANUAL.read_text(), re.DOTALL) if host in block]
     settings = Sms(**tomllib.loads(example.replace(f"https://{host}/", httpserver.url_for("/")))["sms"])
@@ -40,7 +40,7 @@ def from_manual(host, httpserver):
     return SmsSender(settings)
 
 
-class Carrier:
+class FakeSmsProvider:
     """A mock SMS provider that only accepts the access token it issued last."""
 
     def __init__(self, httpserver, lifetime_s, answer="{}"):
@@ -49,15 +49,15 @@ class Carrier:
         self.token = ""
         self.token_requests = []
         self.messages = []
-        httpserver.expect_request(re.compile(".*oauth.*"), "POST").respond_with_handler(self._grant)
-        httpserver.expect_request(re.compile(".*outbound.*"), "POST").respond_with_handler(self._take)
+        httpserver.expect_request(re.compile(".*oauth.*"), "POST").respond_with_handler(self._issue_token)
+        httpserver.expect_request(re.compile(".*outbound.*"), "POST").respond_with_handler(self._accept_message)
 
-    def _grant(self, request):
-        self.token_requests.append((request.headers.get("Authorization"), request.form.to_dict()))
+    def _issue_token(self, request):
+        self.token_requests.append((request.headers.get("Authorization"), request.receive_form.to_dict()))
         self.token = f"token-{len(self.token_requests)}"
         return Response(json.dumps({"access_token": self.token, "expires_in": self.lifetime_s}))
 
-    def _take(self, request):
+    def _accept_message(self, request):
         if request.headers.get("Authorization") != f"Bearer {self.token}":
             return Response("Expired credentials", 401)
         self.messages.append(request.json)
@@ -65,7 +65,7 @@ class Carrier:
 
 
 @pytest.mark.parametrize("is_form", [True, False])
-def test_a_form_or_an_address_keeps_the_plus_of_the_number_and_the_whole_text(httpserver, is_form):
+def test_form_and_url_encoding_preserve_plus_sign_and_full_text(httpserver, is_form):
     httpserver.expect_request("/sms").respond_with_data("")
     url = httpserver.url_for("/sms")
     fields = "to=+{phone}&text={text}"
@@ -74,9 +74,9 @@ def test_a_form_or_an_address_keeps_the_plus_of_the_number_and_the_whole_text(ht
     assert (request.method == "POST", request.values.to_dict()) == (is_form, {"to": f"+{PHONE}", "text": TEXT})
 
 
-def test_oranges_token_is_reused_and_is_renewed_when_it_is_refused(httpserver):
-    orange = Carrier(httpserver, lifetime_s=3600)
-    sender = from_manual("api.orange.com", httpserver)
+def test_orange_token_is_reused_and_renewed_when_rejected(httpserver):
+    orange = FakeSmsProvider(httpserver, lifetime_s=3600)
+    sender = sender_from_manual("api.orange.com", httpserver)
     send(sender)
     send(sender)
     assert orange.token_requests == [("Basic KEY", {"grant_type": "client_credentials"})]
@@ -87,9 +87,9 @@ def test_oranges_token_is_reused_and_is_renewed_when_it_is_refused(httpserver):
     assert (message["address"], message["outboundSMSTextMessage"]) == (f"tel:+{PHONE}", {"message": TEXT})
 
 
-def test_mtns_token_is_renewed_before_it_ends_and_only_its_code_0000_counts(httpserver):
-    mtn = Carrier(httpserver, lifetime_s="30", answer='{"statusCode": "0000"}')
-    sender = from_manual("api.mtn.com", httpserver)
+def test_mtn_token_is_renewed_before_expiry_and_only_code_0000_is_success(httpserver):
+    mtn = FakeSmsProvider(httpserver, lifetime_s="30", answer='{"statusCode": "0000"}')
+    sender = sender_from_manual("api.mtn.com", httpserver)
     send(sender)
     mtn.answer = '{"statusCode": "5000", "statusMessage": "Invalid sender"}'
     with pytest.raises(AlertNotSent, match="Invalid sender"):
@@ -98,10 +98,10 @@ def test_mtns_token_is_renewed_before_it_ends_and_only_its_code_0000_counts(http
     assert len({message["clientCorrelatorId"] for message in mtn.messages}) == 2
 
 
-def test_africas_talking_gets_its_form_and_its_key(httpserver):
+def test_africas_talking_request_has_form_fields_and_api_key(httpserver):
     httpserver.expect_request("/version1/messaging", headers={"apiKey": "KEY"}).respond_with_data("", 201)
-    send(from_manual("api.africastalking.com", httpserver))
-    assert httpserver.log[0][0].form.to_dict() == {"username": "USER", "to": f"+{PHONE}", "message": TEXT}
+    send(sender_from_manual("api.africastalking.com", httpserver))
+    assert httpserver.log[0][0].receive_form.to_dict() == {"username": "USER", "to": f"+{PHONE}", "message": TEXT}
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_africas_talking_gets_its_form_and_its_key(httpserver):
         ('{"responsecode": 0, "note": "another service, for which 0 means success"}', ""),
     ],
 )
-def test_a_refusal_with_status_200_is_a_failure_with_its_reason(httpserver, answer, reason):
+def test_rejection_with_status_200_fails_with_reason(httpserver, answer, reason):
     httpserver.expect_request("/sms").respond_with_data(answer)
     sender = SmsSender(Sms(httpserver.url_for("/sms")))
     if reason:
@@ -129,7 +129,7 @@ def test_a_refusal_with_status_200_is_a_failure_with_its_reason(httpserver, answ
         send(sender)
 
 
-def test_a_reason_quotes_no_secret_and_no_phone_number(httpserver):
+def test_failure_reason_omits_secrets_and_phone_number(httpserver):
     httpserver.expect_request("/token").respond_with_json({"access_token": "secret-1"})
     echo = f"No credit\n\x1b[2J secret-1 secret-2 secret-3 secret-4 secret-5 +{PHONE}"
     httpserver.expect_request("/sms").respond_with_data(echo, 402)
@@ -149,7 +149,7 @@ def test_a_reason_quotes_no_secret_and_no_phone_number(httpserver):
     ("status", "answer", "reason"),
     [(401, "invalid_client", "invalid_client"), (200, "<html>", "no access_token"), (200, "[]", "no access_token")],
 )
-def test_without_a_token_no_sms_is_requested(httpserver, status, answer, reason):
+def test_sms_is_not_sent_if_token_request_fails(httpserver, status, answer, reason):
     httpserver.expect_request("/token").respond_with_data(answer, status)
     with pytest.raises(AlertNotSent, match=f"token_url.*{reason}"):
         send(SmsSender(Sms(httpserver.url_for("/sms"), token_url=httpserver.url_for("/token"))))
@@ -157,14 +157,14 @@ def test_without_a_token_no_sms_is_requested(httpserver, status, answer, reason)
 
 
 @pytest.mark.parametrize("name", ["IMG_1[1]~2.jpg" * 9, "{^|\\}" * 30, "l`été à Yaoundé 🙂 " * 9])
-def test_a_notice_about_any_file_name_fills_exactly_one_sms_and_keeps_its_link(name):
-    notice = DeviceRefused(used_bytes=1, quota_bytes=1, device="Android", name=name)
-    text = write_sms(notice, Locale("en"), "https://a.example", SiteSettings())
+def test_notification_with_long_file_name_fills_one_sms_and_keeps_link(name):
+    notice = DeviceUploadRejected(used_bytes=1, quota_bytes=1, device="Android", name=name)
+    text = build_sms(notice, Locale("en"), "https://a.example", SiteSettings())
     assert re.fullmatch(r"[ -_a-~àéèù]+ https://a\.example/storage", text)
     assert len(text) + len(re.findall(r"[\^{}\\\[~\]|]", text)) in {159, 160}
 
 
-def test_doctor_sends_a_test_sms_and_shows_why_one_is_refused(httpserver, tmp_path, monkeypatch, capsys):
+def test_doctor_sends_test_sms_and_shows_rejection_reason(httpserver, tmp_path, monkeypatch, capsys):
     def doctor(number):
         code = cli.run(["doctor", "--json", "--send-sms", number])
         return code, json.loads(capsys.readouterr().out)["checks"][-1]["words"]
@@ -175,14 +175,14 @@ def test_doctor_sends_a_test_sms_and_shows_why_one_is_refused(httpserver, tmp_pa
     httpserver.expect_oneshot_request("/sms", query_string={"to": PHONE}).respond_with_data("")
     httpserver.expect_request("/sms").respond_with_data('{"groupName": "REJECTED", "name": "NO_CREDIT"}')
     assert doctor("+237 670 00 00 01")[0] == Exit.OK
-    code, words = doctor(f"+{PHONE}")
+    code, message = doctor(f"+{PHONE}")
     assert code == Exit.FAILED
-    assert "NO_CREDIT" in words
+    assert "NO_CREDIT" in message
     assert cli.run(["doctor", "--send-sms", "670000001"]) == Exit.USAGE
     assert len(httpserver.log) == 2
 
 
-def test_an_sms_counts_as_sent_although_its_answer_breaks_off(httpserver):
+def test_sms_counts_as_sent_even_if_response_is_truncated(httpserver):
     def cut_off(_request):
         return Response(iter([b"{"]), headers={"Content-Length": "100", "Connection": "close"})
 

@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.admin import role
 from cloudgrpc.admin.commands import common, database
-from cloudgrpc.admin.commands.accounts import quota_change
+from cloudgrpc.admin.commands.accounts import parse_quota_change
 from cloudgrpc.errors import Exit, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -31,14 +31,14 @@ MB, GB = 1 << 20, 1 << 30
         ("-1GB", 500 * MB, 0),
     ],
 )
-def test_a_quota_is_a_size_or_a_change(word: str, before: int, after: int) -> None:
-    assert quota_change(word).after(before) == after
+def test_quota_argument_is_absolute_or_relative_size(word: str, before: int, after: int) -> None:
+    assert parse_quota_change(word).after(before) == after
 
 
 @pytest.mark.parametrize("word", ["500", "1.5", "+3", "-2", "much", "", "+", "2GB more", "--2GB", "9999999PB"])
-def test_an_ambiguous_quota_is_refused(word: str) -> None:
+def test_ambiguous_quota_is_rejected(word: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError):
-        quota_change(word)
+        parse_quota_change(word)
 
 
 @pytest.mark.parametrize(
@@ -81,12 +81,12 @@ def test_quota_accepts_a_negative_size_and_a_size_in_two_words(words: list[str],
         "key add --role view",
     ],
 )
-def test_a_subcommand_with_wrong_arguments_is_refused(words: str) -> None:
+def test_subcommand_with_invalid_arguments_is_rejected(words: str) -> None:
     with pytest.raises(UsageWrong):
         role.parsed(words.split())
 
 
-def test_confirmation_without_a_terminal_needs_yes() -> None:
+def test_confirmation_without_terminal_requires_yes_flag() -> None:
     with pytest.raises(UsageWrong, match="--yes"):
         common.confirm_unless_yes(argparse.Namespace(yes=False), [], "Do it?")
     assert common.confirm_unless_yes(argparse.Namespace(yes=True), [], "Do it?")
@@ -103,5 +103,5 @@ def test_confirmation_without_a_terminal_needs_yes() -> None:
         (pb.CheckSummary(lost=1, missing=1, wrong=1, nodes_unreachable=1), Exit.LOST),
     ],
 )
-def test_the_exit_code_of_a_check_tells_the_worst_that_was_found(summary: pb.CheckSummary, code: int) -> None:
-    assert database.check_code(summary) == code
+def test_check_exit_code_reflects_worst_finding(summary: pb.CheckSummary, code: int) -> None:
+    assert database.check_exit_code(summary) == code

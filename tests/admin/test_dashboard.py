@@ -18,16 +18,16 @@ from textual.widgets import Input
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.dashboard.app import Dashboard
 from cloudgrpc.admin.dashboard.events_page import EventsPage
-from cloudgrpc.admin.dashboard.poller import EVERY_S
+from cloudgrpc.admin.dashboard.poller import POLL_INTERVAL_S
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import AdminKeyWrong, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.admin_cli import admin_key, admin_words
-from support.clients.shell_user import Terminal
-from support.clients.terminal_screen import Screen
+from support.clients.admin_cli import admin_args, admin_key
+from support.clients.shell_user import ShellTerminal
+from support.clients.terminal_screen import TerminalScreen
 from support.program import PATIENCE_S
 from support.settings import UNHURRIED
-from support.waiting import until
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -36,8 +36,8 @@ if TYPE_CHECKING:
     from textual.pilot import Pilot
 
     from cloudgrpc.errors import CloudError
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -46,7 +46,7 @@ MB = 1 << 20
 
 
 @pytest.fixture(scope="module")
-def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def server(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     cluster = make_shared_cluster(nodes=3, **UNHURRIED)
     alice = cluster.enroll("alice@example.org", "Alice Miller")
     alice.upload("holiday.jpg", os.urandom(5 * MB))
@@ -54,7 +54,7 @@ def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     return cluster
 
 
-class Seen:
+class HeadlessDashboard:
     """A driver for a headless dashboard, with methods to press keys and read the screen."""
 
     def __init__(self, pilot: Pilot[CloudError | None]) -> None:
@@ -74,22 +74,24 @@ class Seen:
 
     async def type(self, words: str) -> None:
         """Wait for an input field and set its value directly, because each key press would take 0.1 s."""
-        await until(lambda: isinstance(self.app.focused, Input), "an input field", describe=lambda: self.text)
+        await async_wait_until(
+            lambda: isinstance(self.app.focused, Input), "an input field", describe=lambda: self.text
+        )
         self.app.focused.value = words
 
     async def wait(self, *words: str) -> str:
         """Wait until the screen shows all the given strings, then return the screen's text."""
-        await until(lambda: all(word in self.text for word in words), str(words), describe=lambda: self.text)
+        await async_wait_until(lambda: all(word in self.text for word in words), str(words), describe=lambda: self.text)
         return self.text
 
     async def wait_gone(self, words: str) -> None:
-        await until(lambda: words not in self.text, f"{words!r} going", describe=lambda: self.text)
+        await async_wait_until(lambda: words not in self.text, f"{words!r} going", describe=lambda: self.text)
 
-    async def choose(self, shown: str, down: int = 0) -> None:
-        await self.wait(shown)
+    async def choose(self, text: str, down: int = 0) -> None:
+        await self.wait(text)
         await self.press(*["down"] * down, "enter")
 
-    def fits(self) -> None:
+    def assert_fits(self) -> None:
         width, height = self.app.size
         lines = self.text.split("\n")
         assert len(lines) == height
@@ -97,24 +99,27 @@ class Seen:
         assert lines[-1].startswith("s Status"), "the keys stay in sight"
 
 
-def watched(
-    cluster: Cluster, script: Callable[[Seen], Awaitable[None]], size: tuple[int, int] = SMALL, key: str = ""
+def run_dashboard(
+    cluster: LocalCluster,
+    script: Callable[[HeadlessDashboard], Awaitable[None]],
+    size: tuple[int, int] = SMALL,
+    key: str = "",
 ) -> CloudError | None:
     """Run the dashboard while `script` drives it. Return the error it exited with, or None."""
 
     async def run() -> CloudError | None:
         with Gateway(cluster.address) as gateway:
-            shown = key or admin_key(cluster)
-            app = Dashboard(AdminClient(gateway, shown))
+            effective_key = key or admin_key(cluster)
+            app = Dashboard(AdminClient(gateway, effective_key))
             async with app.run_test(size=size) as pilot:
-                await script(Seen(pilot))
+                await script(HeadlessDashboard(pilot))
             return app.return_value
 
     return asyncio.run(run())
 
 
-def test_every_key_shows_what_it_says(drive: Cluster) -> None:
-    async def script(seen: Seen) -> None:
+def test_each_shortcut_opens_its_view(server: LocalCluster) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait("HEALTHY")
         await seen.press("u")
         await seen.wait("alice@example.org", "5.0 MB of 1.0 GB", "Bob Baker")
@@ -158,17 +163,17 @@ def test_every_key_shows_what_it_says(drive: Cluster) -> None:
         await seen.wait("Pool used", "Allocated")
         await seen.press("q")
 
-    assert watched(drive, script) is None
+    assert run_dashboard(server, script) is None
 
 
 @pytest.mark.parametrize("size", [SMALL, LARGE], ids=["80x24", "140x45"])
-def test_every_page_fits_the_terminal(drive: Cluster, size: tuple[int, int]) -> None:
-    async def script(seen: Seen) -> None:
+def test_every_page_fits_the_terminal(server: LocalCluster, size: tuple[int, int]) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait(
-            "HEALTHY", drive.address, "live", "of 6.0 GB", "2 complete, 0 with", "2 users, 2 sessions", "0 B/s"
+            "HEALTHY", server.address, "live", "of 6.0 GB", "2 complete, 0 with", "2 users, 2 sessions", "0 B/s"
         )
         await seen.wait("node3  online", "file.uploaded", "/holiday.jpg was uploaded")
-        seen.fits()
+        seen.assert_fits()
         for key, words in [
             ("u", ["alice@example.org", "5.0 MB of 1.0 GB", "Bob Baker"]),
             ("n", ["Health", "Latency", "node3"]),
@@ -177,24 +182,24 @@ def test_every_page_fits_the_terminal(drive: Cluster, size: tuple[int, int]) -> 
         ]:
             await seen.press(key)
             await seen.wait(*words)
-            seen.fits()
+            seen.assert_fits()
 
-    assert watched(drive, script, size) is None
+    assert run_dashboard(server, script, size) is None
 
 
-def test_a_gateway_that_goes_and_comes_is_waited_for_and_no_event_is_lost(
-    make_cluster: Callable[..., Cluster],
+def test_dashboard_reconnects_after_gateway_restart_without_losing_events(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = make_cluster(nodes=1)
     alice = cluster.enroll("alice@example.org")
     _make_folders(alice, "before")
 
-    async def script(seen: Seen) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait("live", "/before-2")
         await asyncio.to_thread(cluster.kill_gateway)
-        told = await seen.wait("reconnecting", "Can't reach a gateway")
-        assert "as of " in told
-        assert "1 user, 1 session" in told, "the last known figures stay"
+        screen_text = await seen.wait("reconnecting", "Can't reach a gateway")
+        assert "as of " in screen_text
+        assert "1 user, 1 session" in screen_text, "the last known figures stay"
         assert seen.app.query("ContentSwitcher.-stale"), "and are greyed"
         await asyncio.to_thread(cluster.start_gateway)
         await asyncio.to_thread(_make_folders, alice, "after")
@@ -204,11 +209,11 @@ def test_a_gateway_that_goes_and_comes_is_waited_for_and_no_event_is_lost(
         ids = [event.event_id for event in seen.app.query_one(EventsPage)._all]
         assert ids == list(range(1, len(ids) + 1)), "none is lost, none comes twice"
 
-    assert watched(cluster, script) is None
+    assert run_dashboard(cluster, script) is None
 
 
-def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_for_them(drive: Cluster) -> None:
-    made = [
+def test_repair_events_are_collapsed_unless_filtered_by_type(server: LocalCluster) -> None:
+    copy_events = [
         pb.SystemEvent(
             event_id=1_000_000 + number,
             event_type="copy.made",
@@ -219,12 +224,12 @@ def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_fo
         for number in range(2000)
     ]
 
-    async def script(seen: Seen) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait("file.uploaded")
         await seen.press("e")
         page = seen.app.query_one(EventsPage)
-        page.happened(made[:-2])
-        page.happened(made[-2:])
+        page.handle_events(copy_events[:-2])
+        page.handle_events(copy_events[-2:])
         await seen.wait("account.enrolled", "1,000 times on node1, latest: chunk 1998", "1,000 times on node2")
         await seen.press("slash")
         await seen.type("copy.")
@@ -232,7 +237,7 @@ def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_fo
         await seen.wait("chunk 1996 was copied", "chunk 1997 was copied", "chunk 1999 was copied")
         await seen.wait_gone("times")
 
-    assert watched(drive, script) is None
+    assert run_dashboard(server, script) is None
 
 
 def without_clock(text: str) -> tuple[str, str]:
@@ -241,20 +246,20 @@ def without_clock(text: str) -> tuple[str, str]:
     return head.partition("PAUSED as of ")[2][: len("12:34:56")], rest
 
 
-def test_nothing_moves_while_monitoring_is_stopped(drive: Cluster) -> None:
-    alice = drive.login("alice@example.org")
+def test_screen_does_not_update_while_monitoring_is_paused(server: LocalCluster) -> None:
+    alice = server.login("alice@example.org")
 
-    async def script(seen: Seen) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait("live", "HEALTHY")
-        drive.pause("gateway")
+        server.pause("gateway")
         try:
-            await seen.pilot.pause(EVERY_S + 0.5)
+            await seen.pilot.pause(POLL_INTERVAL_S + 0.5)
             await seen.press("m")
             before = without_clock(await seen.wait("PAUSED as of ", "m Resume"))
         finally:
-            drive.resume("gateway")  # responses to earlier requests only arrive now
+            server.resume("gateway")  # responses to earlier requests only arrive now
         await asyncio.to_thread(alice.upload, "paused.bin", b"meanwhile")
-        await seen.pilot.pause(EVERY_S + 0.5)
+        await seen.pilot.pause(POLL_INTERVAL_S + 0.5)
         assert without_clock(seen.text) == before, "all but the clock"
         while "2 files" not in seen.text:  # the first response may still have the old count
             await seen.press("r")
@@ -263,20 +268,20 @@ def test_nothing_moves_while_monitoring_is_stopped(drive: Cluster) -> None:
         await seen.press("m")
         await seen.wait("live", "/paused.bin was uploaded")
 
-    assert watched(drive, script) is None
+    assert run_dashboard(server, script) is None
 
 
-def test_a_key_that_is_refused_ends_it(drive: Cluster) -> None:
-    async def script(seen: Seen) -> None:
-        await until(lambda: not seen.app.is_running or seen.app.return_value is not None)
+def test_dashboard_exits_when_admin_key_is_rejected(server: LocalCluster) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
+        await async_wait_until(lambda: not seen.app.is_running or seen.app.return_value is not None)
 
-    assert isinstance(watched(drive, script, key="another-key-of-another-gateway"), AdminKeyWrong)
+    assert isinstance(run_dashboard(server, script, key="another-key-of-another-gateway"), AdminKeyWrong)
 
 
-def test_at_a_real_terminal_it_takes_the_whole_screen_and_gives_it_back(drive: Cluster, tmp_path: Path) -> None:
-    command = [sys.executable, "-m", "cloudgrpc", *admin_words(drive)]
-    terminal = Terminal(command, tmp_path, {**drive.environment(), "TERM": "xterm-256color"})
-    screen = Screen(terminal)
+def test_dashboard_runs_full_screen_in_real_terminal_and_exits_cleanly(server: LocalCluster, tmp_path: Path) -> None:
+    command = [sys.executable, "-m", "cloudgrpc", *admin_args(server)]
+    terminal = ShellTerminal(command, tmp_path, {**server.environment(), "TERM": "xterm-256color"})
+    screen = TerminalScreen(terminal)
     try:
         screen.wait("HEALTHY")
         screen.wait("node3")
@@ -284,48 +289,48 @@ def test_at_a_real_terminal_it_takes_the_whole_screen_and_gives_it_back(drive: C
         terminal.send("n")
         screen.wait("Latency")
         terminal.send("q")
-        assert terminal.left() == Exit.OK
+        assert terminal.wait_for_exit() == Exit.OK
     finally:
         terminal._process.kill()  # don't leave the process running if the test fails
 
 
-def test_at_a_terminal_a_wrong_key_is_told_in_words(drive: Cluster, tmp_path: Path) -> None:
-    environment = {**drive.environment(), "ADMIN_KEY": "another-key-of-another-gateway"}
-    terminal = Terminal([sys.executable, "-m", "cloudgrpc", *admin_words(drive)], tmp_path, environment)
+def test_wrong_admin_key_prints_error_in_terminal(server: LocalCluster, tmp_path: Path) -> None:
+    environment = {**server.environment(), "ADMIN_KEY": "another-key-of-another-gateway"}
+    terminal = ShellTerminal([sys.executable, "-m", "cloudgrpc", *admin_args(server)], tmp_path, environment)
     terminal.expect_exact("This admin key isn't valid.")
-    assert terminal.left() == Exit.NOT_SIGNED_IN
+    assert terminal.wait_for_exit() == Exit.NOT_SIGNED_IN
 
 
-def test_it_ends_with_its_terminal_though_no_signal_tells_of_it(drive: Cluster, tmp_path: Path) -> None:
-    mine, its = pty.openpty()
-    fcntl.ioctl(its, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
+def test_dashboard_exits_when_terminal_closes_without_signal(server: LocalCluster, tmp_path: Path) -> None:
+    master_fd, slave_fd = pty.openpty()
+    fcntl.ioctl(slave_fd, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
     process = subprocess.Popen(
-        [sys.executable, "-m", "cloudgrpc", *admin_words(drive)],
+        [sys.executable, "-m", "cloudgrpc", *admin_args(server)],
         cwd=tmp_path,
-        env={**drive.environment(), "TERM": "xterm-256color"},
-        stdin=its,
-        stdout=its,
-        stderr=its,
+        env={**server.environment(), "TERM": "xterm-256color"},
+        stdin=slave_fd,
+        stdout=slave_fd,
+        stderr=slave_fd,
         start_new_session=True,  # with no controlling terminal, closing the pty sends no signal
     )
     try:
-        os.close(its)
+        os.close(slave_fd)
         seen = b""
         while b"HEALTHY" not in seen:
-            seen += os.read(mine, 1 << 16)
-        os.close(mine)
+            seen += os.read(master_fd, 1 << 16)
+        os.close(master_fd)
         process.wait(PATIENCE_S)
     finally:
         process.kill()
 
 
-def _make_folders(person: User, name: str) -> None:
+def _make_folders(person: GrpcUser, name: str) -> None:
     for number in range(3):
         person.mkdir(f"{name}-{number}")
 
 
-def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(drive: Cluster) -> None:
-    async def script(seen: Seen) -> None:
+def test_actions_on_selected_node_or_user_require_confirmation(server: LocalCluster) -> None:
+    async def script(seen: HeadlessDashboard) -> None:
         await seen.wait("node3")
         await seen.press("n", "down")
         for question, down, draining in [
@@ -337,7 +342,7 @@ def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(
             await seen.choose("node2 at")
             await seen.choose(question, down)
             await seen.wait_gone("Esc to close")
-            assert drive.rows("SELECT node_id FROM node WHERE draining_at IS NOT NULL") == draining
+            assert server.rows("SELECT node_id FROM node WHERE draining_at IS NOT NULL") == draining
         await seen.press("u")
         await seen.wait("Bob Baker")
         await seen.press("slash")
@@ -352,4 +357,4 @@ def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(
         await seen.choose("Change the quota?", 1)
         await seen.wait("0 B of 512")
 
-    assert watched(drive, script) is None
+    assert run_dashboard(server, script) is None

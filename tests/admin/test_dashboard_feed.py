@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.admin.client import AdminClient, Kinds, Start
+from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
 from cloudgrpc.admin.feed import follow
 from cloudgrpc.errors import AdminKeyWrong, CloudError, GatewayUnreachable
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-class Wire(AdminClient):
+class FakeAdminClient(AdminClient):
     """A fake client for a gateway that has ten events.
 
     Each script entry describes one connection: either the number of events delivered before it drops, or an error to
@@ -39,7 +39,9 @@ class Wire(AdminClient):
             raise step
         return pb.SystemStatusResponse()
 
-    def events(self, kinds: Kinds, start: Start, stop_at_end: bool = False) -> Iterator[pb.SystemEvent]:
+    def events(
+        self, kinds: EventSelection, start: EventStreamStart, stop_at_end: bool = False
+    ) -> Iterator[pb.SystemEvent]:
         step = self._script.pop(0) if self._script else 10
         if isinstance(step, CloudError):
             raise step
@@ -50,34 +52,36 @@ class Wire(AdminClient):
             raise GatewayUnreachable(address=self.address)
 
 
-def followed(wire: Wire, start: Start) -> tuple[list[int], list[str]]:
+def collect_events(wire: FakeAdminClient, start: EventStreamStart) -> tuple[list[int], list[str]]:
     notices: list[str] = []
 
     def notice(error: CloudError | None) -> None:
         notices.append("lost" if error else "back")
 
-    events = follow(wire, Kinds(), start, notice, lambda _: None)
+    events = follow(wire, EventSelection(), start, notice, lambda _: None)
     return [event.event_id for event in islice(events, 10 - (start.after_id or 0))], notices
 
 
-def test_nothing_is_lost_and_nothing_comes_twice_over_lost_connections() -> None:
-    away = GatewayUnreachable(address="a gateway")
-    found, notices = followed(Wire(3, away, away, 0, 2, away, 10), Start(after_id=0))
-    assert found == list(range(1, 11))
+def test_reconnecting_neither_loses_nor_repeats_events() -> None:
+    unreachable = GatewayUnreachable(address="a gateway")
+    event_ids, notices = collect_events(
+        FakeAdminClient(3, unreachable, unreachable, 0, 2, unreachable, 10), EventStreamStart(after_id=0)
+    )
+    assert event_ids == list(range(1, 11))
     assert notices == ["lost", "back"] * 3
 
 
-def test_what_begins_at_a_time_goes_on_after_the_last_event() -> None:
-    found, _ = followed(Wire(0, 4, 10), Start(since="2026-11-23T00:00:00Z"))
-    assert found == list(range(1, 11))
+def test_feed_started_by_timestamp_resumes_after_last_event() -> None:
+    event_ids, _ = collect_events(FakeAdminClient(0, 4, 10), EventStreamStart(since="2026-11-23T00:00:00Z"))
+    assert event_ids == list(range(1, 11))
 
 
-def test_a_stream_that_the_gateway_ended_is_opened_again() -> None:
-    found, notices = followed(Wire(), Start(after_id=4))
-    assert found == list(range(5, 11))
+def test_feed_reopens_stream_closed_by_gateway() -> None:
+    event_ids, notices = collect_events(FakeAdminClient(), EventStreamStart(after_id=4))
+    assert event_ids == list(range(5, 11))
     assert notices == []
 
 
-def test_a_permanent_error_ends_the_feed() -> None:
+def test_permanent_error_ends_feed() -> None:
     with pytest.raises(AdminKeyWrong):
-        followed(Wire(2, AdminKeyWrong()), Start(after_id=0))
+        collect_events(FakeAdminClient(2, AdminKeyWrong()), EventStreamStart(after_id=0))

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.units import percent
+from cloudgrpc.core.units import format_percent
 
 pytestmark = pytest.mark.quick
 
@@ -18,8 +18,8 @@ NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
 
 
 @given(st.integers(0, 1 << 60), st.integers(0, 1 << 60), st.integers(2, 200))
-def test_a_bar_has_its_width_and_only_what_is_full_looks_full(part: int, whole: int, width: int) -> None:
-    bar = charts.meter(part, whole, width)
+def test_meter_has_requested_width_and_looks_full_only_when_full(part: int, whole: int, width: int) -> None:
+    bar = charts.draw_meter(part, whole, width)
     assert len(bar) == width
     filled = bar.count(charts.FULL)
     assert (filled == width) == (whole > 0 and part >= whole)
@@ -27,25 +27,25 @@ def test_a_bar_has_its_width_and_only_what_is_full_looks_full(part: int, whole: 
 
 
 @given(st.lists(st.floats(0, 1e12), max_size=100), st.integers(1, 90), st.integers(1, 6))
-def test_a_graph_fills_its_space_and_its_highest_reaches_the_top(values: list[float], width: int, height: int) -> None:
-    lines = charts.graph(values, width, height)
+def test_graph_fills_its_area_and_maximum_reaches_top(values: list[float], width: int, height: int) -> None:
+    lines = charts.draw_graph(values, width, height)
     assert [len(line) for line in lines] == [width] * height
     assert ("█" in lines[0]) == (max(values, default=0) > 0)
     assert " " not in lines[-1], "what is nothing is a line"
 
 
 def test_a_graph_shows_all_values_and_ends_with_the_newest() -> None:
-    assert charts.graph([1, 2, 4, 8], 6) == ["▁▁▁▂▄█"]
-    assert charts.graph([0, 8, 2, 1, 4, 2], 3) == ["█▂▄"], "of those that share a cell the highest"
-    assert charts.graph([4, 8], 2, 2) == [" █", "██"]
+    assert charts.draw_graph([1, 2, 4, 8], 6) == ["▁▁▁▂▄█"]
+    assert charts.draw_graph([0, 8, 2, 1, 4, 2], 3) == ["█▂▄"], "of those that share a cell the highest"
+    assert charts.draw_graph([4, 8], 2, 2) == [" █", "██"]
 
 
 @pytest.mark.parametrize(
     ("part", "whole", "words"),
     [(0, 100, "0%"), (1, 1000, "1%"), (999, 1000, "99%"), (1000, 1000, "100%"), (3, 2, "150%"), (1, 0, "0%")],
 )
-def test_only_what_is_all_is_100_percent(part: int, whole: int, words: str) -> None:
-    assert percent(part, whole) == words
+def test_percent_never_rounds_to_0_or_100(part: int, whole: int, words: str) -> None:
+    assert format_percent(part, whole) == words
 
 
 @pytest.mark.parametrize(
@@ -57,26 +57,26 @@ def test_only_what_is_all_is_100_percent(part: int, whole: int, words: str) -> N
         (5, 9, "5 of 9 B"),
     ],
 )
-def test_two_sizes_say_their_unit_once(part: int, whole: int, words: str) -> None:
-    assert charts.sizes(part, whole) == words
+def test_size_pair_shows_shared_unit_once(part: int, whole: int, words: str) -> None:
+    assert charts.format_usage(part, whole) == words
 
 
 @pytest.mark.parametrize(
     ("seconds", "words"),
     [(0, "0 s"), (59.9, "59 s"), (60, "1 min"), (3599, "59 min"), (3600, "1 h"), (47 * 3600, "47 h"), (172800, "2 d")],
 )
-def test_an_age_has_one_unit(seconds: float, words: str) -> None:
-    assert charts.age(seconds) == words
+def test_age_uses_single_unit(seconds: float, words: str) -> None:
+    assert charts.format_duration(seconds) == words
 
 
 def test_unknown_times_are_shown_as_unknown() -> None:
-    assert charts.left(-1) == "estimating time left"
-    assert charts.left(190) == "about 3 min left"
-    assert charts.latency(-1) == "-"
-    assert charts.ago("", NOW) == "never"
-    assert charts.ago("2026-11-23T11:57:00.000Z", NOW) == "3 min ago"
+    assert charts.format_time_left(-1) == "estimating time left"
+    assert charts.format_time_left(190) == "about 3 min left"
+    assert charts.format_latency(-1) == "-"
+    assert charts.format_time_ago("", NOW) == "never"
+    assert charts.format_time_ago("2026-11-23T11:57:00.000Z", NOW) == "3 min ago"
 
 
-def test_a_table_is_aligned_with_figures_at_the_right() -> None:
-    told = charts.aligned(["Node", "Used"], [["node1", "9"], ["ñ", "10"]], ["Used"])
-    assert told == ["Node   Used", "node1     9", "ñ        10"]
+def test_table_right_aligns_numeric_columns() -> None:
+    lines = charts.format_table(["Node", "Used"], [["node1", "9"], ["ñ", "10"]], ["Used"])
+    assert lines == ["Node   Used", "node1     9", "ñ        10"]

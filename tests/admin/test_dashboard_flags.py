@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.admin.client import Start
+from cloudgrpc.admin.client import EventStreamStart
 from cloudgrpc.admin.views import events_view, selection
 from cloudgrpc.errors import UsageWrong
 
@@ -26,8 +26,8 @@ pytestmark = pytest.mark.quick
         ("--monitor --since 1h --type node.offline --json", "monitor"),
     ],
 )
-def test_flags_name_a_view(words: str, view: str) -> None:
-    assert selection.chosen(cli.parsed(["admin", *words.split()])) == view
+def test_flags_select_view(words: str, view: str) -> None:
+    assert selection.choose_view(cli.parsed(["admin", *words.split()])) == view
 
 
 @pytest.mark.parametrize(
@@ -46,23 +46,23 @@ def test_flags_name_a_view(words: str, view: str) -> None:
         ("--since 7d", "--monitor"),
     ],
 )
-def test_flags_that_make_no_sense_together_are_refused(words: str, hint: str) -> None:
-    with pytest.raises(UsageWrong) as refused:
-        selection.chosen(cli.parsed(["admin", *words.split()]))
-    assert hint in str(refused.value)
+def test_conflicting_flags_are_rejected(words: str, hint: str) -> None:
+    with pytest.raises(UsageWrong) as error:
+        selection.choose_view(cli.parsed(["admin", *words.split()]))
+    assert hint in str(error.value)
 
 
-def test_nothing_given_is_the_dashboard() -> None:
-    assert not selection.given(cli.parsed(["admin", "--gateway", "127.0.0.1:1"]))
+def test_no_view_flags_selects_dashboard() -> None:
+    assert not selection.get_passed_flags(cli.parsed(["admin", "--gateway", "127.0.0.1:1"]))
 
 
-def test_events_begin_after_an_id_or_at_a_time() -> None:
-    assert events_view.start_of(None) is None
-    assert events_view.start_of("0") == Start(after_id=0)
-    assert events_view.start_of("812") == Start(after_id=812)
-    start = events_view.start_of("2026-11-23 18:00")
+def test_since_accepts_event_id_or_timestamp() -> None:
+    assert events_view.parse_start(None) is None
+    assert events_view.parse_start("0") == EventStreamStart(after_id=0)
+    assert events_view.parse_start("812") == EventStreamStart(after_id=812)
+    start = events_view.parse_start("2026-11-23 18:00")
     assert start is not None
     assert start.since.startswith("2026-11-23T")
     for wrong in ("soon", "9" * 30, "-5"):
         with pytest.raises(UsageWrong):
-            events_view.start_of(wrong)
+            events_view.parse_start(wrong)

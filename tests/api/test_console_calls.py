@@ -11,14 +11,14 @@ import requests
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 
-class Console(WebClient):
+class ConsoleClient(WebClient):
     def __init__(self, cluster, key=""):
         super().__init__(cluster)
         if key:
@@ -30,27 +30,27 @@ class Console(WebClient):
 
 @pytest.fixture(scope="module")
 def gateway(make_shared_cluster):
-    return make_shared_cluster(nodes=0, web_port=free_port(), limits_admin_tries_per_hour=5, **CALM)
+    return make_shared_cluster(nodes=0, web_port=free_port(), limits_admin_tries_per_hour=5, **IDLE)
 
 
 @pytest.fixture
-def owner(calm):
-    return Console(calm, admin_key(calm))
+def owner(idle_cluster):
+    return ConsoleClient(idle_cluster, admin_key(idle_cluster))
 
 
-def test_no_call_works_without_the_cookie_and_none_counts_as_a_try(gateway):
-    stranger = Console(gateway)
-    assert stranger.call("WhoAmI") == {}
-    stranger.session.headers["Cookie"] = f"cloudgrpc-admin-{gateway.settings['web_port']}={admin_key(gateway)}"
+def test_admin_calls_require_cookie_and_do_not_count_as_sign_in_attempts(gateway):
+    visitor = ConsoleClient(gateway)
+    assert visitor.call("WhoAmI") == {}
+    visitor.session.headers["Cookie"] = f"cloudgrpc-admin-{gateway.settings['web_port']}={admin_key(gateway)}"
     assert {
-        stranger.error(method.name)[1]["error"] for method in pb.DESCRIPTOR.services_by_name["AdminService"].methods
+        visitor.error(method.name)[1]["error"] for method in pb.DESCRIPTOR.services_by_name["AdminService"].methods
     } == {"admin_key_wrong"}
-    assert stranger.call("SignIn", adminKey=admin_key(gateway))["role"] == "own"
+    assert visitor.call("SignIn", adminKey=admin_key(gateway))["role"] == "own"
 
 
-def test_the_cookie_hides_the_key_and_serves_only_the_console(calm, owner):
-    cookie = owner.post("SignIn", json={"adminKey": admin_key(calm)}).headers["Set-Cookie"]
-    assert admin_key(calm) not in cookie
+def test_cookie_hides_admin_key_and_is_scoped_to_console(idle_cluster, owner):
+    cookie = owner.post("SignIn", json={"adminKey": admin_key(idle_cluster)}).headers["Set-Cookie"]
+    assert admin_key(idle_cluster) not in cookie
     assert set(cookie.split("; ")[1:]) == {"HttpOnly", "Path=/admin", "SameSite=strict"}
     assert owner.call("GetSystemStatus")["totalNodes"] == 2
     assert owner.post("GetSystemStatus", json={}, headers={"Sec-Fetch-Site": "cross-site"}).status_code == 403
@@ -60,9 +60,9 @@ def test_the_cookie_hides_the_key_and_serves_only_the_console(calm, owner):
     assert owner.error("GetSystemStatus")[0] == 401
 
 
-def test_a_copy_of_the_cookie_and_its_stream_end_at_sign_out_and_other_sessions_go_on(calm_on_either):
-    owner, other = (Console(calm_on_either, admin_key(calm_on_either)) for _ in range(2))
-    copy = Console(calm_on_either)
+def test_sign_out_ends_copied_cookie_and_its_stream_but_not_other_sessions(any_db_cluster):
+    owner, other = (ConsoleClient(any_db_cluster, admin_key(any_db_cluster)) for _ in range(2))
+    copy = ConsoleClient(any_db_cluster)
     copy.session.cookies = owner.session.cookies.copy()
     with copy.post("StreamSystemEvents", json={"types": ["admin_key."]}, stream=True) as events:
         assert events.ok
@@ -73,17 +73,17 @@ def test_a_copy_of_the_cookie_and_its_stream_end_at_sign_out_and_other_sessions_
     assert copy.error("GetSystemStatus")[0] == 401
 
 
-def test_a_sign_out_holds_at_another_gateway_process(gateway):
-    owner, copy = Console(gateway, admin_key(gateway)), Console(gateway)
+def test_sign_out_persists_across_gateway_restart(gateway):
+    owner, copy = ConsoleClient(gateway, admin_key(gateway)), ConsoleClient(gateway)
     copy.session.cookies = owner.session.cookies.copy()
     owner.call("SignOut")
     gateway.restart()
     assert copy.error("WhoAmI")[0] == 401
 
 
-def test_a_key_that_only_views_changes_nothing_and_ends_when_it_is_revoked(calm, owner):
+def test_view_key_cannot_make_changes_and_session_ends_when_key_is_revoked(idle_cluster, owner):
     name = secrets.token_hex(4)
-    viewer = Console(calm, owner.call("AddAdminKey", name=name, role="view")["key"])
+    viewer = ConsoleClient(idle_cluster, owner.call("AddAdminKey", name=name, role="view")["key"])
     assert viewer.call("ListAllNodes")["nodes"]
     for method in ("StartRepair", "BackupMetadata", "RestoreMetadata", "AddAdminKey"):
         assert viewer.error(method)[1]["error"] == "admin_role_too_low"
@@ -95,18 +95,18 @@ def test_a_key_that_only_views_changes_nothing_and_ends_when_it_is_revoked(calm,
 
 
 def test_a_downloaded_backup_is_restored_only_if_it_is_complete(make_cluster):
-    gateway = make_cluster(nodes=0, web_port=free_port(), **CALM)
-    empty = Console(gateway, admin_key(gateway))
+    gateway = make_cluster(nodes=0, web_port=free_port(), **IDLE)
+    empty = ConsoleClient(gateway, admin_key(gateway))
     backup = empty.post("BackupMetadata", json={}).content
     assert empty.post("RestoreMetadata", data=backup[:-1]).json()["error"] == "backup_unreadable"
     assert empty.post("RestoreMetadata", data=backup).json().get("success")
     assert "restored" in [concern["kind"] for concern in empty.call("GetSystemStatus")["concerns"]]
 
 
-def test_a_setting_turns_the_console_off(tmp_path):
-    cluster = Cluster(tmp_path, nodes=0, web_port=free_port(), web_admin="false", **CALM)
+def test_console_can_be_disabled_by_setting(tmp_path):
+    cluster = LocalCluster(tmp_path, nodes=0, web_port=free_port(), web_admin="false", **IDLE)
     try:
-        browser = Console(cluster.start())
+        browser = ConsoleClient(cluster.start())
         assert [browser.get(path).status_code for path in ("/", "/admin", "/admin/nodes")] == [200, 404, 404]
         assert browser.post("SignIn", json={"adminKey": admin_key(cluster)}).status_code == 404
     finally:

@@ -11,7 +11,7 @@ import grpc
 import pytest
 
 from cloudgrpc import errors
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.errors import CATALOGUE, CloudError, Exit, Status
 from cloudgrpc.network import rpc
 
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 EVERY_ERROR = pytest.mark.parametrize("error", CATALOGUE.values(), ids=CATALOGUE.keys())
-HEALTH = {Exit.MISSING, Exit.LOST}  # exit codes that report a check's findings rather than an error
+HEALTH_EXIT_CODES = {Exit.MISSING, Exit.LOST}  # exit codes that report a check's findings rather than an error
 
 
-class Failure:
+class FakeRpcError:
     """A fake failed gRPC call with only the methods that `rpc.error_of` uses."""
 
     def __init__(self, status: grpc.StatusCode, details: str, trailers: tuple[tuple[str, str], ...] = ()) -> None:
@@ -33,28 +33,28 @@ class Failure:
         self.trailing_metadata = lambda: trailers
 
 
-def arrived(failure: Failure, peer: str = "the gateway") -> CloudError:
+def arrived(failure: FakeRpcError, peer: str = "the gateway") -> CloudError:
     return rpc.error_of(cast("grpc.Call", failure), peer)
 
 
-def leaves(base: type[CloudError] = CloudError) -> Iterator[type[CloudError]]:
+def leaf_classes(base: type[CloudError] = CloudError) -> Iterator[type[CloudError]]:
     for child in base.__subclasses__():
-        yield from leaves(child)
+        yield from leaf_classes(child)
         if not child.__subclasses__():
             yield child
 
 
-def fields(words: str) -> list[str]:
+def placeholders(words: str) -> list[str]:
     return [name for _, name, _, _ in string.Formatter().parse(words) if name is not None]
 
 
-def filled(error: type[CloudError]) -> CloudError:
+def make_error(error: type[CloudError]) -> CloudError:
     """Create the error with a number for every fact, since some placeholders use number formats."""
     return error(**dict.fromkeys(error.fact_names, 7))
 
 
 @EVERY_ERROR
-def test_every_error_says_what_it_is_and_what_to_try(error: type[CloudError]) -> None:
+def test_every_error_has_code_status_message_and_hint(error: type[CloudError]) -> None:
     assert re.fullmatch(r"[a-z]+(_[a-z]+)*", error.code)
     assert isinstance(error.status, Status)
     assert hasattr(grpc.StatusCode, error.status)
@@ -63,29 +63,29 @@ def test_every_error_says_what_it_is_and_what_to_try(error: type[CloudError]) ->
     assert error.hint.strip() == error.hint != ""
 
 
-def test_no_error_is_left_out_of_the_catalogue() -> None:
-    assert set(leaves()) <= set(CATALOGUE.values())
+def test_every_error_is_in_catalogue() -> None:
+    assert set(leaf_classes()) <= set(CATALOGUE.values())
 
 
 def test_no_two_errors_share_a_code() -> None:
     """Scan the source so that error modules the package doesn't import are checked too."""
     source = "".join(path.read_text(encoding="utf-8") for path in Path(errors.__file__).parent.glob("*.py"))
-    said = re.findall(r"^    code = \"(\w+)\"", source, flags=re.MULTILINE)
-    assert sorted(said) == sorted(CATALOGUE)
+    codes = re.findall(r"^    code = \"(\w+)\"", source, flags=re.MULTILINE)
+    assert sorted(codes) == sorted(CATALOGUE)
 
 
 @EVERY_ERROR
 def test_every_placeholder_of_an_error_is_a_declared_fact(error: type[CloudError]) -> None:
-    assert set(fields(error.words + "".join(error.more) + error.hint)) <= set(error.fact_names)
-    told = str(filled(error))
+    assert set(placeholders(error.words + "".join(error.more) + error.hint)) <= set(error.fact_names)
+    told = str(make_error(error))
     assert told
     assert "{" not in told
 
 
 @EVERY_ERROR
-def test_every_exit_code_is_one_of_the_documented(error: type[CloudError]) -> None:
+def test_every_error_uses_documented_exit_code(error: type[CloudError]) -> None:
     documented = {value for name, value in vars(Exit).items() if name.isupper()}
-    assert error.exit_code in documented - {Exit.OK} - HEALTH
+    assert error.exit_code in documented - {Exit.OK} - HEALTH_EXIT_CODES
 
 
 def test_exit_codes_are_unique() -> None:
@@ -94,37 +94,37 @@ def test_exit_codes_are_unique() -> None:
 
 
 @EVERY_ERROR
-def test_an_error_crosses_the_wire_unchanged(error: type[CloudError]) -> None:
-    raised = filled(error)
-    failure = Failure(rpc.status_of(raised), str(raised), rpc.trailers_of(raised))
+def test_error_round_trips_through_grpc_unchanged(error: type[CloudError]) -> None:
+    raised = make_error(error)
+    failure = FakeRpcError(rpc.status_of(raised), str(raised), rpc.trailers_of(raised))
     assert type(arrived(failure)) is error
     assert str(arrived(failure)) == str(raised)
     assert arrived(failure).advice == raised.advice
 
 
 @pytest.mark.parametrize("facts", ["", "[1]", "{", '{"hint": "x", "args": 1}'])
-def test_an_error_with_missing_or_foreign_facts_keeps_its_message_and_hint(facts: str) -> None:
+def test_error_with_missing_or_unknown_facts_keeps_message_and_hint(facts: str) -> None:
     trailers = ((rpc.ERROR_KEY, "name_taken"), (rpc.FACTS_KEY, facts))
-    error = arrived(Failure(grpc.StatusCode.ALREADY_EXISTS, "a exists.", trailers))
+    error = arrived(FakeRpcError(grpc.StatusCode.ALREADY_EXISTS, "a exists.", trailers))
     assert (str(error), error.advice, error.facts) == ("a exists.", errors.NameTaken.hint, {})
 
 
-def test_a_file_name_that_quotes_the_server_does_not_change_the_advice() -> None:
+def test_file_name_resembling_server_message_does_not_change_advice() -> None:
     name = "Items shared with you count towards their owner's storage ({owner}) [{left}].txt"
     error = errors.CopyTooLarge(name=name, most=1)
     assert (str(error).startswith(name), error.advice) == (True, errors.CopyTooLarge.hint)
 
 
 @pytest.mark.parametrize("letter", ["é", "🙂"])
-def test_a_long_fact_arrives_shortened_so_that_the_page_can_still_name_the_file(letter: str) -> None:
+def test_long_fact_is_truncated_so_web_app_can_still_show_file_name(letter: str) -> None:
     facts = rpc.facts_of(errors.NameTaken(name=letter * 9000))
     assert len(facts) < 300
     assert rpc.reported_error("name_taken", "", "", "", facts).facts == {"name": letter * 20 + "…"}
 
 
-def test_errors_of_a_gateway_that_sends_no_facts_get_the_same_advice() -> None:
+def test_errors_without_facts_from_older_gateway_get_same_advice() -> None:
     def without_facts(error: CloudError, message: str = "") -> CloudError:
-        return arrived(Failure(rpc.status_of(error), message or str(error), ((rpc.ERROR_KEY, error.code),)))
+        return arrived(FakeRpcError(rpc.status_of(error), message or str(error), ((rpc.ERROR_KEY, error.code),)))
 
     # The wording used in 0.3.0.
     shared_message = "What is shared with you uses the storage of its owner, a@example.org, not yours."
@@ -139,36 +139,36 @@ def test_errors_of_a_gateway_that_sends_no_facts_get_the_same_advice() -> None:
     assert without_facts(own).facts == own.facts
 
 
-def test_released_facts_keep_their_names_and_words_beside_their_codes() -> None:
+def test_released_facts_keep_names_and_text_alongside_codes() -> None:
     assert errors.PaymentEnded(status_="failed").facts == {"status": "failed"}
-    facts = errors.InvalidField(field="email", reason=faults.NotEmail()).facts
+    facts = errors.InvalidField(field="email", reason=field_errors.NotEmail()).facts
     assert (facts["reason"], facts["reason_coded"]["code"]) == ("isn't a valid email address", "not_email")
 
 
-def test_a_gateway_that_is_not_there_is_named() -> None:
-    told = arrived(Failure(grpc.StatusCode.UNAVAILABLE, "connection refused"), "10.0.0.1:50051")
-    assert isinstance(told, errors.GatewayUnreachable)
-    assert "10.0.0.1:50051" in str(told)
+def test_unreachable_gateway_error_includes_address() -> None:
+    error = arrived(FakeRpcError(grpc.StatusCode.UNAVAILABLE, "connection refused"), "10.0.0.1:50051")
+    assert isinstance(error, errors.GatewayUnreachable)
+    assert "10.0.0.1:50051" in str(error)
 
 
-def test_a_deadline_that_passed_names_who_was_waited_for() -> None:
-    told = arrived(Failure(grpc.StatusCode.DEADLINE_EXCEEDED, ""), "node1")
-    assert isinstance(told, errors.CallTooSlow)
-    assert "node1" in str(told)
+def test_deadline_exceeded_error_includes_peer() -> None:
+    error = arrived(FakeRpcError(grpc.StatusCode.DEADLINE_EXCEEDED, ""), "node1")
+    assert isinstance(error, errors.CallTooSlow)
+    assert "node1" in str(error)
 
 
-def test_a_code_from_a_newer_server_falls_back_on_its_status() -> None:
+def test_unknown_error_code_falls_back_to_grpc_status() -> None:
     trailers = ((rpc.ERROR_KEY, "invented_in_the_future"),)
-    told = arrived(Failure(grpc.StatusCode.NOT_FOUND, "No such thing.", trailers))
-    assert told.status is Status.NOT_FOUND
-    assert str(told) == "No such thing."
+    error = arrived(FakeRpcError(grpc.StatusCode.NOT_FOUND, "No such thing.", trailers))
+    assert error.status is Status.NOT_FOUND
+    assert str(error) == "No such thing."
 
 
-def test_a_status_of_no_error_of_ours_is_told_as_it_came() -> None:
-    told = arrived(Failure(grpc.StatusCode.OUT_OF_RANGE, "too far"))
-    assert isinstance(told, errors.Internal)
-    assert "OUT_OF_RANGE" in str(told)
-    assert "too far" in str(told)
+def test_unmapped_grpc_status_becomes_internal_error_with_original_details() -> None:
+    error = arrived(FakeRpcError(grpc.StatusCode.OUT_OF_RANGE, "too far"))
+    assert isinstance(error, errors.Internal)
+    assert "OUT_OF_RANGE" in str(error)
+    assert "too far" in str(error)
 
 
 @pytest.mark.parametrize(("details", "code"), [("CANCELLED", "gateway_unreachable"), ("Channel closed!", "internal")])

@@ -22,58 +22,64 @@ from support.program import HOST
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
-OURS = {f"cloudstorage.{name}" for name in pb.DESCRIPTOR.services_by_name}
-WRITING = {"cloudstorage.FileService", "cloudstorage.UploadService"}
-BESIDES = {"grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}
+OUR_SERVICES = {f"cloudstorage.{name}" for name in pb.DESCRIPTOR.services_by_name}
+WRITE_SERVICES = {"cloudstorage.FileService", "cloudstorage.UploadService"}
+STANDARD_SERVICES = {"grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     return make_shared_cluster(nodes=2)
 
 
 @pytest.fixture(scope="module")
-def node(cluster: Cluster) -> Iterator[grpc.Channel]:
+def node(cluster: LocalCluster) -> Iterator[grpc.Channel]:
     with grpc.insecure_channel(f"{HOST}:{cluster.node_port('node1')}") as channel:
         yield channel
 
 
-def health(channel: grpc.Channel, service: str = "") -> str:
+def check_health(channel: grpc.Channel, service: str = "") -> str:
     request = health_pb2.HealthCheckRequest(service=service)
-    told = health_pb2_grpc.HealthStub(channel).Check(request, timeout=CALL_S)
-    return str(health_pb2.HealthCheckResponse.ServingStatus.Name(told.status))
+    response = health_pb2_grpc.HealthStub(channel).Check(request, timeout=CALL_S)
+    return str(health_pb2.HealthCheckResponse.ServingStatus.Name(response.status))
 
 
-def wait_for(status: str, channel: grpc.Channel, services: set[str], cluster: Cluster) -> None:
+def wait_for(status: str, channel: grpc.Channel, services: set[str], cluster: LocalCluster) -> None:
     """Wait until all the given services report `status`, since they change one at a time."""
-    cluster.wait(lambda: {health(channel, service) for service in services} == {status}, what=f"{services} {status}")
+    cluster.wait(
+        lambda: {check_health(channel, service) for service in services} == {status}, what=f"{services} {status}"
+    )
 
 
-def test_every_service_serves_while_all_is_well(cluster: Cluster) -> None:
-    wait_for("SERVING", cluster.channel, {"", *OURS}, cluster)
+def test_all_services_report_serving_when_healthy(cluster: LocalCluster) -> None:
+    wait_for("SERVING", cluster.channel, {"", *OUR_SERVICES}, cluster)
 
 
-def test_a_service_that_is_not_there_is_unknown(cluster: Cluster) -> None:
+def test_health_check_of_unknown_service_is_not_found(cluster: LocalCluster) -> None:
     with pytest.raises(grpc.RpcError) as error:
-        health(cluster.channel, "cloudstorage.NoService")
+        check_health(cluster.channel, "cloudstorage.NoService")
     assert error.value.code() is grpc.StatusCode.NOT_FOUND
 
 
-def test_a_node_serves_once_it_has_joined(node: grpc.Channel, cluster: Cluster) -> None:
+def test_node_reports_serving_after_joining(node: grpc.Channel, cluster: LocalCluster) -> None:
     wait_for("SERVING", node, {"", "cloudstorage.NodeService"}, cluster)
 
 
-def test_reflection_tells_every_service_and_message(cluster: Cluster, node: grpc.Channel) -> None:
-    told = ProtoReflectionDescriptorDatabase(cluster.channel)
-    assert set(told.get_services()) == OURS | BESIDES
-    file = told.FindFileContainingSymbol("cloudstorage.FileService")
+def test_reflection_lists_every_service_and_message(cluster: LocalCluster, node: grpc.Channel) -> None:
+    reflection = ProtoReflectionDescriptorDatabase(cluster.channel)
+    assert set(reflection.get_services()) == OUR_SERVICES | STANDARD_SERVICES
+    file = reflection.FindFileContainingSymbol("cloudstorage.FileService")
     assert {message.name for message in file.message_type} == set(pb.DESCRIPTOR.message_types_by_name)
-    assert set(ProtoReflectionDescriptorDatabase(node).get_services()) == {"cloudstorage.NodeService"} | BESIDES
+    assert (
+        set(ProtoReflectionDescriptorDatabase(node).get_services()) == {"cloudstorage.NodeService"} | STANDARD_SERVICES
+    )
 
 
-def test_that_these_are_open_opens_nothing_else(cluster: Cluster, node: grpc.Channel) -> None:
+def test_node_rpcs_require_authentication_unlike_health_and_reflection(
+    cluster: LocalCluster, node: grpc.Channel
+) -> None:
     for channel in (cluster.channel, node):
         for call, request in (("Heartbeat", pb.HeartbeatRequest()), ("ListChunks", pb.ListChunksRequest())):
             with pytest.raises(grpc.RpcError) as error:
@@ -81,16 +87,18 @@ def test_that_these_are_open_opens_nothing_else(cluster: Cluster, node: grpc.Cha
             assert error.value.code() is grpc.StatusCode.UNAUTHENTICATED
 
 
-def test_bytes_that_are_no_message_are_refused(cluster: Cluster) -> None:
-    ask: Any = cluster.channel.stream_stream("/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo")
+def test_reflection_rejects_malformed_messages(cluster: LocalCluster) -> None:
+    reflection_rpc: Any = cluster.channel.stream_stream(
+        "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo"
+    )
     for sent in ([b"\xff\xff"], [b"\x0a\x00", b"\x3a\x05"]):
         with pytest.raises(grpc.RpcError) as error:
-            list(ask(iter(sent), timeout=CALL_S))
+            list(reflection_rpc(iter(sent), timeout=CALL_S))
         assert error.value.code() is grpc.StatusCode.INVALID_ARGUMENT
 
 
-def test_writes_without_a_quorum_are_told_at_once_to_who_watches(cluster: Cluster) -> None:
-    wait_for("SERVING", cluster.channel, {"", *OURS}, cluster)
+def test_health_watch_reports_loss_of_write_quorum_immediately(cluster: LocalCluster) -> None:
+    wait_for("SERVING", cluster.channel, {"", *OUR_SERVICES}, cluster)
     seen: queue.Queue[str] = queue.Queue()
     names = health_pb2.HealthCheckResponse.ServingStatus
     stream = health_pb2_grpc.HealthStub(cluster.channel).Watch(health_pb2.HealthCheckRequest(service=""))
@@ -104,20 +112,20 @@ def test_writes_without_a_quorum_are_told_at_once_to_who_watches(cluster: Cluste
         while seen.get(timeout=CALL_S) != status:
             pass
 
-    watching = threading.Thread(target=watch, daemon=True)
-    watching.start()
+    watcher = threading.Thread(target=watch, daemon=True)
+    watcher.start()
     told("SERVING")
-    cluster.silence("node2")
+    cluster.take_offline("node2")
     told("NOT_SERVING")
-    wait_for("NOT_SERVING", cluster.channel, WRITING, cluster)
-    wait_for("SERVING", cluster.channel, OURS - WRITING, cluster)
+    wait_for("NOT_SERVING", cluster.channel, WRITE_SERVICES, cluster)
+    wait_for("SERVING", cluster.channel, OUR_SERVICES - WRITE_SERVICES, cluster)
     cluster.start_node("node2")
     told("SERVING")
     stream.cancel()
-    watching.join()
+    watcher.join()
 
 
-def test_a_gateway_that_stops_says_so_first(cluster: Cluster) -> None:
+def test_gateway_reports_not_serving_before_shutdown(cluster: LocalCluster) -> None:
     """A client watching the health service is notified before the gateway closes its connections."""
     wait_for("SERVING", cluster.channel, {""}, cluster)
     stream = health_pb2_grpc.HealthStub(cluster.channel).Watch(health_pb2.HealthCheckRequest(service=""))

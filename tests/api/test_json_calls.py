@@ -11,51 +11,53 @@ import requests
 from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import Cluster
-from support.every_rpc import ruled
+from support.cluster import LocalCluster
+from support.every_rpc import methods_by_rule
 from support.program import HOST, free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
 ALICE = "alice@example.org"
-PEOPLES = ("Auth", "File", "History", "Sharing", "Storage", "Payment", "Upload")
+USER_SERVICES = ("Auth", "File", "History", "Sharing", "Storage", "Payment", "Upload")
 METHODS = {
     f"{service.name}/{method.name}": not method.client_streaming and not method.server_streaming
     for service in pb.DESCRIPTOR.services_by_name.values()
     for method in service.methods
 }
-OFFERED = {name for name, is_unary in METHODS.items() if is_unary and name.startswith(PEOPLES)}
+OFFERED = {name for name, is_unary in METHODS.items() if is_unary and name.startswith(USER_SERVICES)}
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     ports = {"web_port": free_port(), "http_port": free_port()}
-    return make_shared_cluster(nodes=1, **{**CALM, **ports})
+    return make_shared_cluster(nodes=1, **{**IDLE, **ports})
 
 
 @pytest.fixture(scope="module")
-def alice(cluster: Cluster) -> WebClient:
+def alice(cluster: LocalCluster) -> WebClient:
     client = WebClient(cluster)
     client.sign_in(ALICE)
     return client
 
 
-def test_folders_that_a_page_makes_are_there_for_every_other_client(cluster: Cluster, alice: WebClient) -> None:
-    made = alice.call("FileService/CreateFolder", folderName="été <b>")
-    assert made["success"] is True
+def test_folder_created_over_json_is_visible_over_grpc(cluster: LocalCluster, alice: WebClient) -> None:
+    created = alice.call("FileService/CreateFolder", folderName="été <b>")
+    assert created["success"] is True
     listed = alice.call("FileService/ListFiles")
-    assert [(one["folderName"], one["folderId"]) for one in listed["folders"]] == [("été <b>", made["folderId"])]
+    assert [(folder["folderName"], folder["folderId"]) for folder in listed["folders"]] == [
+        ("été <b>", created["folderId"])
+    ]
     user = cluster.login(ALICE)
-    assert user.resolve("/été <b>").folder.folder_id == made["folderId"]
+    assert user.resolve("/été <b>").folder.folder_id == created["folderId"]
 
 
-def test_numbers_of_64_bits_travel_as_text(alice: WebClient) -> None:
+def test_64_bit_integers_are_encoded_as_strings(alice: WebClient) -> None:
     assert alice.call("StorageService/GetStorageInfo")["allocatedBytes"] == str(1 << 30)
 
 
-def test_a_long_list_arrives_whole_and_compressed(cluster: Cluster, alice: WebClient) -> None:
+def test_long_listing_is_complete_and_compressed(cluster: LocalCluster, alice: WebClient) -> None:
     user = cluster.login(ALICE)
     parent = user.mkdir("many")
     names = [f"folder {number:03} of a person with long names" for number in range(400)]
@@ -67,13 +69,13 @@ def test_a_long_list_arrives_whole_and_compressed(cluster: Cluster, alice: WebCl
 
 
 @pytest.mark.parametrize("name", sorted(METHODS))
-def test_all_unary_calls_of_people_are_offered_and_no_others(cluster: Cluster, name: str) -> None:
+def test_only_unary_user_rpcs_are_exposed(cluster: LocalCluster, name: str) -> None:
     response = WebClient(cluster).post(name, json={})
-    is_refused = response.status_code == 501 and response.json()["error"] == "not_offered"
-    assert is_refused == (name not in OFFERED), response.text
+    is_rejected = response.status_code == 501 and response.json()["error"] == "not_offered"
+    assert is_rejected == (name not in OFFERED), response.text
 
 
-def test_an_error_has_a_status_a_code_and_its_facts(alice: WebClient) -> None:
+def test_error_response_has_status_code_and_facts(alice: WebClient) -> None:
     alice.call("FileService/CreateFolder", folderName="twice")
     status, error = alice.error("FileService/CreateFolder", folderName="twice")
     assert status == 409
@@ -99,7 +101,7 @@ def test_an_error_has_a_status_a_code_and_its_facts(alice: WebClient) -> None:
         (b'{"sessionToken": "x"}', "no field"),
     ],
 )
-def test_a_body_that_is_no_request_is_refused_with_the_reason(cluster: Cluster, body: bytes, reason: str) -> None:
+def test_malformed_body_is_rejected_with_reason(cluster: LocalCluster, body: bytes, reason: str) -> None:
     headers = {"Content-Type": "application/json"}
     response = WebClient(cluster).post("AuthService/SendOTP", data=body, headers=headers)
     assert response.status_code == 400
@@ -107,18 +109,18 @@ def test_a_body_that_is_no_request_is_refused_with_the_reason(cluster: Cluster, 
     assert reason in response.json()["message"]
 
 
-def test_a_session_token_in_the_body_is_refused(cluster: Cluster) -> None:
+def test_session_token_in_body_is_rejected(cluster: LocalCluster) -> None:
     token = cluster.login(ALICE).token if cluster.rows("SELECT 1 FROM account") else ""
     _, error = WebClient(cluster).error("AuthService/WhoAmI", sessionToken=token or "x")
     assert error["facts"]["field"] == "sessionToken"
 
 
-def test_only_json_is_read(cluster: Cluster) -> None:
+def test_non_json_content_type_is_rejected(cluster: LocalCluster) -> None:
     response = WebClient(cluster).post("AuthService/SendOTP", data={"email": ALICE})
     assert (response.status_code, response.json()["facts"]["field"]) == (400, "Content-Type")
 
 
-def test_a_body_that_is_too_long_is_refused_unread(cluster: Cluster) -> None:
+def test_oversized_body_is_rejected_without_being_read(cluster: LocalCluster) -> None:
     client = WebClient(cluster)
     status, error = client.error("AuthService/SendOTP", email="a" * (1 << 20))
     assert (status, error["error"]) == (413, "body_too_large")
@@ -138,12 +140,12 @@ def test_a_body_that_is_too_long_is_refused_unread(cluster: Cluster) -> None:
         ({"Origin": None}, False),
     ],
 )
-def test_a_call_that_another_site_makes_is_refused(alice: WebClient, headers: dict[str, Any], is_allowed: bool) -> None:
+def test_cross_site_request_is_rejected(alice: WebClient, headers: dict[str, Any], is_allowed: bool) -> None:
     response = alice.post("AuthService/WhoAmI", json={}, headers=headers)
     assert (response.status_code, response.json().get("error")) == ((200, None) if is_allowed else (403, "cross_site"))
 
 
-def test_no_other_site_may_read_answers(alice: WebClient) -> None:
+def test_cross_origin_preflight_is_rejected(alice: WebClient) -> None:
     response = alice.session.options(
         f"{alice.address}/api/AuthService/WhoAmI", headers={"Origin": "http://evil.example"}
     )
@@ -151,12 +153,13 @@ def test_no_other_site_may_read_answers(alice: WebClient) -> None:
     assert not [name for name in response.headers if name.lower().startswith("access-control")]
 
 
-def test_calls_of_both_protocols_are_counted_together(cluster: Cluster, alice: WebClient) -> None:
+def test_metrics_count_json_and_grpc_requests_together(cluster: LocalCluster, alice: WebClient) -> None:
     def counts() -> list[float]:
-        told = requests.get(f"http://{HOST}:{cluster.settings['http_port']}/metrics", timeout=CALL_S).text
-        mine = [line for line in told.splitlines() if "_requests_total{" in line and "/GetStorageUsage" in line]
+        metrics = requests.get(f"http://{HOST}:{cluster.settings['http_port']}/metrics", timeout=CALL_S).text
+        samples = [line for line in metrics.splitlines() if "_requests_total{" in line and "/GetStorageUsage" in line]
         return [
-            sum(float(line.split()[-1]) for line in mine if f'"{code}"' in line) for code in ("OK", "UNAUTHENTICATED")
+            sum(float(line.split()[-1]) for line in samples if f'"{code}"' in line)
+            for code in ("OK", "UNAUTHENTICATED")
         ]
 
     user, before = cluster.login(ALICE), counts()
@@ -166,13 +169,13 @@ def test_calls_of_both_protocols_are_counted_together(cluster: Cluster, alice: W
     assert [after - earlier for after, earlier in zip(counts(), before, strict=True)] == [2, 1]
 
 
-def test_a_restored_drive_refuses_changes_from_the_page_too(cluster: Cluster, alice: WebClient) -> None:
+def test_restored_cluster_rejects_writes_over_json(cluster: LocalCluster, alice: WebClient) -> None:
     cluster.change("UPDATE cluster SET restored_at = 1, backup_made_at = 1")
     try:
         cluster.wait(
             lambda: alice.post("FileService/CreateFolder", json={}).status_code == 503
         )  # the gateway caches its state
-        for name in sorted(ruled(effect="WRITES") & OFFERED):
+        for name in sorted(methods_by_rule(effect="WRITES") & OFFERED):
             status, error = alice.error(name)
             assert (status, error["error"]) == (503, "drive_restored"), name
         assert alice.call("FileService/ListFiles")["success"]
@@ -180,16 +183,16 @@ def test_a_restored_drive_refuses_changes_from_the_page_too(cluster: Cluster, al
         cluster.change("UPDATE cluster SET restored_at = NULL")
 
 
-def test_an_address_that_calls_too_often_waits_whatever_it_speaks(tmp_path_factory: pytest.TempPathFactory) -> None:
-    settings = {**CALM, "web_port": free_port(), "limits_peer_calls_per_second": 1}
-    cluster = Cluster(tmp_path_factory.mktemp("often"), nodes=0, **settings)
+def test_ip_rate_limit_is_shared_by_json_and_grpc(tmp_path_factory: pytest.TempPathFactory) -> None:
+    settings = {**IDLE, "web_port": free_port(), "limits_peer_calls_per_second": 1}
+    cluster = LocalCluster(tmp_path_factory.mktemp("often"), nodes=0, **settings)
     try:
         client = WebClient(cluster.start())
-        answers = [client.post("PaymentService/GetStorageTiers", json={}) for _ in range(20)]
-        refused = next(one for one in answers if not one.ok)
-        assert refused.status_code == 429
-        assert refused.json()["error"] == "too_many_calls"
-        assert int(refused.headers["Retry-After"]) == refused.json()["facts"]["seconds"] > 0
+        responses = [client.post("PaymentService/GetStorageTiers", json={}) for _ in range(20)]
+        rejected = next(response for response in responses if not response.ok)
+        assert rejected.status_code == 429
+        assert rejected.json()["error"] == "too_many_calls"
+        assert int(rejected.headers["Retry-After"]) == rejected.json()["facts"]["seconds"] > 0
         # The limit allows one more request per second. If gRPC had a separate limit, all of these would succeed.
         with pytest.raises(Exception, match="Too many requests"):
             [cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest()) for _ in range(BURST_S)]
@@ -197,9 +200,9 @@ def test_an_address_that_calls_too_often_waits_whatever_it_speaks(tmp_path_facto
         cluster.close()
 
 
-def test_a_request_cut_off_in_its_body_leaves_nothing_behind(cluster: Cluster, alice: WebClient) -> None:
+def test_disconnect_during_request_body_is_handled_cleanly(cluster: LocalCluster, alice: WebClient) -> None:
     head = "POST /api/AuthService/SendOTP HTTP/1.1\r\nHost: x\r\nSec-Fetch-Site: none\r\nContent-Length: 900\r\n\r\n{"
-    with socket.create_connection((HOST, int(str(cluster.settings["web_port"])))) as line:
-        line.sendall(head.encode())
+    with socket.create_connection((HOST, int(str(cluster.settings["web_port"])))) as sock:
+        sock.sendall(head.encode())
     assert alice.call("AuthService/WhoAmI")["email"] == ALICE
     assert "Traceback" not in cluster.gateway.err.read_text()

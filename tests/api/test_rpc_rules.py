@@ -10,9 +10,9 @@ from google.protobuf.message_factory import GetMessageClass
 
 from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.services import auth, direct, file, history, join, payment, sharing, storage, upload
-from cloudgrpc.network.rpc_rules import only_reads, rules
+from cloudgrpc.network.rpc_rules import is_read_only, rules
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.every_rpc import METHODS, RULES, ruled
+from support.every_rpc import METHODS, RULES, methods_by_rule
 
 pytestmark = pytest.mark.quick
 
@@ -30,7 +30,7 @@ def test_the_proto_declares_the_rules_that_the_tests_expect() -> None:
 
 
 @pytest.mark.parametrize("rule", [None, pb.Rule(callers=pb.Rule.SESSION), pb.Rule(effect=pb.Rule.READS)], ids=bool)
-def test_an_rpc_without_a_complete_rule_is_refused(rule: pb.Rule | None) -> None:
+def test_rpc_without_complete_rule_is_rejected(rule: pb.Rule | None) -> None:
     proto = descriptor_pb2.FileDescriptorProto(name="notes.proto", message_type=[{"name": "Note"}])
     method = proto.service.add(name="NoteService").method.add(name="AddNote", input_type="Note", output_type="Note")
     if rule is not None:
@@ -39,9 +39,9 @@ def test_an_rpc_without_a_complete_rule_is_refused(rule: pb.Rule | None) -> None
         rules(descriptor_pool.DescriptorPool().AddSerializedFile(proto.SerializeToString()))
 
 
-def test_clients_repeat_exactly_the_rpcs_that_only_read() -> None:
-    repeated = {name for name, method in METHODS.items() if only_reads(GetMessageClass(method.input_type)())}
-    assert repeated == ruled(effect="READS")
+def test_clients_retry_exactly_the_read_only_rpcs() -> None:
+    retried = {name for name, method in METHODS.items() if is_read_only(GetMessageClass(method.input_type)())}
+    assert retried == methods_by_rule(effect="READS")
 
 
 @pytest.mark.parametrize(
@@ -53,21 +53,21 @@ def test_clients_repeat_exactly_the_rpcs_that_only_read() -> None:
     ],
     ids=lambda request: type(request).__name__,
 )
-def test_a_reading_rpc_is_not_repeated_if_a_field_makes_it_act(acting: object) -> None:
-    assert not only_reads(acting)
+def test_read_rpc_is_not_retried_if_a_field_gives_it_side_effects(acting: object) -> None:
+    assert not is_read_only(acting)
 
 
 @pytest.mark.parametrize("servicer", SERVICERS, ids=lambda servicer: servicer.__name__)
-def test_the_annotations_of_a_servicer_match_the_proto_and_the_rules(servicer: type) -> None:
+def test_servicer_annotations_match_proto_and_rules(servicer: type) -> None:
     """Servicers are bound by name, so mypy trusts these annotations without checking them against the proto."""
-    given = {"ANYBODY": "None", "PROOF": "None", "ANYBODY_OR_SESSION": "Caller | None"}
+    caller_types = {"ANYBODY": "None", "PROOF": "None", "ANYBODY_OR_SESSION": "Caller | None"}
     for method in pb.DESCRIPTOR.services_by_name[servicer.__name__].methods:
         signature = inspect.signature(getattr(servicer, method.name))
-        _, request, caller, *more = (one.annotation for one in signature.parameters.values())
+        _, request, caller, *more = (parameter.annotation for parameter in signature.parameters.values())
         callers, _ = RULES[f"{servicer.__name__}/{method.name}"]
-        assert caller == given.get(callers, "Operator" if callers.endswith("_ROLE") else "Caller"), method.name
+        assert caller == caller_types.get(callers, "Operator" if callers.endswith("_ROLE") else "Caller"), method.name
         assert len(more) == (method.client_streaming or method.server_streaming), method.name
         assert request == f"pb.{method.input_type.name}" or more == ["MessageStream"], method.name
-        answer = f"pb.{method.output_type.name}"
-        expected = {f"AsyncIterator[{answer}]", "None"} if method.server_streaming else {answer}
+        response = f"pb.{method.output_type.name}"
+        expected = {f"AsyncIterator[{response}]", "None"} if method.server_streaming else {response}
         assert signature.return_annotation in expected, method.name

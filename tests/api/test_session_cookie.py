@@ -10,28 +10,28 @@ import pytest
 
 from support.clients.json_client import WebClient
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 DAY_US = 86_400 * 1_000_000
-PHONE = (
+PHONE_USER_AGENT = (
     "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/143.0.0.0 Mobile Safari/537.36"
 )
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=1, capacity_gb=100, **{**CALM, "web_port": free_port()})
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
+    return make_shared_cluster(nodes=1, capacity_gb=100, **{**IDLE, "web_port": free_port()})
 
 
 @pytest.fixture
-def browser(cluster: Cluster) -> WebClient:
+def browser(cluster: LocalCluster) -> WebClient:
     return WebClient(cluster)
 
 
@@ -40,64 +40,64 @@ def is_signed_in(browser: WebClient) -> bool:
     return "&quot;isSignedIn&quot;: true" in browser.get("/").text
 
 
-def test_a_new_person_enrols_and_is_signed_in_without_a_token_in_the_answer(browser: WebClient) -> None:
+def test_enrolment_signs_user_in_without_token_in_response(browser: WebClient) -> None:
     assert not is_signed_in(browser)
-    answer = browser.sign_in("new@example.org")
-    assert answer["userId"]
-    assert "sessionToken" not in answer
+    response = browser.sign_in("new@example.org")
+    assert response["userId"]
+    assert "sessionToken" not in response
     assert browser.call("AuthService/WhoAmI")["email"] == "new@example.org"
     assert is_signed_in(browser)
 
 
-def test_scripts_and_other_sites_do_not_get_the_cookie(cluster: Cluster, browser: WebClient) -> None:
+def test_session_cookie_is_http_only_and_same_site(cluster: LocalCluster, browser: WebClient) -> None:
     cluster.enroll("careful@example.org")
-    request = {"email": "careful@example.org", "verificationToken": cluster.prove("careful@example.org")}
+    request = {"email": "careful@example.org", "verificationToken": cluster.verify_email("careful@example.org")}
     response = browser.post("AuthService/Login", json=request)
     (cookie,) = SimpleCookie(response.headers["Set-Cookie"]).values()
     assert (cookie["httponly"], cookie["samesite"], cookie["path"]) == (True, "lax", "/")
     assert (cookie["max-age"], cookie["domain"], cookie["secure"]) == ("", "", "")
 
 
-def test_a_session_ends_a_day_after_its_start_unless_it_stays(cluster: Cluster, browser: WebClient) -> None:
-    staying = WebClient(cluster)
+def test_session_expires_after_one_day_unless_stay_signed_in_is_set(cluster: LocalCluster, browser: WebClient) -> None:
+    persistent = WebClient(cluster)
     browser.sign_in("days@example.org")
-    staying.sign_in("days@example.org", staySignedIn=True)
-    assert lifetimes(cluster) == [1, 30]
+    persistent.sign_in("days@example.org", staySignedIn=True)
+    assert session_lifetimes(cluster) == [1, 30]
     age_sessions(cluster, 0.9)
     assert browser.call("AuthService/WhoAmI")
-    assert staying.call("AuthService/WhoAmI")
-    cluster.wait(lambda: lifetimes(cluster) == [0, 30], what="the renewal of the second session")
+    assert persistent.call("AuthService/WhoAmI")
+    cluster.wait(lambda: session_lifetimes(cluster) == [0, 30], what="the renewal of the second session")
     age_sessions(cluster, 0.2)
     assert browser.error("AuthService/WhoAmI")[1]["error"] == "session_ended"
-    assert staying.call("AuthService/WhoAmI")
+    assert persistent.call("AuthService/WhoAmI")
 
 
-def lifetimes(cluster: Cluster) -> list[int]:
+def session_lifetimes(cluster: LocalCluster) -> list[int]:
     """Return the remaining lifetime of each session of days@example.org, rounded to days."""
-    ends = cluster.rows(
+    rows = cluster.rows(
         "SELECT expires_at - last_used_at FROM session JOIN account USING (account_id)"
         " WHERE email = 'days@example.org' ORDER BY renewal_us"
     )
-    return [round(end / DAY_US) for (end,) in ends]
+    return [round(lifetime_us / DAY_US) for (lifetime_us,) in rows]
 
 
-def age_sessions(cluster: Cluster, days: float) -> None:
+def age_sessions(cluster: LocalCluster, days: float) -> None:
     """Backdate all sessions as if `days` days had passed."""
     for (digest,) in cluster.rows("SELECT digest FROM session"):
         past = f"expires_at = expires_at - {int(days * DAY_US)}"
         cluster.change(f"UPDATE session SET {past} WHERE digest = '{digest}'")
 
 
-def test_only_a_cookie_that_stays_outlives_the_browser_and_each_visit_renews_it(cluster: Cluster) -> None:
-    usual, staying = WebClient(cluster), WebClient(cluster)
-    usual.sign_in("cookies@example.org")
-    staying.sign_in("cookies@example.org", staySignedIn=True)
-    assert [cookie.expires for cookie in usual.session.cookies] == [None]
-    (cookie,) = staying.session.cookies
+def test_only_stay_signed_in_cookie_is_persistent_and_renewed_on_each_visit(cluster: LocalCluster) -> None:
+    regular, persistent = WebClient(cluster), WebClient(cluster)
+    regular.sign_in("cookies@example.org")
+    persistent.sign_in("cookies@example.org", staySignedIn=True)
+    assert [cookie.expires for cookie in regular.session.cookies] == [None]
+    (cookie,) = persistent.session.cookies
     assert cookie.expires
-    assert "Max-Age" in staying.get("/").headers["Set-Cookie"]
-    usual.get("/")  # receives the device cookie
-    assert "Set-Cookie" not in usual.get("/").headers
+    assert "Max-Age" in persistent.get("/").headers["Set-Cookie"]
+    regular.get("/")  # receives the device cookie
+    assert "Set-Cookie" not in regular.get("/").headers
 
 
 def test_signing_out_ends_the_session_and_removes_the_cookie(browser: WebClient) -> None:
@@ -111,19 +111,21 @@ def test_signing_out_ends_the_session_and_removes_the_cookie(browser: WebClient)
     assert not is_signed_in(browser)
 
 
-def test_the_list_of_sessions_names_browsers_and_the_shell_alike(cluster: Cluster, browser: WebClient) -> None:
-    browser.session.headers["User-Agent"] = PHONE
+def test_session_list_includes_browser_and_shell_sessions(cluster: LocalCluster, browser: WebClient) -> None:
+    browser.session.headers["User-Agent"] = PHONE_USER_AGENT
     browser.sign_in("devices@example.org", staySignedIn=True)
     cluster.login("devices@example.org")
-    here, shell = sorted(browser.call("AuthService/ListSessions")["sessions"], key=lambda one: "isCurrent" not in one)
-    assert here["client"] == re.sub(r"AppleWebKit.*Gecko\) ", "", PHONE)
-    assert here["peer"] == shell["peer"] == "127.0.0.1"
-    assert here["expiresAt"] > shell["expiresAt"]
+    current, shell = sorted(
+        browser.call("AuthService/ListSessions")["sessions"], key=lambda row: "isCurrent" not in row
+    )
+    assert current["client"] == re.sub(r"AppleWebKit.*Gecko\) ", "", PHONE_USER_AGENT)
+    assert current["peer"] == shell["peer"] == "127.0.0.1"
+    assert current["expiresAt"] > shell["expiresAt"]
     browser.call("AuthService/EndSession", others=True)
     assert len(browser.call("AuthService/ListSessions")["sessions"]) == 1
 
 
-def test_a_connection_proves_no_address(cluster: Cluster, browser: WebClient) -> None:
+def test_login_over_http_requires_verification_token(cluster: LocalCluster, browser: WebClient) -> None:
     cluster.enroll("proxied@example.org")
     browser.call("AuthService/VerifyOTP", email="proxied@example.org", otp=cluster.send_code("proxied@example.org"))
     # Over gRPC this would succeed. Over HTTP it mustn't, because a proxy sends many users' requests over one

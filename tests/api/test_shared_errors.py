@@ -15,29 +15,29 @@ from cloudgrpc.api.grpc.interceptors import release_frames
 pytestmark = pytest.mark.quick
 
 
-class Request:
+class FakeRequest:
     pass
 
 
-def test_a_background_task_goes_on_after_an_rpc_has_released_their_shared_error() -> None:
+def test_background_task_continues_after_rpc_releases_shared_error() -> None:
     async def story() -> list[str]:
         done = []
         error = OSError("the disk is full")
         has_failed = asyncio.Event()
-        may_go_on = asyncio.Event()
+        may_continue = asyncio.Event()
 
         async def alert() -> None:
             try:
                 raise error
             except OSError:
                 has_failed.set()
-            await may_go_on.wait()
+            await may_continue.wait()
             done.append("told the operator")
 
         task = asyncio.create_task(alert())
         await has_failed.wait()
         release_frames(error)
-        may_go_on.set()
+        may_continue.set()
         await asyncio.wait([task], timeout=10)
         return done
 
@@ -45,16 +45,16 @@ def test_a_background_task_goes_on_after_an_rpc_has_released_their_shared_error(
 
 
 def test_a_released_error_no_longer_keeps_the_request_in_memory() -> None:
-    def refuse(request: Request) -> None:
+    def refuse(request: FakeRequest) -> None:
         raise ValueError(type(request).__name__)
 
-    def handle(request: Request) -> None:
+    def handle(request: FakeRequest) -> None:
         try:
             refuse(request)
         except ValueError as cause:
             raise RuntimeError from cause
 
-    request = Request()
+    request = FakeRequest()
     alive = weakref.ref(request)
     try:
         handle(request)

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.servers.client_socket import GATHERED_BYTES
+from cloudgrpc.servers.client_socket import MAX_GATHER_BYTES
 from cloudgrpc.servers.http_listener import HttpListener
 from support.program import HOST
-from support.waiting import until
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", rea
 PACKET = bytes(4096)
 
 
-async def pieces_of(announced: int, packets: int) -> list[int]:
+async def send_slow_body(announced: int, packets: int) -> list[int]:
     """Send packets one at a time and return the sizes of the pieces that the app received."""
     pieces: list[int] = []
 
@@ -31,21 +31,21 @@ async def pieces_of(announced: int, packets: int) -> list[int]:
     listener = HttpListener(app, HOST, 0, "--port")
     _, writer = await asyncio.open_connection(HOST, await listener.start())
     writer.write(b"PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\nx" % (announced + 1))
-    await until(lambda: pieces)
+    await async_wait_until(lambda: pieces)
     for _ in range(packets):
         writer.write(PACKET)
         for _ in range(5):  # enough event loop iterations for the server to read the packet
             await asyncio.sleep(0)
-    await until(lambda: sum(pieces) == 1 + packets * len(PACKET))
+    await async_wait_until(lambda: sum(pieces) == 1 + packets * len(PACKET))
     writer.close()
     await listener.stop()
     return pieces
 
 
 def test_a_body_of_many_packets_reaches_the_app_in_few_pieces() -> None:
-    packets = 4 * GATHERED_BYTES // len(PACKET)
-    assert len(asyncio.run(pieces_of(packets * len(PACKET), packets))) < packets / 8
+    packets = 4 * MAX_GATHER_BYTES // len(PACKET)
+    assert len(asyncio.run(send_slow_body(packets * len(PACKET), packets))) < packets / 8
 
 
-def test_bytes_reach_the_app_although_the_rest_of_the_body_stays_away() -> None:
-    assert sum(asyncio.run(pieces_of(GATHERED_BYTES, 2))) == 1 + 2 * len(PACKET)
+def test_partial_body_reaches_app_even_if_rest_never_arrives() -> None:
+    assert sum(asyncio.run(send_slow_body(MAX_GATHER_BYTES, 2))) == 1 + 2 * len(PACKET)

@@ -18,15 +18,15 @@ from cloudgrpc.config import Web, load
 from cloudgrpc.errors import Exit, SettingsWrong
 from cloudgrpc.servers import http_connection
 from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import HERE, certify
-from cloudgrpc.trust.identity import THE_GATEWAY
-from support.clients.cookie_client import Browser
-from support.clients.file_transfers import MIB, content, someone
+from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from support.clients.cookie_client import CookieClient
+from support.clients.file_transfers import MIB, content, new_user
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.campay_sandbox import serving
-from support.settings import CALM
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 from support.waiting import wait_until
 
@@ -36,27 +36,27 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=0, **{**CALM, "web_port": free_port()})
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
+    return make_shared_cluster(nodes=0, **{**IDLE, "web_port": free_port()})
 
 
 @pytest.fixture
-def page(cluster: Cluster) -> WebClient:
+def page(cluster: LocalCluster) -> WebClient:
     return WebClient(cluster)
 
 
-def test_the_gateway_prints_the_address_to_open(cluster: Cluster, page: WebClient) -> None:
+def test_gateway_prints_web_app_url(cluster: LocalCluster, page: WebClient) -> None:
     assert f"  web         {page.address}\n" in cluster.gateway.out.read_text()
 
 
 @pytest.mark.parametrize("address", ["/", "/files/Boutique/Notes%202026", "/preview/x?in=/files/a", "/trash"])
-def test_every_address_of_the_page_opens_it(page: WebClient, address: str) -> None:
+def test_every_client_side_route_serves_web_app(page: WebClient, address: str) -> None:
     response = page.get(address)
     assert response.headers["Content-Type"] == "text/html; charset=utf-8"
     assert "&quot;newAccountBytes&quot;: &quot;1073741824&quot;" in response.text
 
 
-def test_no_script_runs_that_is_not_ours_and_no_other_site_may_frame_the_page(page: WebClient) -> None:
+def test_security_headers_block_foreign_scripts_and_framing(page: WebClient) -> None:
     headers = page.get("/").headers
     policy = dict(part.strip().split(" ", 1) for part in headers["Content-Security-Policy"].split(";"))
     assert policy["frame-ancestors"] == policy["base-uri"] == "'none'"
@@ -67,7 +67,7 @@ def test_no_script_runs_that_is_not_ours_and_no_other_site_may_frame_the_page(pa
     assert "Strict-Transport-Security" not in headers
 
 
-def test_its_files_are_sent_once_and_compressed(page: WebClient) -> None:
+def test_static_files_are_cached_and_compressed(page: WebClient) -> None:
     addresses = re.findall(r'(?:src|href)="(/static/[^"]+)"', page.get("/").text)
     assert addresses
     for address in addresses:
@@ -85,17 +85,17 @@ def test_its_files_are_sent_once_and_compressed(page: WebClient) -> None:
 
 
 @pytest.mark.parametrize("path", ["/static/", "/static/../web_app.py", "/static/%2e%2e%2fdeno.json", "/static/x%00"])
-def test_nothing_but_its_files_is_sent(cluster: Cluster, path: str) -> None:
-    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), timeout=CALL_S) as line:
-        line.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
-        answer = b"".join(iter(lambda: line.recv(65536), b""))
-    assert answer.startswith(b"HTTP/1.1 404") or b"<title>CloudGrpc</title>" in answer
+def test_files_outside_static_folder_are_not_served(cluster: LocalCluster, path: str) -> None:
+    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), timeout=CALL_S) as sock:
+        sock.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
+        response = b"".join(iter(lambda: sock.recv(65536), b""))
+    assert response.startswith(b"HTTP/1.1 404") or b"<title>CloudGrpc</title>" in response
 
 
-def is_closed(line: socket.socket) -> bool:
-    line.settimeout(0.05)
+def is_closed(sock: socket.socket) -> bool:
+    sock.settimeout(0.05)
     try:
-        return line.recv(1) == b""
+        return sock.recv(1) == b""
     except TimeoutError:
         return False
     except ConnectionError:
@@ -103,19 +103,19 @@ def is_closed(line: socket.socket) -> bool:
 
 
 @pytest.mark.parametrize("start", [b"", b"GET / HTTP/1.1\r\nHost: x\r\nX: "])
-def test_a_client_whose_headers_never_end_is_cut_off(monkeypatch: pytest.MonkeyPatch, start: bytes) -> None:
+def test_client_that_never_finishes_headers_is_disconnected(monkeypatch: pytest.MonkeyPatch, start: bytes) -> None:
     """The client either sends nothing or trickles in one byte at a time."""
     monkeypatch.setattr(http_connection, "HEADERS_S", 0.5)
     app = PlainTextResponse("a response")
-    with serving(app) as port, socket.create_connection((HOST, port)) as line:
-        line.sendall(start)
+    with serving(app) as port, socket.create_connection((HOST, port)) as sock:
+        sock.sendall(start)
         with suppress(ConnectionError):
-            wait_until(lambda: is_closed(line) or line.sendall(b"y" if start else b""), "the connection's end")
+            wait_until(lambda: is_closed(sock) or sock.sendall(b"y" if start else b""), "the connection's end")
         assert requests.get(f"http://{HOST}:{port}", timeout=CALL_S).text == "a response"
 
 
-def test_the_default_port_may_be_taken_and_any_other_may_not(tmp_path: Path) -> None:
-    cluster = Cluster(tmp_path, nodes=0, **CALM)
+def test_web_port_in_use_is_fatal_unless_it_is_the_default(tmp_path: Path) -> None:
+    cluster = LocalCluster(tmp_path, nodes=0, **IDLE)
     try:
         with ExitStack() as taken:
             with suppress(OSError):  # another program may already be using the port
@@ -133,8 +133,8 @@ def test_the_default_port_may_be_taken_and_any_other_may_not(tmp_path: Path) -> 
         cluster.close()
 
 
-def test_the_page_is_not_served_to_other_machines_in_plaintext(tmp_path: Path) -> None:
-    cluster = Cluster(tmp_path, nodes=0, **{**CALM, "web_port": free_port(), "web_host": "0.0.0.0"})
+def test_web_app_is_not_served_to_other_machines_without_tls(tmp_path: Path) -> None:
+    cluster = LocalCluster(tmp_path, nodes=0, **{**IDLE, "web_port": free_port(), "web_host": "0.0.0.0"})
     try:
         gateway = cluster.start_gateway(ready=False)
         assert gateway.wait(PATIENCE_S) == Exit.NOT_NOW
@@ -143,9 +143,9 @@ def test_the_page_is_not_served_to_other_machines_in_plaintext(tmp_path: Path) -
         cluster.close()
 
 
-def test_other_machines_get_tls_and_a_renewed_certificate_without_a_restart(tmp_path: Path) -> None:
+def test_public_web_app_uses_tls_and_reloads_certificate_without_restart(tmp_path: Path) -> None:
     port = free_port()
-    cluster = TlsCluster(tmp_path, nodes=0, **{**CALM, "web_port": port, "web_host": "0.0.0.0"})
+    cluster = TlsCluster(tmp_path, nodes=0, **{**IDLE, "web_port": port, "web_host": "0.0.0.0"})
     address = f"https://{HOST}:{port}"
     try:
         cluster.start()
@@ -153,23 +153,23 @@ def test_other_machines_get_tls_and_a_renewed_certificate_without_a_restart(tmp_
         response = requests.get(address, verify=str(cluster.ca), timeout=CALL_S)
         assert response.ok
         assert response.headers["Strict-Transport-Security"]
-        before = serial_at(port)
-        assert serial_at(port) == before
-        certify(cluster.authority, Credentials(cluster.certs, THE_GATEWAY), HERE)
-        cluster.wait(lambda: serial_at(port) != before, what="the renewed certificate")
+        before = fetch_cert_serial(port)
+        assert fetch_cert_serial(port) == before
+        certify(cluster.authority, Credentials(cluster.certs, GATEWAY_IDENTITY), LOOPBACK_NAMES)
+        cluster.wait(lambda: fetch_cert_serial(port) != before, what="the renewed certificate")
         assert requests.get(address, verify=str(cluster.ca), timeout=CALL_S).ok
-        signing_out = f"{address}/api/AuthService/Logout"
+        logout_url = f"{address}/api/AuthService/Logout"
         headers = {"Origin": address}
-        cookie = requests.post(signing_out, json={}, headers=headers, verify=str(cluster.ca), timeout=CALL_S).headers
+        cookie = requests.post(logout_url, json={}, headers=headers, verify=str(cluster.ca), timeout=CALL_S).headers
         assert cookie["Set-Cookie"].startswith("__Host-cloudgrpc=")
         assert "Secure" in cookie["Set-Cookie"]
     finally:
         cluster.close()
 
 
-def test_bodies_of_every_length_follow_each_other_on_one_tls_connection(tmp_path: Path) -> None:
-    cluster = TlsCluster(tmp_path, nodes=1, **{**CALM, "web_port": free_port(), "web_host": "0.0.0.0"})
-    with closing(cluster), Browser(user := someone(cluster.start())) as browser:
+def test_bodies_of_various_sizes_work_on_one_tls_connection(tmp_path: Path) -> None:
+    cluster = TlsCluster(tmp_path, nodes=1, **{**IDLE, "web_port": free_port(), "web_host": "0.0.0.0"})
+    with closing(cluster), CookieClient(user := new_user(cluster.start())) as browser:
         browser.address = browser.address.replace("http:", "https:")
         browser.verify = str(cluster.ca)
         browser.cookies.set("__Host-cloudgrpc", user.token)
@@ -178,7 +178,7 @@ def test_bodies_of_every_length_follow_each_other_on_one_tls_connection(tmp_path
             assert browser.get(f"/files/{file_id}/a").content == content(size)
 
 
-def serial_at(port: int) -> int:
+def fetch_cert_serial(port: int) -> int:
     """Return the serial number of the certificate presented to a new connection."""
     return x509.load_pem_x509_certificate(ssl.get_server_certificate((HOST, port)).encode()).serial_number
 
@@ -187,10 +187,10 @@ def serial_at(port: int) -> int:
     ("contact", "uri"),
     [("security+drive@example.org", "mailto:security+drive@example.org"), ("https://example.org/a%20b",) * 2],
 )
-def test_security_txt_names_the_operators_contact_and_expires_within_a_year(
-    tmp_path: Path, contact: str, uri: str
-) -> None:
-    with closing(Cluster(tmp_path, nodes=0, web_security_contact=contact, **{**CALM, "web_port": free_port()})) as own:
+def test_security_txt_lists_admin_contact_and_expires_within_a_year(tmp_path: Path, contact: str, uri: str) -> None:
+    with closing(
+        LocalCluster(tmp_path, nodes=0, web_security_contact=contact, **{**IDLE, "web_port": free_port()})
+    ) as own:
         response = WebClient(own.start()).get("/.well-known/security.txt")
     assert response.headers["Content-Type"] == "text/plain; charset=utf-8"
     fields = dict(line.split(": ") for line in response.text.splitlines())
@@ -198,20 +198,20 @@ def test_security_txt_names_the_operators_contact_and_expires_within_a_year(
     assert 0 < (datetime.fromisoformat(fields["Expires"]) - datetime.now(UTC)).days < 365
 
 
-def test_without_a_contact_there_is_no_security_txt(cluster: Cluster) -> None:
+def test_security_txt_is_not_served_without_contact(cluster: LocalCluster) -> None:
     assert WebClient(cluster).get("/.well-known/security.txt").status_code == 404
 
 
 @pytest.mark.parametrize("contact", ["nobody", "http://example.org", "https://example.org\nContact: tel:1"])
-def test_a_security_contact_that_is_no_address_is_refused(tmp_path: Path, contact: str) -> None:
+def test_invalid_security_contact_is_rejected(tmp_path: Path, contact: str) -> None:
     with pytest.raises(SettingsWrong, match=r"\[web\] security_contact"):
         load(environment={"CLOUDGRPC_WEB_SECURITY_CONTACT": contact}, folder=tmp_path)
 
 
-def test_behind_a_proxy_with_tls_cookies_are_secure_and_its_address_counts(tmp_path: Path) -> None:
+def test_tls_proxy_enables_hsts_and_forwarded_ip_is_used(tmp_path: Path) -> None:
     public = "https://drive.example.org"
     settings = {"web_port": free_port(), "web_public_url": public, "gateway_behind_proxy": True}
-    cluster = Cluster(tmp_path, nodes=0, **{**CALM, **settings})
+    cluster = LocalCluster(tmp_path, nodes=0, **{**IDLE, **settings})
     try:
         cluster.start()
         assert f"  web         {public}\n" in cluster.gateway.out.read_text()

@@ -19,63 +19,63 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 CONTRACT = HERE / "cloud_storage.proto"
 RELEASED = {path.stem: path for path in sorted((HERE / "released").glob("*.proto"))}
-OURS = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_text(encoding="utf-8")
+OUR_PROTO = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_text(encoding="utf-8")
 BUF = str(Path(sys.executable).with_name("buf"))
-BREAKING = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
+BUF_CONFIG = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
 FIRST_FREE_NUMBER = 16
 READ_BY_CLIENTS = {("InitiatePaymentResponse", "charged_xaf", 6)}  # existing clients already use this reserved number
 
 
-def module(text: str, folder: Path) -> str:
+def write_module(text: str, folder: Path) -> str:
     folder.mkdir()
     (folder / "cloud_storage.proto").write_text(text, encoding="utf-8")
     return str(folder)
 
 
-def breaks(ours: str, earlier: Path, folder: Path) -> set[str]:
+def find_violations(ours: str, earlier: Path, folder: Path) -> set[str]:
     """Return the names of the buf rules that our proto violates when compared with an earlier proto."""
-    against = module(earlier.read_text(encoding="utf-8"), folder / "earlier")
-    command = [BUF, "breaking", module(ours, folder / "ours"), "--against", against, "--config", BREAKING]
-    ran = subprocess.run([*command, "--error-format", "json"], capture_output=True, text=True, check=False)
-    assert not ran.stderr
-    return {json.loads(line)["type"] for line in ran.stdout.splitlines()}
+    against = write_module(earlier.read_text(encoding="utf-8"), folder / "earlier")
+    command = [BUF, "breaking", write_module(ours, folder / "ours"), "--against", against, "--config", BUF_CONFIG]
+    result = subprocess.run([*command, "--error-format", "json"], capture_output=True, text=True, check=False)
+    assert not result.stderr
+    return {json.loads(line)["type"] for line in result.stdout.splitlines()}
 
 
-def edited(pattern: str, replacement: str) -> str:
-    text, count = re.subn(pattern, replacement, OURS, flags=re.DOTALL)
+def edit_proto(pattern: str, replacement: str) -> str:
+    text, count = re.subn(pattern, replacement, OUR_PROTO, flags=re.DOTALL)
     assert count
     return text
 
 
 def parse(text: str, folder: Path) -> descriptors.FileDescriptorProto:
-    command = [BUF, "build", module(text, folder), "--exclude-imports", "--as-file-descriptor-set", "-o", "-"]
+    command = [BUF, "build", write_module(text, folder), "--exclude-imports", "--as-file-descriptor-set", "-o", "-"]
     (parsed,) = descriptors.FileDescriptorSet.FromString(subprocess.check_output(command)).file
     return parsed
 
 
-def squatters(ours: str, folder: Path) -> list[str]:
+def find_reserved_fields(ours: str, folder: Path) -> list[str]:
     """List the fields we added whose numbers are reserved for later versions of the contract."""
     contract = parse(CONTRACT.read_text(encoding="utf-8"), folder / "contract")
-    theirs = {message.name: {field.name for field in message.field} for message in contract.message_type}
+    contract_fields = {message.name: {field.name for field in message.field} for message in contract.message_type}
     return [
         f"{message.name}.{field.name} = {field.number}"
         for message in parse(ours, folder / "ours").message_type
         for field in message.field
-        if message.name in theirs
-        and field.name not in theirs[message.name]
+        if message.name in contract_fields
+        and field.name not in contract_fields[message.name]
         and field.number < FIRST_FREE_NUMBER
         and (message.name, field.name, field.number) not in READ_BY_CLIENTS
     ]
 
 
-def test_each_release_in_the_changelog_has_its_proto_kept() -> None:
+def test_every_release_in_changelog_has_saved_proto() -> None:
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     assert set(re.findall(r"(?m)^## ([\d.]+)(?![\d.]| \(unreleased\))", changelog)) == RELEASED.keys()
 
 
 @pytest.mark.parametrize("earlier", [CONTRACT, *RELEASED.values()], ids=lambda path: path.stem)
-def test_our_proto_only_adds_to_an_earlier_one(earlier: Path, tmp_path: Path) -> None:
-    assert breaks(OURS, earlier, tmp_path) == set()
+def test_proto_is_backward_compatible_with_earlier_versions(earlier: Path, tmp_path: Path) -> None:
+    assert find_violations(OUR_PROTO, earlier, tmp_path) == set()
 
 
 @pytest.mark.parametrize(
@@ -92,14 +92,16 @@ def test_our_proto_only_adds_to_an_earlier_one(earlier: Path, tmp_path: Path) ->
     ],
     ids=lambda value: value if value.isupper() else "",
 )
-def test_a_break_of_a_released_proto_is_reported(pattern: str, replacement: str, rule: str, tmp_path: Path) -> None:
-    assert rule in breaks(edited(pattern, replacement), RELEASED["0.3.0"], tmp_path)
+def test_breaking_change_to_released_proto_is_detected(
+    pattern: str, replacement: str, rule: str, tmp_path: Path
+) -> None:
+    assert rule in find_violations(edit_proto(pattern, replacement), RELEASED["0.3.0"], tmp_path)
 
 
-def test_our_own_fields_leave_the_contract_its_numbers(tmp_path: Path) -> None:
-    assert squatters(OURS, tmp_path) == []
+def test_added_fields_avoid_numbers_reserved_for_contract(tmp_path: Path) -> None:
+    assert find_reserved_fields(OUR_PROTO, tmp_path) == []
 
 
-def test_an_own_field_below_the_free_numbers_is_reported(tmp_path: Path) -> None:
-    changed = edited(r"(message FileMetadata \{.*?request_id = )\d+", r"\g<1>15")
-    assert squatters(changed, tmp_path) == ["FileMetadata.request_id = 15"]
+def test_added_field_with_reserved_number_is_detected(tmp_path: Path) -> None:
+    changed = edit_proto(r"(message FileMetadata \{.*?request_id = )\d+", r"\g<1>15")
+    assert find_reserved_fields(changed, tmp_path) == ["FileMetadata.request_id = 15"]

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.clients.app_client import App
-from support.clients.file_transfers import someone
+from support.clients.app_client import SyncAppClient
+from support.clients.file_transfers import new_user
 from support.media_files import jpeg
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 SHARES = "/apps/files_sharing/api/v1/shares"
 
@@ -41,41 +41,41 @@ SEARCH_RESULT = {str: "thumbnailUrl title subline resourceUrl icon", bool: "roun
 
 
 @pytest.fixture
-def app(calm: Cluster) -> App:
-    return App(someone(calm), for_device=True)
+def app(idle_cluster: LocalCluster) -> SyncAppClient:
+    return SyncAppClient(new_user(idle_cluster), for_device=True)
 
 
-def wrong_fields(answer: dict[str, Any], model: dict[type, str]) -> list[str]:
+def find_invalid_fields(answer: dict[str, Any], model: dict[type, str]) -> list[str]:
     """Return the model's fields that are missing from the response or have the wrong type."""
     return [name for kind, names in model.items() for name in names.split() if type(answer.get(name)) is not kind]
 
 
-def test_the_notice_of_a_new_phone_has_every_field_that_the_bell_reads(app: App) -> None:
+def test_new_device_notification_has_all_model_fields(app: SyncAppClient) -> None:
     # The first use of a key is recorded in the background.
     (notification,) = app.user.cluster.wait(lambda: app.ocs("GET", "/apps/notifications/api/v2/notifications"))
-    assert wrong_fields(notification, NOTIFICATION) == []
+    assert find_invalid_fields(notification, NOTIFICATION) == []
 
 
-def test_the_tab_of_shares_can_tell_a_folder_from_a_photo(app: App) -> None:
+def test_share_list_has_all_model_fields_and_distinguishes_folders_from_photos(app: SyncAppClient) -> None:
     photo = jpeg()
     app("MKCOL", "/Wedding", 201)
     app("PUT", "/Wedding/a.jpg", 201, photo)
     for path in ("/Wedding", "/Wedding/a.jpg"):
         app.ocs("POST", SHARES, path=path, shareType=3)
     shares = sorted(app.ocs("GET", SHARES), key=lambda share: share["path"])
-    assert [wrong_fields(share, SHARE) for share in shares] == [[], []]
+    assert [find_invalid_fields(share, SHARE) for share in shares] == [[], []]
     assert [(share["mimetype"], share["has_preview"], share["item_size"]) for share in shares] == [
         ("httpd/unix-directory", False, len(photo)),
         ("image/jpeg", True, len(photo)),
     ]
 
 
-def test_the_account_and_the_searches_have_every_field_of_their_models(app: App) -> None:
+def test_account_and_search_responses_have_all_model_fields(app: SyncAppClient) -> None:
     app("PUT", "/letter.txt", 201, b"x")
-    (found,) = app.ocs("GET", "/search/providers/files/search?term=letter")["entries"]
+    (search_result,) = app.ocs("GET", "/search/providers/files/search?term=letter")["entries"]
     assert [
-        *wrong_fields(app.ocs("GET", "/cloud/user"), USER),
-        *wrong_fields(app.ocs("GET", "/apps/user_status/api/v1/user_status"), STATUS),
-        *wrong_fields(app.ocs("GET", "/apps/files_sharing/api/v1/sharees"), SHAREES),
-        *wrong_fields(found, SEARCH_RESULT),
+        *find_invalid_fields(app.ocs("GET", "/cloud/user"), USER),
+        *find_invalid_fields(app.ocs("GET", "/apps/user_status/api/v1/user_status"), STATUS),
+        *find_invalid_fields(app.ocs("GET", "/apps/files_sharing/api/v1/sharees"), SHAREES),
+        *find_invalid_fields(search_result, SEARCH_RESULT),
     ] == []

@@ -10,79 +10,81 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.core.webdav.phones import status_for
+from cloudgrpc.core.webdav.phones import adjust_status
 from support.clients.admin_cli import admin, admin_json
-from support.clients.android import AGENT, FOLDER, PART_BYTES, Android, Shot
-from support.clients.app_client import App
-from support.clients.file_transfers import MIB, someone
+from support.clients.android import FOLDER, PART_BYTES, USER_AGENT, AndroidAppModel, CameraFile
+from support.clients.app_client import SyncAppClient
+from support.clients.file_transfers import MIB, new_user
 from support.media_files import jpeg
 from support.program import free_port
 from support.servers import caddy
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
-EMAIL, NUMBER = "aicha@example.org", "237670000001"
-PHOTOS, VIDEO_EVERY = 200, 50
+EMAIL, PHONE_NUMBER = "aicha@example.org", "237670000001"
+PHOTO_COUNT, VIDEO_EVERY = 200, 50
 CALLS_PER_SECOND = 20
 
 
-def photo(number: int, size_bytes: int) -> Shot:
+def make_photo(number: int, size_bytes: int) -> CameraFile:
     """Return a small JPEG, padded with random bytes to the file size of a real photo."""
     content = jpeg(size=(64, 48), seed=number) + random.Random(number).randbytes(size_bytes)
-    return Shot(f"IMG_{number:03}.jpg", content, (64, 48))
+    return CameraFile(f"IMG_{number:03}.jpg", content, (64, 48))
 
 
-def video(number: int, size_bytes: int) -> Shot:
-    return Shot(f"VID_{number:03}.mp4", random.Random(number).randbytes(size_bytes))
+def make_video(number: int, size_bytes: int) -> CameraFile:
+    return CameraFile(f"VID_{number:03}.mp4", random.Random(number).randbytes(size_bytes))
 
 
-def phone_of(app: App) -> closing[Android]:
-    return closing(Android(app.origin, app.user.email, app.key))
+def open_phone(app: SyncAppClient) -> closing[AndroidAppModel]:
+    return closing(AndroidAppModel(app.origin, app.user.email, app.key))
 
 
-def set_quota(app: App, size_bytes: int) -> None:
+def set_quota(app: SyncAppClient, size_bytes: int) -> None:
     app.user.cluster.change(f"UPDATE account SET quota_bytes = {size_bytes} WHERE email = '{app.user.email}'")
 
 
-class BadDays:
+class CameraBackupFaults:
     """A user who takes photos while things go wrong. Each method named in `DAYS` disrupts one run of the app."""
 
     DAYS = ("pause", "long_pause", "lost_answer", "restart", "crash", "rate_limit", "nodes_offline", "disabled")
 
-    def __init__(self, cluster: Cluster, phone: Android, dice: random.Random) -> None:
-        self.cluster, self.phone, self.dice = cluster, phone, dice
-        self.taken: list[Shot] = []
+    def __init__(self, cluster: LocalCluster, phone: AndroidAppModel, rng: random.Random) -> None:
+        self.cluster, self.phone, self.dice = cluster, phone, rng
+        self.taken: list[CameraFile] = []
         self.photos = 0
 
-    def shoot(self, count: int) -> None:
+    def take_photos(self, count: int) -> None:
         """Take photos and the occasional video, then run the app."""
         new = []
-        for _ in range(min(count, PHOTOS - self.photos)):
+        for _ in range(min(count, PHOTO_COUNT - self.photos)):
             self.photos += 1
-            new.append(photo(self.photos, self.dice.randrange(MIB, 3 * MIB)))
+            new.append(make_photo(self.photos, self.dice.randrange(MIB, 3 * MIB)))
             if self.photos % VIDEO_EVERY == VIDEO_EVERY // 2:
-                new.append(video(self.photos, self.dice.randrange(2 * PART_BYTES, 3 * PART_BYTES)))
+                new.append(make_video(self.photos, self.dice.randrange(2 * PART_BYTES, 3 * PART_BYTES)))
         self.taken += new
         self.phone.run(*new)
         assert not self.phone.given_up
 
-    def refused(self, count: int) -> None:
-        self.shoot(count)
+    def take_blocked_photos(self, count: int) -> None:
+        self.take_photos(count)
         assert self.phone.waiting
 
     def catch_up(self) -> None:
         """Run the app until its queue is empty, advancing the clock for the rate limit and restarted nodes."""
-        self.cluster.wait(lambda: self.cluster.advance(15) or self.shoot(0) or not self.phone.waiting, what="backup")
+        self.cluster.wait(
+            lambda: self.cluster.advance(15) or self.take_photos(0) or not self.phone.waiting, what="backup"
+        )
 
     def pay(self) -> None:
         user = self.cluster.login(EMAIL)
         before = user.quota()
-        user.buy(NUMBER, "month")
+        user.buy(PHONE_NUMBER, "month")
         self.cluster.wait(lambda: self.cluster.advance(5) or user.quota() > before, what="the payment")
 
     def lapse(self) -> None:
@@ -100,48 +102,48 @@ class BadDays:
             self.cluster.advance(seconds)
 
         self.phone.midway = stall
-        self.shoot(1)
+        self.take_photos(1)
 
     def long_pause(self) -> None:
         self.pause(400)
 
     def lost_answer(self) -> None:
         self.phone.loses_answer = True
-        self.refused(1)
+        self.take_blocked_photos(1)
 
     def restart(self) -> None:
         self.phone.midway = lambda: (self.cluster.stop_gateway(), self.cluster.start_gateway())
-        self.shoot(2)
+        self.take_photos(2)
 
     def crash(self) -> None:
         """Keep the gateway down for longer than Caddy will hold a request."""
         self.cluster.kill_gateway()
-        self.refused(1)
+        self.take_blocked_photos(1)
         self.cluster.start_gateway()
 
     def rate_limit(self) -> None:
         for _ in range(100 * CALLS_PER_SECOND):
-            if self.phone.ask("OPTIONS", self.phone.files)[0] != 200:
+            if self.phone.request("OPTIONS", self.phone.files)[0] != 200:
                 break
-        self.shoot(4)
+        self.take_photos(4)
 
     def nodes_offline(self) -> None:
         self.cluster.kill("node1", "node2")
-        self.refused(3)
+        self.take_blocked_photos(3)
         self.cluster.start_nodes("node1", "node2")
 
     def disabled(self) -> None:
         self.cluster.change(f"UPDATE account SET disabled_at = 1 WHERE email = '{EMAIL}'")
-        self.refused(3)
+        self.take_blocked_photos(3)
         self.cluster.change(f"UPDATE account SET disabled_at = NULL WHERE email = '{EMAIL}'")
 
 
 @pytest.mark.slow
 @pytest.mark.release
-def test_every_photo_arrives_once_and_cheaply_after_bad_days_behind_caddy(
-    make_cluster: Callable[..., Cluster], campay: SandboxServer
+def test_camera_backup_behind_caddy_survives_failures_with_little_resending(
+    make_cluster: Callable[..., LocalCluster], campay: SandboxServer
 ) -> None:
-    settings = {**CALM, **caddy.proxied(), **campay.variables(), "upkeep_round_s": 20, "drive_overcommit": 100}
+    settings = {**IDLE, **caddy.proxied(), **campay.variables(), "upkeep_round_s": 20, "drive_overcommit": 100}
     cluster = make_cluster(
         nodes=2,
         movable=True,
@@ -154,26 +156,26 @@ def test_every_photo_arrives_once_and_cheaply_after_bad_days_behind_caddy(
     )
     admin(cluster, "price", "set", "month", "--size", "800MB", "--xaf", 500, "--days", 30, "--yes")
     key = cluster.enroll(EMAIL).add_key(for_device=True).key
-    dice = random.Random(int(os.environ.get("SEED", "1")))
-    with caddy.in_front_of(cluster) as proxy, closing(Android(proxy.url, EMAIL, key, proxy.ca)) as phone:
-        days = BadDays(cluster, phone, dice)
-        days.shoot(20)
+    rng = random.Random(int(os.environ.get("SEED", "1")))
+    with caddy.in_front_of(cluster) as proxy, closing(AndroidAppModel(proxy.url, EMAIL, key, proxy.ca)) as phone:
+        days = CameraBackupFaults(cluster, phone, rng)
+        days.take_photos(20)
         for _ in range(4):  # first the video exceeds the quota, then the photos do too
-            days.refused(5)
+            days.take_blocked_photos(5)
         days.pay()
-        for day in dice.sample([*days.DAYS, "lapse"], len(days.DAYS) + 1):
+        for day in rng.sample([*days.DAYS, "lapse"], len(days.DAYS) + 1):
             days.catch_up()
-            days.shoot(dice.randrange(8, 14))
+            days.take_photos(rng.randrange(8, 14))
             days.catch_up()
             getattr(days, day)()
             if day == "lapse":
                 for _ in range(3):
-                    days.refused(3)
+                    days.take_blocked_photos(3)
                 days.pay()
-        days.shoot(PHOTOS)
+        days.take_photos(PHOTO_COUNT)
         days.catch_up()
 
-        assert days.photos == PHOTOS
+        assert days.photos == PHOTO_COUNT
         stored = cluster.rows("SELECT name FROM entry JOIN version ON version.entry_id = entry.entry_id")
         assert sorted(name for (name,) in stored) == sorted(shot.name for shot in days.taken)
         ratio = phone.sent_bytes / sum(len(shot.content) for shot in days.taken)
@@ -182,57 +184,61 @@ def test_every_photo_arrives_once_and_cheaply_after_bad_days_behind_caddy(
         for number, shot in enumerate(days.taken):
             if not number % 100:
                 cluster.advance(15)
-            assert phone.ask("GET", f"{phone.files}{FOLDER}/{shot.name}") == (200, shot.content), shot.name
+            assert phone.request("GET", f"{phone.files}{FOLDER}/{shot.name}") == (200, shot.content), shot.name
 
 
-def test_a_video_that_does_not_fit_keeps_out_no_photo_and_is_not_sent_again(
-    calm_on_either: Cluster,
+def test_over_quota_video_does_not_block_photos_and_is_not_resent(
+    any_db_cluster: LocalCluster,
 ) -> None:
-    app, film, picture = App(someone(calm_on_either), for_device=True), video(1, 3 * PART_BYTES), photo(2, 3 * MIB)
+    app, film, picture = (
+        SyncAppClient(new_user(any_db_cluster), for_device=True),
+        make_video(1, 3 * PART_BYTES),
+        make_photo(2, 3 * MIB),
+    )
     set_quota(app, 2 * PART_BYTES + MIB)
-    with phone_of(app) as phone:
+    with open_phone(app) as phone:
         phone.run(film, picture)
         assert (phone.waiting, phone.given_up) == ([film], {})
-        assert calm_on_either.used_bytes(app.user.email) == (len(picture.content), 0)
+        assert any_db_cluster.used_bytes(app.user.email) == (len(picture.content), 0)
         phone.sent_bytes = 0
         phone.run()
         assert phone.sent_bytes < PART_BYTES
         set_quota(app, 4 * PART_BYTES)
         phone.run()
     assert app.read(f"{FOLDER}/{film.name}") == film.content
-    assert calm_on_either.used_bytes(app.user.email) == (len(picture.content) + len(film.content), 0)
+    assert any_db_cluster.used_bytes(app.user.email) == (len(picture.content) + len(film.content), 0)
 
 
 @pytest.fixture
-def patient(make_cluster: Callable[..., Cluster]) -> Iterator[tuple[App, Android]]:
-    cluster = make_cluster(nodes=1, movable=True, cluster_write_quorum=1, web_port=free_port(), **CALM)
-    app = App(someone(cluster), for_device=True)
-    with phone_of(app) as phone:
+def app_and_phone(make_cluster: Callable[..., LocalCluster]) -> Iterator[tuple[SyncAppClient, AndroidAppModel]]:
+    cluster = make_cluster(nodes=1, movable=True, cluster_write_quorum=1, web_port=free_port(), **IDLE)
+    app = SyncAppClient(new_user(cluster), for_device=True)
+    with open_phone(app) as phone:
         yield app, phone
 
 
-def test_a_photo_outlasts_a_long_pause_and_is_tried_again_after_a_longer_one(
-    patient: tuple[App, Android],
+def test_upload_survives_long_pause_and_is_requeued_after_longer_one(
+    app_and_phone: tuple[SyncAppClient, AndroidAppModel],
 ) -> None:
-    app, phone = patient
+    app, phone = app_and_phone
     cluster = app.user.cluster
 
     def reserved() -> int:
         return cluster.used_bytes(app.user.email)[1]
 
     phone.midway = lambda: (cluster.wait(reserved), [cluster.advance(20) or app("HEAD", "/", 200) for _ in range(8)])
-    phone.run(photo(1, 2 * MIB))
+    phone.run(make_photo(1, 2 * MIB))
     assert (phone.waiting, phone.given_up) == ([], {})
     phone.midway = lambda: (cluster.wait(reserved), cluster.wait(lambda: cluster.advance(100) or not reserved()))
-    phone.run(late := photo(2, 2 * MIB))
+    phone.run(late := make_photo(2, 2 * MIB))
     assert (phone.waiting, phone.given_up) == ([late], {})
 
 
-def test_the_first_photo_of_a_new_folder_waits_while_a_restored_drive_is_read_only(
-    patient: tuple[App, Android],
+def test_first_photo_in_new_folder_waits_while_restored_cluster_is_read_only(
+    app_and_phone: tuple[SyncAppClient, AndroidAppModel],
 ) -> None:
-    app, phone = patient
-    cluster, first = app.user.cluster, photo(1, 1000)
+    app, phone = app_and_phone
+    cluster, first = app.user.cluster, make_photo(1, 1000)
     cluster.change("UPDATE cluster SET restored_at = 1")
     cluster.advance(2)
     phone.run(first)
@@ -243,13 +249,13 @@ def test_the_first_photo_of_a_new_folder_waits_while_a_restored_drive_is_read_on
     assert app.read(f"{FOLDER}/{first.name}") == first.content
 
 
-def test_only_android_hears_503_for_a_full_drive_and_for_a_broken_request(calm: Cluster) -> None:
-    app = App(someone(calm), for_device=True)
+def test_only_android_gets_503_for_exceeded_quota_or_malformed_request(idle_cluster: LocalCluster) -> None:
+    app = SyncAppClient(new_user(idle_cluster), for_device=True)
     set_quota(app, 1)
-    assert "quota_exceeded" in app("PUT", "/a", 503, b"ab", User_Agent=AGENT).text
+    assert "quota_exceeded" in app("PUT", "/a", 503, b"ab", User_Agent=USER_AGENT).text
     app("PUT", "/a", 507, b"ab", User_Agent="Mozilla/5.0 (iOS) Nextcloud-iOS/7.0")
-    with phone_of(app) as phone:  # the HTTP listener itself rejects these headers
-        assert phone.ask("PUT", f"{phone.files}/a", headers={"Transfer-Encoding": "chunked"})[0] == 503
+    with open_phone(app) as phone:  # the HTTP listener itself rejects these headers
+        assert phone.request("PUT", f"{phone.files}/a", headers={"Transfer-Encoding": "chunked"})[0] == 503
 
 
 @pytest.mark.parametrize(
@@ -266,14 +272,12 @@ def test_only_android_hears_503_for_a_full_drive_and_for_a_broken_request(calm: 
         ("MOVE", "files/u/a", 412, 412),
     ],
 )
-def test_a_failure_gets_the_status_after_which_android_keeps_the_photo(
-    method: str, path: str, status: int, sent: int
-) -> None:
-    assert status_for(AGENT, method, f"/remote.php/dav/{path}", status, has_condition=False) == sent
-    assert status_for("mirall/3.7", method, f"/remote.php/dav/{path}", status, has_condition=False) == status
+def test_error_status_is_mapped_so_android_keeps_photo_queued(method: str, path: str, status: int, sent: int) -> None:
+    assert adjust_status(USER_AGENT, method, f"/remote.php/dav/{path}", status, has_condition=False) == sent
+    assert adjust_status("mirall/3.7", method, f"/remote.php/dav/{path}", status, has_condition=False) == status
 
 
-def test_android_learns_that_its_edit_conflicts_with_another(calm: Cluster) -> None:
-    app = App(someone(calm), for_device=True)
+def test_android_gets_412_for_conflicting_edit(idle_cluster: LocalCluster) -> None:
+    app = SyncAppClient(new_user(idle_cluster), for_device=True)
     app("PUT", "/a", 201, b"theirs")
-    app("PUT", "/a", 412, b"hers", User_Agent=AGENT, If_Match='"older"')
+    app("PUT", "/a", 412, b"hers", User_Agent=USER_AGENT, If_Match='"older"')

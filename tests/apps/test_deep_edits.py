@@ -7,21 +7,21 @@ from urllib.parse import unquote
 
 import pytest
 
-from apps.test_desktop import requests_of
+from apps.test_desktop import requested_paths
 from cloudgrpc import Drive
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import new_user
 from support.clients.sync_folder import SyncFolder
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 pytestmark = pytest.mark.slow
 
 
-def test_only_the_folders_above_an_edit_are_listed(anna: User, tmp_path: Path, pytestconfig: pytest.Config) -> None:
-    width, owner = 6 if pytestconfig.getoption("--soak") else 2, someone(anna.cluster)
+def test_sync_lists_only_ancestors_of_edited_file(anna: GrpcUser, tmp_path: Path, pytestconfig: pytest.Config) -> None:
+    width, owner = 6 if pytestconfig.getoption("--soak") else 2, new_user(anna.cluster)
     with Drive(owner.cluster.address, key=owner.add_key().key) as drive:
         drive.write_bytes("/top/0/0/0/file", b"old")
         for folder in ("/top/0/0", "/top/0", "/top"):
@@ -40,9 +40,9 @@ def test_only_the_folders_above_an_edit_are_listed(anna: User, tmp_path: Path, p
         drive.write_bytes("/top/1/0/1/file", b"newer")
     computer.sync()
     names = ["shared", owner.email, "top", "1", "0", "1", "file"]
-    listed = {unquote(path) for path in requests_of(computer, "PROPFIND")}
+    listed = {unquote(path) for path in requested_paths(computer, "PROPFIND")}
     assert listed == {"/".join(names[:depth]) for depth in range(len(names))}
-    assert len(requests_of(computer, "GET")) == 1
+    assert len(requested_paths(computer, "GET")) == 1
     assert computer.files()["/".join(names)] == b"newer"
     computer.sync()
-    assert set(requests_of(computer, "PROPFIND")) == {""}
+    assert set(requested_paths(computer, "PROPFIND")) == {""}

@@ -8,38 +8,38 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.clients.app_client import App
-from support.clients.file_transfers import MIB, content, limit_quota, someone, versions_of
+from support.clients.app_client import SyncAppClient
+from support.clients.file_transfers import MIB, content, count_versions, limit_quota, new_user
 from support.clients.sync_folder import SyncFolder
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def here(user: User, tmp_path: Path) -> SyncFolder:
+def here(user: GrpcUser, tmp_path: Path) -> SyncFolder:
     return SyncFolder(user, tmp_path / "here")
 
 
 @pytest.fixture
-def there(user: User, tmp_path: Path) -> SyncFolder:
+def there(user: GrpcUser, tmp_path: Path) -> SyncFolder:
     return SyncFolder(user, tmp_path / "there")
 
 
-def requests_of(folder: SyncFolder, verb: str) -> list[str]:
+def requested_paths(folder: SyncFolder, verb: str) -> list[str]:
     """Return the paths that the last sync requested with `verb`, without /remote.php/dav and the account."""
     sent = re.findall(r'accessmanager \]:\s+(\d) "(\w*)" "[^"]*/remote\.php/dav/\w+/\w+/?([^"]*)"', folder.log)
     return [path for number, name, path in sent if (name or {"2": "GET", "3": "PUT", "5": "DELETE"}[number]) == verb]
 
 
 @pytest.mark.sample
-def test_edits_renames_and_deletions_travel_both_ways(calm_on_either: Cluster, tmp_path: Path) -> None:
-    user = someone(calm_on_either)
+def test_edits_renames_and_deletions_sync_both_ways(any_db_cluster: LocalCluster, tmp_path: Path) -> None:
+    user = new_user(any_db_cluster)
     here, there = SyncFolder(user, tmp_path / "here"), SyncFolder(user, tmp_path / "there")
     files = {"a/b/c/deep.txt": b"1", "a/Élève 100% #1.pdf": b"2", "other/x": b"3", "empty": b"", "gone": b"4"}
     for name, data in files.items():
@@ -53,7 +53,7 @@ def test_edits_renames_and_deletions_travel_both_ways(calm_on_either: Cluster, t
     user.upload("deep.txt", b"by the library", folder=user.resolve("/a/b/c").folder.folder_id)
     here.sync()
     assert here.files()["a/b/c/deep.txt"] == b"by the library"
-    assert set(requests_of(here, "PROPFIND")) == {"", "a", "a/b", "a/b/c"}
+    assert set(requested_paths(here, "PROPFIND")) == {"", "a", "a/b", "a/b/c"}
     there.sync()
 
     (there.path / "a").rename(there.path / "other/renamed")
@@ -63,10 +63,10 @@ def test_edits_renames_and_deletions_travel_both_ways(calm_on_either: Cluster, t
     here.sync()
     assert here.files() == there.files()
     assert sorted(user.names()) == ["empty", "y"]
-    assert not requests_of(there, "PUT") + requests_of(here, "GET")
+    assert not requested_paths(there, "PUT") + requested_paths(here, "GET")
 
 
-def test_edits_on_both_sides_leave_both_contents_everywhere(here: SyncFolder, there: SyncFolder) -> None:
+def test_conflicting_edits_keep_both_versions_on_both_sides(here: SyncFolder, there: SyncFolder) -> None:
     here.write("notes.txt", b"first")
     here.sync()
     there.sync()
@@ -78,28 +78,28 @@ def test_edits_on_both_sides_leave_both_contents_everywhere(here: SyncFolder, th
     assert sorted(here.files().values()) == [b"from here", b"from there"]
 
 
-def test_a_new_time_adds_no_version_and_equal_files_are_no_conflict(here: SyncFolder, there: SyncFolder) -> None:
+def test_new_mtime_adds_no_version_and_identical_files_do_not_conflict(here: SyncFolder, there: SyncFolder) -> None:
     for _ in range(2):
         here.write("a", b"same")
         here.sync()
-    assert versions_of(here.user, "a") == 1
+    assert count_versions(here.user, "a") == 1
     there.write("a", b"same")
     there.sync()
-    assert (there.files(), requests_of(there, "GET")) == ({"a": b"same"}, [])
+    assert (there.files(), requested_paths(there, "GET")) == ({"a": b"same"}, [])
 
 
-def test_a_large_file_travels_in_parts_and_only_once(here: SyncFolder, there: SyncFolder) -> None:
+def test_large_file_is_uploaded_in_parts_and_only_once(here: SyncFolder, there: SyncFolder) -> None:
     here.write("film.bin", content(11 * MIB))
     here.sync()
-    assert len(requests_of(here, "PUT")) > 1
+    assert len(requested_paths(here, "PUT")) > 1
     here.sync()
-    assert not requests_of(here, "GET") + requests_of(here, "PUT")
+    assert not requested_paths(here, "GET") + requested_paths(here, "PUT")
     there.sync()
     assert there.files() == here.files()
 
 
-def test_shares_arrive_keep_their_permissions_and_leave(here: SyncFolder) -> None:
-    owner = someone(here.user.cluster)
+def test_shares_sync_respect_permissions_and_disappear_when_unshared(here: SyncFolder) -> None:
+    owner = new_user(here.user.cluster)
     readable, writable = owner.mkdir("read"), owner.mkdir("write")
     inner = owner.mkdir("inner", readable)
     owner.upload("a", b"a", folder=inner)
@@ -138,7 +138,7 @@ def test_shares_arrive_keep_their_permissions_and_leave(here: SyncFolder) -> Non
     assert f"{top}/alone" in here.files()
 
 
-def test_a_file_that_does_not_fit_waits_for_storage(here: SyncFolder) -> None:
+def test_over_quota_file_syncs_after_quota_is_raised(here: SyncFolder) -> None:
     limit_quota(here.user, MIB)
     here.write("small", b"a")
     here.write("large", content(2 * MIB))
@@ -149,7 +149,7 @@ def test_a_file_that_does_not_fit_waits_for_storage(here: SyncFolder) -> None:
     assert sorted(here.user.names()) == ["large", "small"]
 
 
-def test_twins_with_accents_in_two_encodings_do_not_replace_each_other(here: SyncFolder) -> None:
+def test_nfc_and_nfd_file_names_do_not_overwrite_each_other(here: SyncFolder) -> None:
     here.write("caf\u00e9", b"composed")
     here.write("\u00e9t\u00e9/a", b"in composed")
     here.sync()
@@ -159,11 +159,11 @@ def test_twins_with_accents_in_two_encodings_do_not_replace_each_other(here: Syn
     for _ in range(2):
         assert not here.try_sync()
     assert here.files() == before
-    app = App(here.user)
+    app = SyncAppClient(here.user)
     assert (app.read("/caf\u00e9"), app.read("/\u00e9t\u00e9/a")) == (b"composed", b"in composed")
 
 
-def test_a_file_from_1970_arrives(here: SyncFolder) -> None:
-    App(here.user)("PUT", "/old", 201, b"a", X_OC_Mtime="0")
+def test_file_with_zero_mtime_syncs(here: SyncFolder) -> None:
+    SyncAppClient(here.user)("PUT", "/old", 201, b"a", X_OC_Mtime="0")
     here.sync()
     assert here.files() == {"old": b"a"}

@@ -7,58 +7,58 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.accounts.access_keys import FIRST_USE_US
+from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US
 from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
 from cloudgrpc.errors import DeviceLinkEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.android import AGENT
-from support.clients.app_client import App
-from support.clients.file_transfers import someone
-from support.clients.grpc_user import refused
+from support.clients.android import USER_AGENT
+from support.clients.app_client import SyncAppClient
+from support.clients.file_transfers import new_user
+from support.clients.grpc_user import rejected
 from support.faults import backdating
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 
-class Flow:
+class AppLoginFlow:
     """A sign-in flow started by an app."""
 
-    def __init__(self, user: User, name: str = "Büro (Desktop Client - Linux)") -> None:
-        self.app = App(user)
-        user.end_key(self.app.key_name)
+    def __init__(self, user: GrpcUser, name: str = "Büro (Desktop Client - Linux)") -> None:
+        self.app = SyncAppClient(user)
+        user.revoke_key(self.app.key_name)
         self.app.key = ""
-        begun = self.app.send("POST", "/index.php/login/v2", 200, User_Agent=name.encode().decode("latin-1")).json()
-        self.secret, self.endpoint = begun["poll"]["token"], begun["poll"]["endpoint"].removeprefix(self.app.origin)
-        self.token = begun["login"].removeprefix(f"{self.app.origin}/connect/")
+        started = self.app.send("POST", "/index.php/login/v2", 200, User_Agent=name.encode().decode("latin-1")).json()
+        self.secret, self.endpoint = started["poll"]["token"], started["poll"]["endpoint"].removeprefix(self.app.origin)
+        self.token = started["login"].removeprefix(f"{self.app.origin}/connect/")
 
-    def link(self, user: User | None = None) -> pb.AllowDeviceRequest:
+    def link(self, user: GrpcUser | None = None) -> pb.AllowDeviceRequest:
         return pb.AllowDeviceRequest(session_token=(user or self.app.user).token, token=self.token)
 
-    def allow(self, user: User | None = None) -> None:
+    def allow(self, user: GrpcUser | None = None) -> None:
         self.app.user.cluster.auth.AllowDevice(self.link(user))
 
     def poll(self, status: int) -> Any:
-        answer = self.app.send("POST", self.endpoint, status, {"token": self.secret})
-        assert bool(answer.content) == answer.ok, "Android stops asking after any body"
-        return answer.ok and answer.json()
+        response = self.app.send("POST", self.endpoint, status, {"token": self.secret})
+        assert bool(response.content) == response.ok, "Android stops asking after any body"
+        return response.ok and response.json()
 
 
-def keys_of(user: User) -> list[pb.AccessKeyInfo]:
+def list_keys(user: GrpcUser) -> list[pb.AccessKeyInfo]:
     return list(user.cluster.auth.ListAccessKeys(pb.ListAccessKeysRequest(session_token=user.token)).keys)
 
 
-def test_an_app_gets_its_key_once_it_is_allowed_and_until_it_has_used_it(calm_on_either: Cluster) -> None:
-    user = someone(calm_on_either)
-    flow = Flow(user)
+def test_login_flow_returns_key_after_approval_until_first_use(any_db_cluster: LocalCluster) -> None:
+    user = new_user(any_db_cluster)
+    flow = AppLoginFlow(user)
     flow.poll(404)
-    asked = user.cluster.auth.GetDeviceRequest(pb.GetDeviceRequestRequest(session_token=user.token, token=flow.token))
-    assert (asked.name, asked.peer, asked.is_same_peer) == ("Büro (Desktop Client - Linux)", "127.0.0.1", True)
+    pending = user.cluster.auth.GetDeviceRequest(pb.GetDeviceRequestRequest(session_token=user.token, token=flow.token))
+    assert (pending.name, pending.peer, pending.is_same_peer) == ("Büro (Desktop Client - Linux)", "127.0.0.1", True)
     flow.poll(404)
     flow.allow()
     flow.allow()
@@ -69,43 +69,49 @@ def test_an_app_gets_its_key_once_it_is_allowed_and_until_it_has_used_it(calm_on
 
     flow.app.key = granted["appPassword"]
     flow.app("PUT", "/a", 201, b"a")
-    user.cluster.wait(lambda: keys_of(user)[0].last_used_at)
-    assert [(key.name, key.for_device, key.until) for key in keys_of(user)] == [(asked.name, True, "")]
+    user.cluster.wait(lambda: list_keys(user)[0].last_used_at)
+    assert [(key.name, key.for_device, key.until) for key in list_keys(user)] == [(pending.name, True, "")]
     flow.poll(404)
 
     flow.app.ocs("DELETE", "/core/apppassword")
     flow.app("GET", "/a", 401)
-    assert not keys_of(user)
+    assert not list_keys(user)
 
 
-@pytest.mark.parametrize(("agent", "name"), [(AGENT, "Android"), ("Mozilla/5.0 (iOS) Nextcloud-iOS/7.0", "iPhone")])
-def test_a_phone_gets_a_short_name_and_shows_her_own_without_it(calm: Cluster, agent: str, name: str) -> None:
-    flow = Flow(someone(calm), agent)
+@pytest.mark.parametrize(
+    ("agent", "name"), [(USER_AGENT, "Android"), ("Mozilla/5.0 (iOS) Nextcloud-iOS/7.0", "iPhone")]
+)
+def test_phone_key_gets_short_name_that_is_not_added_to_display_name(
+    idle_cluster: LocalCluster, agent: str, name: str
+) -> None:
+    flow = AppLoginFlow(new_user(idle_cluster), agent)
     flow.allow()
     flow.app.key = flow.poll(200)["appPassword"]
-    assert [key.name for key in keys_of(flow.app.user)] == [name]
-    shown = flow.app.send("GET", "/ocs/v2.php/cloud/user?format=json", 200, User_Agent=agent).json()
-    assert shown["ocs"]["data"]["displayname"] == "Test Person"
+    assert [key.name for key in list_keys(flow.app.user)] == [name]
+    user_info = flow.app.send("GET", "/ocs/v2.php/cloud/user?format=json", 200, User_Agent=agent).json()
+    assert user_info["ocs"]["data"]["displayname"] == "Test Person"
 
 
-def test_a_link_serves_one_account_and_yields_no_key_by_itself(calm: Cluster) -> None:
-    flow = Flow(someone(calm))
-    with refused("PERMISSION_DENIED"):
-        calm.auth.AllowDevice(pb.AllowDeviceRequest(session_token=flow.app.user.add_key().key, token=flow.token))
+def test_login_link_is_bound_to_one_account_and_cannot_fetch_key(idle_cluster: LocalCluster) -> None:
+    flow = AppLoginFlow(new_user(idle_cluster))
+    with rejected("PERMISSION_DENIED"):
+        idle_cluster.auth.AllowDevice(
+            pb.AllowDeviceRequest(session_token=flow.app.user.add_key().key, token=flow.token)
+        )
     flow.allow()
-    with refused("NOT_FOUND"):
-        flow.allow(someone(calm))
+    with rejected("NOT_FOUND"):
+        flow.allow(new_user(idle_cluster))
     for secret in (flow.token, "", "é\0"):
         flow.secret = secret
         flow.poll(404)
 
 
-def test_a_link_that_is_changed_or_old_is_refused() -> None:
+def test_tampered_or_expired_login_link_is_rejected() -> None:
     links, request = DeviceLinks("key"), DeviceRequest("digest", "name", "peer", time.time_ns() // 1000)
     token = links.token(request)
-    assert links.read(token, request.asked_at + FIRST_USE_US) == request
+    assert links.read(token, request.asked_at + FIRST_USE_TIMEOUT_US) == request
     for wrong, age_us in (
-        (token, FIRST_USE_US + 1),
+        (token, FIRST_USE_TIMEOUT_US + 1),
         (token[1:], 0),
         (DeviceLinks("other").token(request), 0),
         ("é", 0),
@@ -114,39 +120,42 @@ def test_a_link_that_is_changed_or_old_is_refused() -> None:
             links.read(wrong, request.asked_at + age_us)
 
 
-def test_the_key_of_a_qr_code_lapses_unless_it_is_used(calm_on_either: Cluster) -> None:
-    user = someone(calm_on_either)
-    app = App(user)
+def test_qr_code_key_expires_if_unused(any_db_cluster: LocalCluster) -> None:
+    user = new_user(any_db_cluster)
+    app = SyncAppClient(user)
     app.key = user.add_key("Android", for_device=True).key
     assert user.add_key("Android", for_device=True).info.name == "Android (2)"
-    with refused("INVALID_ARGUMENT"):
+    with rejected("INVALID_ARGUMENT"):
         user.add_key("reader", for_device=True, read_only=True)
     backdating.execute(
-        user.cluster, f"UPDATE access_key SET until_at = until_at - {FIRST_USE_US} WHERE account_id = '{user.user_id}'"
+        user.cluster,
+        f"UPDATE access_key SET until_at = until_at - {FIRST_USE_TIMEOUT_US} WHERE account_id = '{user.user_id}'",
     )
     app("PROPFIND", "/", 401, Depth="0")
-    assert [key.name for key in keys_of(user)] == [app.key_name]
+    assert [key.name for key in list_keys(user)] == [app.key_name]
     assert user.add_key("Android", for_device=True).info.name == "Android"
 
 
-def test_a_device_is_told_once_it_connects_and_an_unscanned_qr_code_never(calm_on_either: Cluster) -> None:
-    user = someone(calm_on_either)
+def test_new_device_notification_is_sent_on_first_use_not_for_unscanned_qr_code(any_db_cluster: LocalCluster) -> None:
+    user = new_user(any_db_cluster)
     user.add_key("unscanned", for_device=True)
-    app = App(user, for_device=True)
+    app = SyncAppClient(user, for_device=True)
     (notice,) = user.cluster.wait(lambda: app.ocs("GET", "/apps/notifications/api/v2/notifications"), what="a notice")
     assert app.key_name in notice["message"]
 
 
-def test_an_app_does_not_end_a_key_that_was_typed_into_it(calm: Cluster) -> None:
-    app = App(someone(calm))
+def test_app_cannot_revoke_manually_entered_key(idle_cluster: LocalCluster) -> None:
+    app = SyncAppClient(new_user(idle_cluster))
     assert app.ocs("GET", "/core/getapppassword") == {"apppassword": app.key}
     app.ocs("DELETE", "/core/apppassword")
     app("PROPFIND", "/", 207, Depth="0")
 
 
-def test_a_sign_in_outlasts_its_gateway_and_the_setting_ends_all_but_dav(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
-    flow = Flow(someone(cluster))
+def test_login_flow_survives_gateway_crash_and_disabling_apps_keeps_webdav(
+    make_cluster: Callable[..., LocalCluster],
+) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE)
+    flow = AppLoginFlow(new_user(cluster))
     cluster.kill_gateway()
     cluster.start_gateway()
     flow.allow()

@@ -20,9 +20,9 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 
-from backups.test_lost_gateway import lose_the_gateway
+from backups.test_lost_gateway import lose_gateway
 from cloudgrpc import Drive
-from support.acknowledged_files import dice
+from support.acknowledged_files import seeded_rng
 from support.clients.admin_cli import admin, admin_json
 from support.clients.file_transfers import MIB
 from support.clients.sync_folder import SyncFolder, each_app
@@ -34,21 +34,21 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.servers.postgres import Database
 
 pytestmark = pytest.mark.slow
 
 ANN, BOB, CARL = "ann@example.org", "bob@example.org", "carl@example.org"
-SCAN = "scan "  # name prefix of the files that have a link and are shared with Carl
-TEAM = f"shared/{BOB}/team"  # path of Bob's folder on Ann's computers
-ANCHORS = ("anchor", f"{TEAM}/anchor")  # never changed, because the app stops to prompt if all its files are gone
+SCAN_PREFIX = "scan "  # name prefix of the files that have a link and are shared with Carl
+TEAM_PATH = f"shared/{BOB}/team"  # path of Bob's folder on Ann's computers
+ANCHORS = ("anchor", f"{TEAM_PATH}/anchor")  # never changed, because the app stops to prompt if all its files are gone
 FILES, FOLDERS = ("a.txt", "b.txt", "é c.bin"), ("one", "two", "three")
-HANGS_S = 20
+HANG_TIMEOUT_S = 20
 SETTINGS = {**UNHURRIED, "upkeep_inventory_s": 1, "drive_keep_versions": 1000, "cluster_secret": "of this cluster" * 2}
 
 
-class Computer:
+class SyncedFolderActor:
     """Edits a synced folder the way a user would."""
 
     def __init__(self, folder: SyncFolder) -> None:
@@ -67,7 +67,7 @@ class Computer:
         return (self.folder.path / path).exists()
 
 
-class Program:
+class LibraryActor:
     """Edits a drive folder through the library. `prefix` is that folder's path on Ann's computers."""
 
     def __init__(self, drive: Drive, top: str, prefix: str, mirror: Path) -> None:
@@ -76,8 +76,8 @@ class Program:
     def files(self) -> dict[str, bytes]:
         """Sync to a local mirror and return its files. A wrong change token would leave the mirror stale."""
         self.drive.download_folder(self.top, self._mirror, delete=True)
-        found = (one for one in self._mirror.rglob("*") if one.is_file())
-        return {self._prefix + one.relative_to(self._mirror).as_posix(): one.read_bytes() for one in found}
+        paths = (path for path in self._mirror.rglob("*") if path.is_file())
+        return {self._prefix + path.relative_to(self._mirror).as_posix(): path.read_bytes() for path in paths}
 
     def write(self, path: str, content: bytes) -> None:
         self.drive.write_bytes(self._path(path), content)
@@ -92,7 +92,7 @@ class Program:
     def exists(self, path: str) -> bool:
         return self.drive.exists(self._path(path))
 
-    def everything(self) -> set[bytes]:
+    def read_all_versions(self) -> set[bytes]:
         """Restore everything in the trash, and return the contents of every version of every file."""
         self.drive.restore_since(datetime.fromtimestamp(1, UTC))
         paths = [one.path for one in self.drive.find("/") if not one.is_folder]
@@ -102,20 +102,22 @@ class Program:
         return PurePosixPath(self.top, path.removeprefix(self._prefix))
 
 
-class World:
+class RandomSyncScenario:
     """The state of a random test run. `needed` is the set of file contents that must not be lost.
 
     Each step prints what it does, so that it appears in the failure report.
     """
 
-    def __init__(self, cluster: Cluster, chance: random.Random, folder: Path, stack: ExitStack, app: str) -> None:
+    def __init__(self, cluster: LocalCluster, chance: random.Random, folder: Path, stack: ExitStack, app: str) -> None:
         self.cluster, self.chance, self._folder, self._stack = cluster, chance, folder, stack
         self.needed, self._backed_up, self._numbers = set[bytes](), set[bytes](), count()
         self.permission, self._team = "", "/team"  # Ann's permission, and the folder's path in Bob's drive
         self._backed_up_share = self.permission, self._team
         self._saved: dict[str, tuple[str, set[bytes]]] = {}  # original file name -> (link, contents)
         self._users = {email: cluster.enroll(email) for email in (ANN, BOB, CARL)}
-        self.computers = [Computer(SyncFolder(self._users[ANN], folder / name, app)) for name in ("left", "right")]
+        self.computers = [
+            SyncedFolderActor(SyncFolder(self._users[ANN], folder / name, app)) for name in ("left", "right")
+        ]
         self._sign_in()
         for program, anchor in zip(self.programs, ANCHORS, strict=True):
             program.write(anchor, anchor.encode())
@@ -127,28 +129,30 @@ class World:
     def change(self) -> None:
         """Create, edit, move or delete something on a random client."""
         number = self.chance.choice([0, 0, 1, 1, 2, 3])
-        side = [*self.computers, *self.programs][number]
-        seen = side.files()
+        client = [*self.computers, *self.programs][number]
+        seen = client.files()
         tops = [anchor.removesuffix("anchor") for anchor in ANCHORS if anchor in seen]
-        files = sorted(path for path in seen.keys() - ANCHORS if not path.startswith(SCAN))
-        folders = sorted({str(up) for path in files for up in PurePosixPath(path).parents if up.name in FOLDERS})
+        files = sorted(path for path in seen.keys() - ANCHORS if not path.startswith(SCAN_PREFIX))
+        folders = sorted(
+            {str(parent) for path in files for parent in PurePosixPath(path).parents if parent.name in FOLDERS}
+        )
         kind = self.chance.choice(["create", "edit", "edit", "move", "move", "remove"]) if files else "create"
-        is_of_folder = kind in {"move", "remove"} and folders and self.chance.random() < 0.35
-        path = self.chance.choice(folders if is_of_folder else files or [""])
-        target = self._new_path(self.chance.choice(tops), FOLDERS if is_of_folder else FILES)
+        is_folder = kind in {"move", "remove"} and folders and self.chance.random() < 0.35
+        path = self.chance.choice(folders if is_folder else files or [""])
+        target = self._new_path(self.chance.choice(tops), FOLDERS if is_folder else FILES)
         print(f"side {number}: {kind} {path * (kind != 'create')} {target * (kind in {'create', 'move'})}")
         if kind in {"create", "edit"}:
-            self._write(side, target if kind == "create" else path, seen)
+            self._write(client, target if kind == "create" else path, seen)
         elif kind == "remove":
             self.needed -= {content for name, content in seen.items() if f"{name}/".startswith(f"{path}/")}
-            side.remove(path)
-        elif not side.exists(target) and not target.startswith(f"{path}/"):
-            side.move(path, target)
+            client.remove(path)
+        elif not client.exists(target) and not target.startswith(f"{path}/"):
+            client.move(path, target)
 
     def sync(self) -> None:
         """Sync one computer, or both concurrently. The app may report errors, for example if it loses a race."""
         numbers = self.chance.choice([[0], [1], [0], [1], [0, 1]])
-        self._excuse_read_only()
+        self._allow_read_only_losses()
         with ThreadPoolExecutor() as threads:
             print("sync", numbers, list(threads.map(lambda number: self.computers[number].folder.try_sync(), numbers)))
 
@@ -164,7 +168,7 @@ class World:
         self.permission = permission
 
     def remove_share(self) -> None:
-        self._users[ANN].remove_ended(BOB, "team")
+        self._users[ANN].remove_ended_share(BOB, "team")
 
     def move_share(self) -> None:
         """Move and rename the shared folder as Bob."""
@@ -176,9 +180,13 @@ class World:
 
     def reuse_name(self) -> None:
         """Link, share and edit a file on a computer, then delete or rename it and reuse its name."""
-        computer, ann, name = self.chance.choice(self.computers), self._users[ANN], f"{SCAN}{next(self._numbers)}.pdf"
+        computer, ann, name = (
+            self.chance.choice(self.computers),
+            self._users[ANN],
+            f"{SCAN_PREFIX}{next(self._numbers)}.pdf",
+        )
         print("reuse", name)
-        self._excuse_read_only()
+        self._allow_read_only_losses()
 
         def save() -> bytes:
             self._write(computer, name, computer.files())
@@ -190,7 +198,7 @@ class World:
         file_id = ann.resolve(f"/{name}").file.file_id
         ann.share(file_id, CARL)
         self._saved[name] = ann.link(file_id).url, {first, last := save()}
-        assert self._given(name) == [last, last]
+        assert self._download_via_link_and_share(name) == [last, last]
         if self.chance.random() < 0.7:
             computer.remove(name)
         else:
@@ -200,14 +208,16 @@ class World:
 
     def check_links(self) -> None:
         for name, (_, contents) in self._saved.items():
-            assert set(self._given(name)) <= contents, f"the link or share of {name} gives another file"
+            assert set(self._download_via_link_and_share(name)) <= contents, (
+                f"the link or share of {name} gives another file"
+            )
 
-    def _given(self, name: str) -> list[bytes]:
+    def _download_via_link_and_share(self, name: str) -> list[bytes]:
         """Return the contents served by a file's link and share, skipping either if it no longer works."""
         url = f"http://{HOST}:{self.computers[0].folder.port}{urlsplit(self._saved[name][0]).path}"
-        answer, carl = requests.get(url, params={"download": 1}, timeout=60), self._users[CARL]
-        shared = [carl.download(one.file_id) for one in carl.shared_with_me() if one.share_name == name]
-        return [answer.content] * answer.ok + shared
+        response, carl = requests.get(url, params={"download": 1}, timeout=60), self._users[CARL]
+        shared = [carl.download(share.file_id) for share in carl.shared_with_me() if share.share_name == name]
+        return [response.content] * response.ok + shared
 
     def kill_gateway(self) -> None:
         """Kill the gateway once a computer starts uploading changes, one of them large enough to be multipart."""
@@ -215,14 +225,14 @@ class World:
         print("kill during the sync of", self.computers.index(computer))
         for padding in (0, 0, 11 * MIB):
             self._write(computer, self._new_path("", FILES), computer.files(), padding)
-        self._excuse_read_only()
+        self._allow_read_only_losses()
         before = self.cluster.rows(events)
         with ThreadPoolExecutor(1) as threads:
             syncing = threads.submit(computer.folder.try_sync)
             self.cluster.wait(lambda: syncing.done() or self.cluster.rows(events) != before)
             self.cluster.kill_gateway()
             self.cluster.start_gateway()
-            if not wait([syncing], HANGS_S).done:  # app 3.16 sometimes hangs after losing its connections
+            if not wait([syncing], HANG_TIMEOUT_S).done:  # app 3.16 sometimes hangs after losing its connections
                 print("the app hangs")
                 computer.folder.kill()
             syncing.result()
@@ -238,7 +248,7 @@ class World:
         """Destroy and restore the database. Content that isn't in the backup or on a computer is lost."""
         print("restore")
         self.needed &= self._backed_up.union(*(computer.files().values() for computer in self.computers))
-        lose_the_gateway(self.cluster, database)
+        lose_gateway(self.cluster, database)
         admin(self.cluster, "restore", self._folder / "backup", "--yes")
         self.cluster.start_nodes("node1")
         self.cluster.wait(lambda: not admin_json(self.cluster, "reconcile")["nodes_waiting"])
@@ -258,33 +268,40 @@ class World:
             if all(results) and all(computer.files() == in_drives for computer in self.computers):
                 return
         for computer in self.computers:
-            assert _shortened(computer.files()) == _shortened(in_drives), computer.folder.log[-6000:]
+            assert _summarise(computer.files()) == _summarise(in_drives), computer.folder.log[-6000:]
             computer.folder.sync()
 
     def _sign_in(self) -> None:
         self.programs = []
-        for email, top, prefix in ((ANN, "/", ""), (BOB, self._team, f"{TEAM}/")):
+        for email, top, prefix in ((ANN, "/", ""), (BOB, self._team, f"{TEAM_PATH}/")):
             key = self._users[email].add_key(f"library {next(self._numbers)}").key
             drive = self._stack.enter_context(Drive(self.cluster.address, key=key))
-            self.programs.append(Program(drive, top, prefix, self._folder / email))
+            self.programs.append(LibraryActor(drive, top, prefix, self._folder / email))
 
-    def _excuse_read_only(self) -> None:
+    def _allow_read_only_losses(self) -> None:
         """Stop requiring unsynced work in a read-only share. The manual says that the app may delete it."""
         if self.permission == "read":
-            inside = (one for side in self.computers for path, one in side.files().items() if path.startswith(TEAM))
+            inside = (
+                content
+                for computer in self.computers
+                for path, content in computer.files().items()
+                if path.startswith(TEAM_PATH)
+            )
             self.needed -= set(inside) - set(self.programs[1].files().values())
 
     def _new_path(self, top: str, names: tuple[str, ...]) -> str:
         return top + "/".join([*self.chance.choices(FOLDERS, k=self.chance.randint(0, 2)), self.chance.choice(names)])
 
-    def _write(self, side: Computer | Program, path: str, seen: dict[str, bytes], padding: int = 0) -> None:
+    def _write(
+        self, client: SyncedFolderActor | LibraryActor, path: str, seen: dict[str, bytes], padding: int = 0
+    ) -> None:
         content = f"content {next(self._numbers)}".encode() + bytes(padding + self.chance.randrange(3))
-        print(f"    {path}: {_shortened({path: content})[path]}")
+        print(f"    {path}: {_summarise({path: content})[path]}")
         self.needed = (self.needed - {seen.get(path)}) | {content}
-        side.write(path, content)
+        client.write(path, content)
 
 
-def _shortened(files: dict[str, bytes]) -> dict[str, str]:
+def _summarise(files: dict[str, bytes]) -> dict[str, str]:
     return {path: f"{content[:20].rstrip(bytes(1)).decode()} ({len(content)})" for path, content in files.items()}
 
 
@@ -305,9 +322,9 @@ def new_database(request: pytest.FixtureRequest) -> Iterator[Callable[[], Databa
 @each_app
 @pytest.mark.timeout(3600)
 @pytest.mark.release
-def test_all_sides_end_equal_and_nothing_is_lost(
+def test_random_sync_converges_without_data_loss(
     new_database: Callable[[], Database | None],
-    make_cluster: Callable[..., Cluster],
+    make_cluster: Callable[..., LocalCluster],
     tmp_path: Path,
     pytestconfig: pytest.Config,
     app: str,
@@ -315,24 +332,24 @@ def test_all_sides_end_equal_and_nothing_is_lost(
     is_long = pytestconfig.getoption("--soak")
     cluster = make_cluster(nodes=1, database=new_database(), web_port=free_port(), **SETTINGS)
     with ExitStack() as stack:
-        world = World(cluster, dice(), tmp_path, stack, app)
+        world = RandomSyncScenario(cluster, seeded_rng(), tmp_path, stack, app)
         world.settle()
         for _ in range(4 if is_long else 1):
-            troubles = [world.back_up, world.kill_gateway, world.move_share, world.reuse_name]
-            troubles += [partial(world.share, permission) for permission in ("", "read", "write")]
-            troubles += [world.sync] * (20 if is_long else 1)
-            world.chance.shuffle(troubles)
-            for trouble in (*troubles, lambda: world.restore(new_database())):
+            disruptions = [world.back_up, world.kill_gateway, world.move_share, world.reuse_name]
+            disruptions += [partial(world.share, permission) for permission in ("", "read", "write")]
+            disruptions += [world.sync] * (20 if is_long else 1)
+            world.chance.shuffle(disruptions)
+            for disruption in (*disruptions, lambda: world.restore(new_database())):
                 for _ in range(3):
                     world.change()
                 world.sync()
-                trouble()
+                disruption()
                 world.check_links()
             world.share("write")  # changes made in the share meanwhile are still waiting on the computers
             world.settle()
         world.share("")
         world.remove_share()
         world.settle()
-        kept = set[bytes]().union(*(program.everything() for program in world.programs))
-    assert not _shortened({str(number): content for number, content in enumerate(world.needed - kept)})
+        kept = set[bytes]().union(*(program.read_all_versions() for program in world.programs))
+    assert not _summarise({str(number): content for number, content in enumerate(world.needed - kept)})
     admin(cluster, "check")

@@ -8,8 +8,8 @@ import pytest
 
 from backups.test_node_backups import SETTINGS, lose_database, pieces, reopen
 from support.clients.admin_cli import admin
-from support.clients.app_client import App
-from support.clients.file_transfers import someone
+from support.clients.app_client import SyncAppClient
+from support.clients.file_transfers import new_user
 from support.clients.sync_folder import SyncFolder
 from support.program import free_port
 
@@ -17,21 +17,21 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
-def test_two_computers_stay_signed_in_and_bring_back_what_is_newer(
-    make_cluster: Callable[..., Cluster], tmp_path: Path
+def test_computers_stay_signed_in_after_restore_and_reupload_newer_files(
+    make_cluster: Callable[..., LocalCluster], tmp_path: Path
 ) -> None:
     cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
-    user = someone(cluster)
-    app, here, there = App(user), SyncFolder(user, tmp_path / "here"), SyncFolder(user, tmp_path / "there")
+    user = new_user(cluster)
+    app, here, there = SyncAppClient(user), SyncFolder(user, tmp_path / "here"), SyncFolder(user, tmp_path / "there")
     app("PUT", "/kept", 201, b"kept")  # the app stops to prompt if all its files have changed
     app("PUT", "/edited.txt", 201, b"old")
     admin(cluster, "backups", "--now")
-    in_time = pieces(cluster, "node1")
+    backed_up_pieces = pieces(cluster, "node1")
     app("PUT", "/edited.txt", 204, b"new")
     app("PUT", "/added", 201, b"added")
     here.sync()
@@ -40,7 +40,7 @@ def test_two_computers_stay_signed_in_and_bring_back_what_is_newer(
     # The server dies before its last changes reach the node.
     cluster.kill_gateway()
     for chunk_id, path in pieces(cluster, "node1").items():
-        if chunk_id not in in_time:
+        if chunk_id not in backed_up_pieces:
             path.unlink()
     lose_database(cluster)
     app("PROPFIND", "/", 503, Depth="0")  # a 401 would make the app ask the user to sign in again

@@ -8,24 +8,24 @@ from typing import TYPE_CHECKING
 import pytest
 
 from support.clients.admin_cli import admin
-from support.clients.file_transfers import limit_quota, someone
+from support.clients.file_transfers import limit_quota, new_user
 from support.clients.sync_folder import SyncFolder, each_app
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 pytestmark = pytest.mark.slow
 
 FILES = {"a": b"a", "b": b"b", "c": b"c", "inner/d": b"d", "inner/e": b"e", "other/f": b"f"}
 
 
-class Team:
+class SyncedShareScenario:
     """A folder and a single file that an owner has shared, synced to a guest's computer."""
 
-    def __init__(self, guest: User, home: Path, app: str) -> None:
-        self.owner, self.here = someone(guest.cluster), SyncFolder(guest, home, app)
+    def __init__(self, guest: GrpcUser, home: Path, app: str) -> None:
+        self.owner, self.here = new_user(guest.cluster), SyncFolder(guest, home, app)
         self.top, self.folders = f"shared/{self.owner.email}", {"": self.owner.mkdir("team")}
         self.folders |= {name: self.owner.mkdir(name, self.folders[""]) for name in ("inner", "other")}
         for path, content in FILES.items():
@@ -44,11 +44,13 @@ class Team:
         for entry_id in self.ids:
             self.owner.share(entry_id, self.here.user.email, "write")
 
-    def owners_files(self) -> dict[str, bytes]:
-        found = {path: self.owner.resolve(path).file.file_id for path in self.owner.search(self.folders[""])}
-        return {path.removeprefix("/team/"): self.owner.download(one) for path, one in found.items() if one}
+    def read_owner_files(self) -> dict[str, bytes]:
+        file_ids = {path: self.owner.resolve(path).file.file_id for path in self.owner.search(self.folders[""])}
+        return {
+            path.removeprefix("/team/"): self.owner.download(file_id) for path, file_id in file_ids.items() if file_id
+        }
 
-    def work(self) -> dict[str, bytes]:
+    def make_unsynced_changes(self) -> dict[str, bytes]:
         """Make unsynced changes on the guest's computer, and return all its files."""
         for path in ("team/a", "team/inner/new", "team/fresh/new", "alone"):
             self.here.write(f"{self.top}/{path}", f"unsent {path}".encode())
@@ -57,11 +59,11 @@ class Team:
 
 @each_app
 @pytest.mark.parametrize("end", ["unshared", "purged", "disabled"])
-def test_unsent_work_stays_after_a_share_ends_until_the_guest_removes_it(
-    user: User, tmp_path: Path, app: str, end: str
+def test_unsynced_work_survives_stopped_share_until_guest_removes_it(
+    user: GrpcUser, tmp_path: Path, app: str, end: str
 ) -> None:
-    team = Team(user, tmp_path, app)
-    kept = team.work()
+    team = SyncedShareScenario(user, tmp_path, app)
+    kept = team.make_unsynced_changes()
     for entry_id in team.ids:
         if end == "unshared":
             team.owner.unshare(file_id=entry_id, email=user.email)
@@ -75,7 +77,7 @@ def test_unsent_work_stays_after_a_share_ends_until_the_guest_removes_it(
         assert team.here.files() == kept | {"own": b"newer"}
     (team.here.path / team.top / "team/a").rename(team.here.path / "rescued")
     for name in ("team", "alone"):
-        user.remove_ended(team.owner.email, name)
+        user.remove_ended_share(team.owner.email, name)
     team.here.try_sync()
     team.here.sync()
     assert user.download(user.resolve("/rescued").file.file_id) == b"unsent team/a"
@@ -83,27 +85,27 @@ def test_unsent_work_stays_after_a_share_ends_until_the_guest_removes_it(
 
 
 @each_app
-def test_unsent_work_reaches_the_owner_when_a_share_resumes(user: User, tmp_path: Path, app: str) -> None:
-    team = Team(user, tmp_path, app)
-    kept = team.work()
+def test_unsynced_work_reaches_owner_when_share_resumes(user: GrpcUser, tmp_path: Path, app: str) -> None:
+    team = SyncedShareScenario(user, tmp_path, app)
+    kept = team.make_unsynced_changes()
     for entry_id in team.ids:
         team.owner.unshare(file_id=entry_id, email=user.email)
     team.here.try_sync()
     team.share()
     team.here.sync()
     assert team.here.files() == kept
-    assert team.owners_files() == FILES | {
-        one: f"unsent team/{one}".encode() for one in ("a", "inner/new", "fresh/new")
+    assert team.read_owner_files() == FILES | {
+        path: f"unsent team/{path}".encode() for path in ("a", "inner/new", "fresh/new")
     }
     assert team.owner.download(team.ids[1]) == b"unsent alone"
 
 
 @each_app
 @pytest.mark.parametrize("change", ["", "by the owner", "by both"])
-def test_a_share_dragged_into_own_folders_stays_whole_for_the_owner(
-    user: User, tmp_path: Path, app: str, change: str
+def test_moving_share_into_own_folder_leaves_owners_files_intact(
+    user: GrpcUser, tmp_path: Path, app: str, change: str
 ) -> None:
-    team, expected = Team(user, tmp_path, app), dict(FILES)
+    team, expected = SyncedShareScenario(user, tmp_path, app), dict(FILES)
     for path in ("a", "inner/d") if change else ():
         expected[path] += b" changed"
         team.put(path, expected[path])
@@ -116,7 +118,7 @@ def test_a_share_dragged_into_own_folders_stays_whole_for_the_owner(
     for _ in range(2):
         team.here.try_sync()
     team.here.sync()
-    assert team.owners_files() == expected
+    assert team.read_owner_files() == expected
     assert {
         f"{team.top}/team/{path}": content for path, content in expected.items()
     }.items() <= team.here.files().items()
@@ -124,12 +126,12 @@ def test_a_share_dragged_into_own_folders_stays_whole_for_the_owner(
 
 
 @each_app
-def test_a_share_dragged_into_a_full_drive_stays_whole_for_the_owner(user: User, tmp_path: Path, app: str) -> None:
-    team = Team(user, tmp_path, app)
+def test_moving_share_into_full_drive_leaves_owners_files_intact(user: GrpcUser, tmp_path: Path, app: str) -> None:
+    team = SyncedShareScenario(user, tmp_path, app)
     team.put("a", b"changed")
     limit_quota(user, len(b"own"))
     (team.here.path / team.top).chmod(0o755)
     shutil.move(team.here.path / team.top / "team", team.here.path / "mine")
     for _ in range(3):
         team.here.try_sync()
-    assert team.owners_files() == FILES | {"a": b"changed"}
+    assert team.read_owner_files() == FILES | {"a": b"changed"}

@@ -9,7 +9,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.database.backup_format import GZIP, PIECE_BYTES, SEAL_BYTES, Header, Packer, Seal, TableRows, read
+from cloudgrpc.core.database.backup_format import (
+    DIGEST_BYTES,
+    GZIP_WBITS,
+    PIECE_BYTES,
+    BackupDigestCheck,
+    BackupHeader,
+    BackupPacker,
+    TableRows,
+    read,
+)
 from cloudgrpc.errors import BackupUnreadable
 
 pytestmark = pytest.mark.quick
@@ -18,53 +27,53 @@ HEADER = {"cloudgrpc_backup": 1, "program": "1", "schema": ["1"], "cluster_id": 
 VALUES = st.none() | st.booleans() | st.integers(-(2**63), 2**63 - 1) | st.text()
 
 
-def packed(*lines: Any) -> bytes:
-    packer = Packer()
+def pack_lines(*lines: Any) -> bytes:
+    packer = BackupPacker()
     return packer.pack(lines) + packer.finish()
 
 
-def whole(rows: list[list[Any]]) -> bytes:
+def build_backup(rows: list[list[Any]]) -> bytes:
     heading = {"table": "account", "columns": ["a", "b"]}
-    return packed(HEADER, heading, *rows, {"rows": {"account": len(rows)}})
+    return pack_lines(HEADER, heading, *rows, {"rows": {"account": len(rows)}})
 
 
 def check_seal(data: bytes, piece: int = 7) -> None:
-    seal = Seal()
+    seal = BackupDigestCheck()
     for start in range(0, len(data), piece):
         seal.update(data[start : start + piece])
     seal.check()
 
 
-def rows_in(data: bytes, piece: int = 1000) -> list[list[Any]]:
-    body = data[:-SEAL_BYTES]
+def read_rows(data: bytes, piece: int = 1000) -> list[list[Any]]:
+    body = data[:-DIGEST_BYTES]
     parts = list(read(body[start : start + piece] for start in range(0, len(body), piece)))
-    assert isinstance(parts[0], Header)
+    assert isinstance(parts[0], BackupHeader)
     return [row for part in parts[1:] if isinstance(part, TableRows) for row in part.rows]
 
 
 @given(st.lists(st.tuples(VALUES, VALUES).map(list)), st.integers(1, 300))
-def test_what_was_packed_comes_back(rows: list[list[Any]], piece: int) -> None:
-    data = whole(rows)
+def test_packed_rows_round_trip(rows: list[list[Any]], piece: int) -> None:
+    data = build_backup(rows)
     check_seal(data, piece)
-    assert rows_in(data, piece) == rows
+    assert read_rows(data, piece) == rows
 
 
-def test_much_is_read_little_by_little() -> None:
+def test_large_backup_is_read_incrementally() -> None:
     rows = [["x" * 1000, number] for number in range(5 * PIECE_BYTES // 1000)]
-    data = whole(rows)
-    parts = list(read([data[:-SEAL_BYTES]]))
+    data = build_backup(rows)
+    parts = list(read([data[:-DIGEST_BYTES]]))
     assert max(len(part.rows) for part in parts if isinstance(part, TableRows)) < len(rows) / 4
-    assert rows_in(data) == rows
+    assert read_rows(data) == rows
 
 
-def test_any_byte_changed_or_cut_off_is_seen() -> None:
-    data = whole([["alice", 1], ["bob", 2]])
-    for place in range(len(data)):
+def test_seal_detects_any_modified_byte_or_truncation() -> None:
+    data = build_backup([["alice", 1], ["bob", 2]])
+    for offset in range(len(data)):
         with pytest.raises(BackupUnreadable):
-            check_seal(data[:place])
+            check_seal(data[:offset])
         for bit in (1, 128):
             with pytest.raises(BackupUnreadable):
-                check_seal(data[:place] + bytes([data[place] ^ bit]) + data[place + 1 :])
+                check_seal(data[:offset] + bytes([data[offset] ^ bit]) + data[offset + 1 :])
     with pytest.raises(BackupUnreadable):
         check_seal(data + b"x")
 
@@ -94,9 +103,9 @@ HEADING = {"table": "account", "columns": ["a"]}
         [HEADING, ["x"], ROWS],
     ],
 )
-def test_what_is_packed_otherwise_is_refused(lines: list[Any]) -> None:
+def test_backup_with_invalid_structure_is_rejected(lines: list[Any]) -> None:
     with pytest.raises(BackupUnreadable):
-        list(read([packed(*lines)[:-SEAL_BYTES]]))
+        list(read([pack_lines(*lines)[:-DIGEST_BYTES]]))
 
 
 @pytest.mark.parametrize(
@@ -105,18 +114,18 @@ def test_what_is_packed_otherwise_is_refused(lines: list[Any]) -> None:
         b"",
         b"no gzip",
         zlib.compress(b"nor this"),
-        zlib.compress(b"no JSON\n", wbits=GZIP),
-        zlib.compress(b"1\n", wbits=GZIP),
-        zlib.compress(b'{"unended', wbits=GZIP),
-        zlib.compress(b"x" * (18 << 20), wbits=GZIP),
+        zlib.compress(b"no JSON\n", wbits=GZIP_WBITS),
+        zlib.compress(b"1\n", wbits=GZIP_WBITS),
+        zlib.compress(b'{"unended', wbits=GZIP_WBITS),
+        zlib.compress(b"x" * (18 << 20), wbits=GZIP_WBITS),
     ],
 )
-def test_bytes_that_are_no_backup_are_refused(body: bytes) -> None:
+def test_data_in_wrong_format_is_rejected(body: bytes) -> None:
     with pytest.raises(BackupUnreadable):
         list(read([body]))
 
 
 @given(st.binary(max_size=200))
-def test_arbitrary_bytes_are_refused_as_an_unreadable_backup(body: bytes) -> None:
+def test_arbitrary_bytes_are_rejected_as_unreadable_backup(body: bytes) -> None:
     with pytest.raises(BackupUnreadable):
         list(read([body]))

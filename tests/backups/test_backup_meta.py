@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.database.backup_format import Packer, read
-from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.database.backup_format import BackupPacker, read
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.accounts import Caller
@@ -21,16 +21,16 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import changes, copying
 from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes.models import RemovedNode
 from cloudgrpc.meta.payments.models import JoinedRequest
 from cloudgrpc.meta.sharing import contacts, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers.uploads import Planned
-from support.metadata.backups import another, back_up, faults_of, pay, restore
+from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from support.metadata.backups import add_payment, another_database, back_up, find_faults, restore
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
-from support.metadata.plain_events import Plain
+from support.metadata.plain_events import PlainEvent
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-class BrokenOffError(Exception):
+class RestoreInterruptedError(Exception):
     """Raised to interrupt a restore partway through."""
 
 
@@ -51,20 +51,20 @@ def fill(meta: Meta) -> Caller:
     inner = meta.mkdir(alice, "in ner é", outer)
     for name in (r"\N", r"\.", "back\\slash\\", "'\"{},"):  # characters that are special in SQLite or PostgreSQL
         meta.mkdir(alice, name, inner)
-    meta.run(events.record, Plain("copy.made", "line\nline\r\nand\ttab\\n \u2028\U0001f600"), by="")
+    meta.run(events.record, PlainEvent("copy.made", "line\nline\r\nand\ttab\\n \u2028\U0001f600"), by="")
     deep = meta.put(alice, "deep", 10, 20, on=("n1", "n2"), parent_id=inner)
     meta.put(alice, "deep", 7, parent_id=inner)  # a second version of the same file
     for entry_id in (inner, deep):
-        meta.run(set_attributes, alice, entry_id, Attributes(1 - (1 << 63), 0o600), None)
+        meta.run(set_attributes, alice, entry_id, FileAttributes(1 - (1 << 63), 0o600), None)
     meta.put(alice, "empty", parent_id=outer)
-    meta.run(copying.copy, alice, outer, CopyTo("", "twin"), LIMITS, KEEP)
+    meta.run(copying.copy, alice, outer, CopyTarget("", "twin"), LIMITS, KEEP)
     meta.run(changes.trash, alice, meta.put(alice, "trashed", 3))
     meta.run(changes.purge, alice, meta.mkdir(alice, "purged"))
     meta.orphan(alice, on=("n1",))
     meta.run(sharing.share, alice, outer, bob.email, Terms("write", None))
-    meta.lose(meta.chunks_of(deep)[0], "n1")
+    meta.mark_copy_bad(meta.chunks_of(deep)[0], "n1")
     meta.compare("n2", new_id())  # a file on the node that isn't in the metadata
-    paid = pay(meta, alice, State.COMPLETED)
+    paid = add_payment(meta, alice, PaymentState.COMPLETED)
     meta.run(lambda: JoinedRequest.create(account_id=alice.account_id, request_id="laptop", payment=paid))
     meta.run(lambda: AdminKey.create(name="grafana", role="view", digest="d", created_at=1, created_by="boss"))
     meta.run(lambda: RemovedNode.create(instance_id="gone", node_id="n0", removed_at=1))
@@ -78,22 +78,22 @@ def kept(meta: Meta, **without: str) -> dict[str, list[dict[str, Any]]]:
     """
 
     def rows() -> dict[str, list[dict[str, Any]]]:
-        found = {}
-        for table in backup.KEPT:
-            dropped = without.get(backup.name_of(table), "").split()
+        tables = {}
+        for table in backup.INCLUDED_TABLES:
+            dropped = without.get(backup.get_table_name(table), "").split()
             query: Any = table.select().dicts()
             told = [{key: value for key, value in row.items() if key not in dropped} for row in query]
-            found[backup.name_of(table)] = sorted(told, key=repr)
-        return found
+            tables[backup.get_table_name(table)] = sorted(told, key=repr)
+        return tables
 
     return meta.read(rows)
 
 
-def told(data: bytes) -> Any:
+def parse_backup(data: bytes) -> Any:
     return list(read([data[:-32]]))
 
 
-CHANGED = {
+COLUMNS_CHANGED_BY_RESTORE = {
     "cluster": "restored_at backup_made_at last_event_number master_key_id digest_key_id fingerprint last_entry_number"
     " skipped_receipt_number",
     "node": "is_online offline_since_at inventory_at",
@@ -103,15 +103,15 @@ CHANGED = {
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_what_was_backed_up_comes_back_on_either_engine(
+def test_backup_round_trips_on_both_engines(
     database: Meta, request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
     fill(database)
-    before, data = kept(database, **CHANGED), back_up(database)
-    made_at = told(data)[0].made_at
-    with another(request, engine, tmp_path) as meta:
+    before, data = kept(database, **COLUMNS_CHANGED_BY_RESTORE), back_up(database)
+    made_at = parse_backup(data)[0].made_at
+    with another_database(request, engine, tmp_path) as meta:
         restored = restore(meta, data)
-        after = kept(meta, **CHANGED)
+        after = kept(meta, **COLUMNS_CHANGED_BY_RESTORE)
         (last,) = [row for row in after["event"] if row["kind"] == "cluster.restored"]
         after["event"].remove(last)
         assert after == before
@@ -120,8 +120,8 @@ def test_what_was_backed_up_comes_back_on_either_engine(
         assert all(rows for rows in before.values() if rows != before["upload_chunk"] and rows != before["receipt"])
         assert meta.rows("SELECT count(*) FROM stray") == [(0,)]
         # The restored cluster doesn't trust old node states or admin keys, and event IDs continue where they left off.
-        stands = meta.read(restore_mode.state)
-        assert (stands.backup_made_at, bool(stands.restored_at)) == (made_at, True)
+        restore_state = meta.read(restore_mode.get_state)
+        assert (restore_state.backup_made_at, bool(restore_state.restored_at)) == (made_at, True)
         assert meta.rows("SELECT count(*) FROM node WHERE is_online OR inventory_at IS NOT NULL") == [(0,)]
         assert meta.rows("SELECT count(*) FROM admin_key WHERE revoked_at IS NULL") == [(0,)]
         ids = [row["event_id"] for row in before["event"]]
@@ -134,10 +134,10 @@ def test_what_was_backed_up_comes_back_on_either_engine(
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 @pytest.mark.lengthy
-def test_a_backup_of_version_0_2_gets_what_the_migration_fills_in(
+def test_restoring_0_2_backup_applies_data_migration(
     request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
-    with another(request, "sqlite", tmp_path / "old") as old:
+    with another_database(request, "sqlite", tmp_path / "old") as old:
         alice, bob = old.enroll(), old.enroll()
         shared = old.mkdir(alice, "Reports")
         old.run(sharing.share, alice, shared, bob.email, Terms("write", None))
@@ -151,68 +151,68 @@ def test_a_backup_of_version_0_2_gets_what_the_migration_fills_in(
         old.sql("UPDATE share SET consent = 'accepted'")
         old.sql("DELETE FROM schema_step WHERE name >= '0015'")
         data = back_up(old)
-    with another(request, engine, tmp_path / "new") as meta:
+    with another_database(request, engine, tmp_path / "new") as meta:
         restore(meta, data)
-        assert [one.share_name for one in meta.read(sharing.with_me, bob, None, 10)[0]] == ["Reports"]
-        assert meta.read(contacts.consent, bob.email, alice.email) == "accepted"
-        found = kept(meta)
-    assert {row["name"] for row in found["entry"] if row["is_foreign"]} == {"Reports", "outer", "inner"}
-    assert {row["claimed_by"]: row["is_foreign"] for row in found["version"]} == {
+        assert [share.share_name for share in meta.read(sharing.list_received, bob, None, 10)[0]] == ["Reports"]
+        assert meta.read(contacts.get_consent, bob.email, alice.email) == "accepted"
+        tables = kept(meta)
+    assert {row["name"] for row in tables["entry"] if row["is_foreign"]} == {"Reports", "outer", "inner"}
+    assert {row["claimed_by"]: row["is_foreign"] for row in tables["version"]} == {
         alice.account_id: False,
         bob.account_id: True,
     }
 
 
-def test_followers_of_before_the_loss_pass_nothing_over(
+def test_restore_advances_event_number_so_existing_followers_miss_nothing(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     fill(database)
     database.sql("UPDATE cluster SET last_event_number = 77")
     data = back_up(database)
-    with another(request, "sqlite", tmp_path) as meta:
+    with another_database(request, "sqlite", tmp_path) as meta:
         restore(meta, data)
         assert meta.rows("SELECT last_event_number FROM cluster") == [(1_000_077,)]
 
 
-def test_a_backup_holds_no_secrets_and_nobody_is_signed_in(
-    database: Meta, request: pytest.FixtureRequest, tmp_path: Path
-) -> None:
+def test_backup_excludes_secrets_and_sessions(database: Meta, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     alice = fill(database)
-    database.prove(alice.email)
+    database.verify_email(alice.email)
     assert database.rows("SELECT 1 FROM session, proof")
-    tables = {part.heading.table for part in told(back_up(database))[1:]}
+    tables = {part.heading.table for part in parse_backup(back_up(database))[1:]}
     assert not tables & {"session", "proof", "otp_challenge", "pace", "lease"}
 
 
-def test_an_upload_under_way_comes_back_abandoned(
+def test_upload_in_progress_is_aborted_by_restore(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     alice = fill(database)
     upload_id = database.begin(alice, "half", 100, request_id="again")
     sent = database.send(upload_id, 0, 60, on=("n1",))
-    database.run(plan, upload_id, Planned(1, new_id()))
+    database.run(plan, upload_id, PlannedChunk(1, new_id()))
     assert database.used(alice.account_id)[1] == 100
     data = back_up(database)
-    with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
         restore(meta, data)
         assert meta.rows(f"SELECT state, request_id FROM upload WHERE upload_id = '{upload_id}'") == [
             ("abandoned", None)
         ]
-        assert meta.used(alice.account_id) == meta.counted(alice.account_id)
+        assert meta.used(alice.account_id) == meta.recount_usage(alice.account_id)
         assert meta.used(alice.account_id)[1] == 0
         # The upload's chunk is still tracked, and its grace period starts at the time of the restore.
-        assert (meta.unreferenced_at(sent) or 0) >= (meta.read(restore_mode.state).restored_at or 0)
+        assert (meta.unreferenced_at(sent) or 0) >= (meta.read(restore_mode.get_state).restored_at or 0)
         assert meta.state(sent, "n1") == "good"
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 @pytest.mark.lengthy
-def test_what_is_cut_or_breaks_off_changes_nothing(request: pytest.FixtureRequest, engine: str, tmp_path: Path) -> None:
+def test_truncated_or_interrupted_restore_changes_nothing(
+    request: pytest.FixtureRequest, engine: str, tmp_path: Path
+) -> None:
     """Also cover files that are truncated or fail inside the transaction, after the checksum check."""
-    with another(request, "sqlite", tmp_path / "source") as meta:
+    with another_database(request, "sqlite", tmp_path / "source") as meta:
         fill(meta)
         data = back_up(meta)
-    with another(request, engine, tmp_path) as meta:
+    with another_database(request, engine, tmp_path) as meta:
         fresh = meta.digest()
         for tenth in range(10):
             cut = data[: len(data) * tenth // 10]
@@ -220,8 +220,8 @@ def test_what_is_cut_or_breaks_off_changes_nothing(request: pytest.FixtureReques
                 restore(meta, cut)
             with pytest.raises(BackupUnreadable):
                 meta.run(restoring.restore, io.BytesIO(cut), "boss")
-            with pytest.raises(BrokenOffError):
-                meta.run(restoring.restore, BreaksOff(data, tenth), "boss")
+            with pytest.raises(RestoreInterruptedError):
+                meta.run(restoring.restore, FailingBackupFile(data, tenth), "boss")
             assert meta.digest() == fresh
         restore(meta, data)
         assert meta.digest() != fresh
@@ -229,28 +229,28 @@ def test_what_is_cut_or_breaks_off_changes_nothing(request: pytest.FixtureReques
 
 @pytest.mark.usefixtures("postgres")
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
-def test_the_work_of_other_gateways_waits_for_the_end_of_a_restore(
+def test_writes_from_other_gateways_wait_for_restore_to_finish(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     fill(database)
-    file = Waits(back_up(database))
-    with another(request, "postgres", tmp_path) as meta, ThreadPoolExecutor() as gateways:
+    file = BlockingBackupFile(back_up(database))
+    with another_database(request, "postgres", tmp_path) as meta, ThreadPoolExecutor() as gateways:
         restored = gateways.submit(meta.run, restoring.restore, file, "boss")
         assert file.is_read.wait(20)
-        numbered = gateways.submit(meta.run, events.number, 1000)
+        numbered = gateways.submit(meta.run, events.assign_numbers, 1000)
         waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
         while not meta.rows(waiting):
             assert not numbered.done()
-        assert meta.read(restore_mode.state).restored_at is None, "who only looks does not wait"
+        assert meta.read(restore_mode.get_state).restored_at is None, "who only looks does not wait"
         assert meta.rows("SELECT 1 FROM node, account") == [], "the status and the health check don't wait"
         file.may_end.set()
         assert restored.result(20).rows["account"] == 2
-        given, last = numbered.result(20)
-        assert given > 0
+        numbered_count, last = numbered.result(20)
+        assert numbered_count > 0
         assert last > 1_000_000
 
 
-class Waits(io.BytesIO):
+class BlockingBackupFile(io.BytesIO):
     """A backup file whose reads block until `may_end` is set."""
 
     def __init__(self, data: bytes) -> None:
@@ -263,7 +263,7 @@ class Waits(io.BytesIO):
         return super().read(size)
 
 
-class BreaksOff(io.BytesIO):
+class FailingBackupFile(io.BytesIO):
     """A backup file that raises an error after the given number of tenths has been read."""
 
     def __init__(self, data: bytes, tenth: int) -> None:
@@ -274,16 +274,16 @@ class BreaksOff(io.BytesIO):
     def read(self, _size: int | None = -1) -> bytes:
         self._left -= 1
         if self._left < 0:
-            raise BrokenOffError
+            raise RestoreInterruptedError
         return super().read(self._step)
 
 
 @pytest.mark.parametrize("what", ["accounts", "nodes", "payments"])
-def test_a_gateway_that_holds_anything_is_left_alone(database: Meta, what: str) -> None:
+def test_restore_rejects_non_empty_gateway_and_changes_nothing(database: Meta, what: str) -> None:
     if what == "nodes":
         database.add_node("n1")
     elif what == "payments":
-        pay(database, Caller("a", "a@example.org", "A", "root", 1, "s", 1, None), State.FAILED)
+        add_payment(database, Caller("a", "a@example.org", "A", "root", 1, "s", 1, None), PaymentState.FAILED)
     else:
         database.enroll()
         database.sql("DELETE FROM node")
@@ -307,9 +307,9 @@ def test_a_gateway_that_holds_anything_is_left_alone(database: Meta, what: str) 
         ([], "which cluster"),
     ],
 )
-def test_a_whole_file_of_other_things_is_refused(database: Meta, lines: list[Any], word: str) -> None:
+def test_restore_rejects_well_formed_backup_with_invalid_contents(database: Meta, lines: list[Any], word: str) -> None:
     fresh = database.digest()
-    packer, counts = Packer(), {line["table"]: 0 for line in lines if isinstance(line, dict)}
+    packer, counts = BackupPacker(), {line["table"]: 0 for line in lines if isinstance(line, dict)}
     counts |= {name: sum(isinstance(line, list) for line in lines) for name in counts}
     header = {"cloudgrpc_backup": 1, "program": "9", "schema": [], "cluster_id": "c", "made_at": 1, "engine": "sqlite"}
     with pytest.raises(BackupUnreadable, match=word):
@@ -318,19 +318,19 @@ def test_a_whole_file_of_other_things_is_refused(database: Meta, lines: list[Any
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_a_backup_of_a_newer_schema_is_refused_and_one_of_an_older_taken(
+def test_restore_rejects_newer_schema_and_accepts_older_schema(
     request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
     # A restore changes the query planner's statistics, so don't use the database that other tests share.
-    with another(request, engine, tmp_path) as meta:
+    with another_database(request, engine, tmp_path) as meta:
         check_schemas(meta)
 
 
 def check_schemas(database: Meta) -> None:
-    steps = database.read(schema.steps)
-    for told_steps, columns in ((["0099_wings", *steps], []), (steps[:-1], ["last_event_number", "restored_at"])):
-        packer = Packer()
-        header = {"cloudgrpc_backup": 1, "program": "9", "schema": told_steps, "cluster_id": "old", "made_at": 5}
+    steps = database.read(schema.list_applied_migrations)
+    for backup_steps, columns in ((["0099_wings", *steps], []), (steps[:-1], ["last_event_number", "restored_at"])):
+        packer = BackupPacker()
+        header = {"cloudgrpc_backup": 1, "program": "9", "schema": backup_steps, "cluster_id": "old", "made_at": 5}
         heading = {"table": "cluster", "columns": ["cluster_id", "created_at"]}
         packed = packer.pack([header | {"engine": "sqlite"}, heading, ["old", 3], {"rows": {"cluster": 1}}])
         data = packed + packer.finish()
@@ -341,21 +341,21 @@ def check_schemas(database: Meta) -> None:
                 restore(database, data)
 
 
-def size_of(data: bytes) -> int:
+def count_rows(data: bytes) -> int:
     """Return the number of rows in a backup."""
-    return sum(len(part.rows) for part in told(data)[1:])
+    return sum(len(part.rows) for part in parse_backup(data)[1:])
 
 
-def some_that_differ(database: Meta, faults: list[BaseException]) -> list[bytes]:
+def take_differing_backups(database: Meta, errors: list[BaseException]) -> list[bytes]:
     """Take backups until the last one has more rows than the first, or a writer fails."""
-    taken = [back_up(database) for _ in range(3)]
-    while not faults and size_of(taken[0]) >= size_of(taken[-1]):
-        taken[-1] = back_up(database)
-    return taken
+    backups = [back_up(database) for _ in range(3)]
+    while not errors and count_rows(backups[0]) >= count_rows(backups[-1]):
+        backups[-1] = back_up(database)
+    return backups
 
 
 @pytest.mark.lengthy
-def test_a_backup_taken_while_people_write_is_of_one_moment(
+def test_backup_during_concurrent_writes_is_consistent(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     people = [database.enroll() for _ in range(3)]
@@ -363,7 +363,7 @@ def test_a_backup_taken_while_people_write_is_of_one_moment(
         for number in range(5):
             database.put(person, f"first {number}", 10)
     stop = threading.Event()
-    faults: list[BaseException] = []
+    errors: list[BaseException] = []
 
     def write(person: Caller) -> None:
         number = 0
@@ -374,7 +374,7 @@ def test_a_backup_taken_while_people_write_is_of_one_moment(
                 if number % 3 == 0:
                     database.run(changes.purge, person, file_id)
             except BaseException as error:  # noqa: BLE001 - reported at the end
-                faults.append(error)
+                errors.append(error)
                 return
             number += 1
 
@@ -382,13 +382,13 @@ def test_a_backup_taken_while_people_write_is_of_one_moment(
     for writer in writers:
         writer.start()
     try:
-        taken = some_that_differ(database, faults)
+        backups = take_differing_backups(database, errors)
     finally:
         stop.set()
         for writer in writers:
             writer.join()
-    assert not faults
-    for number, data in enumerate(taken):
-        with another(request, "sqlite", tmp_path / str(number)) as meta:
+    assert not errors
+    for number, data in enumerate(backups):
+        with another_database(request, "sqlite", tmp_path / str(number)) as meta:
             restore(meta, data)
-            assert faults_of(meta) == []
+            assert find_faults(meta) == []

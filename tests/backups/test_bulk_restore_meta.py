@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.backup_format import FORMAT, SEAL_BYTES, Header, Heading, TableRows
-from cloudgrpc.core.encryption.rotation import master_keys
+from cloudgrpc.core.database.backup_format import DIGEST_BYTES, FORMAT, BackupHeader, BackupTableHeading, TableRows
+from cloudgrpc.core.encryption.rotation import parse_master_keys
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import backup, restoring
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.models import DATABASE
 from support.metadata import generated
-from support.metadata.backups import another, back_up, faults_of, restore
+from support.metadata.backups import another_database, back_up, find_faults, restore
 from support.metadata.meta_database import sealing_with
-from upgrades.kept import archive
+from upgrades.saved_archives import archive_path
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,13 +52,13 @@ def target(request: pytest.FixtureRequest, tmp_path: Path, full_backup: bytes) -
 
     This fixture depends on `full_backup` because only one database can be open at a time.
     """
-    with another(request, request.param, tmp_path / "target") as meta:
+    with another_database(request, request.param, tmp_path / "target") as meta:
         yield meta
 
 
 @pytest.fixture(scope="module")
 def full_backup(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> bytes:
-    with another(request, "sqlite", tmp_path_factory.mktemp("source")) as meta:
+    with another_database(request, "sqlite", tmp_path_factory.mktemp("source")) as meta:
         account_id = meta.enroll().account_id
         meta.add_node("node1")
         meta.add_node("node2")
@@ -73,7 +73,7 @@ def read_schema(meta: Meta) -> list[Any]:
 
 
 def read_parts(data: bytes) -> list[Any]:
-    return list(backup_format.read([data[:-SEAL_BYTES]], with_empty=True))
+    return list(backup_format.read([data[:-DIGEST_BYTES]], with_empty=True))
 
 
 def read_rows(data: bytes, table: str) -> list[list[Any]]:
@@ -150,8 +150,8 @@ def back_up_old_database(old: sqlite3.Connection) -> bytes:
     """Return a backup with the tables and columns of an earlier release."""
     steps = [name for (name,) in old.execute("SELECT name FROM schema_step")]
     ((cluster_id,),) = old.execute("SELECT cluster_id FROM cluster")
-    parts: list[Header | TableRows] = [Header(FORMAT, "old", steps, cluster_id, made_at=1, engine="sqlite")]
-    for table in map(backup.name_of, backup.KEPT):
+    parts: list[BackupHeader | TableRows] = [BackupHeader(FORMAT, "old", steps, cluster_id, made_at=1, engine="sqlite")]
+    for table in map(backup.get_table_name, backup.INCLUDED_TABLES):
         types = dict(old.execute("SELECT name, type FROM pragma_table_info(?)", [table]))
         if not types:
             continue
@@ -160,16 +160,16 @@ def back_up_old_database(old: sqlite3.Connection) -> bytes:
             for index, column_type in enumerate(types.values()):
                 if column_type == "BOOLEAN" and row[index] is not None:
                     row[index] = bool(row[index])
-        parts.append(TableRows(Heading(table, list(types)), rows))
+        parts.append(TableRows(BackupTableHeading(table, list(types)), rows))
     return b"".join(backup_format.write(parts))
 
 
 @pytest.mark.parametrize("step", RELEASED_SCHEMAS)
 def test_restore_accepts_backups_of_earlier_releases(target: Meta, step: str, tmp_path: Path) -> None:
-    with tarfile.open(archive(step, "sqlite")) as packed:
+    with tarfile.open(archive_path(step, "sqlite")) as packed:
         files = {name: packed.extractfile(name) for name in packed.getnames() if name in {DATABASE_FILE, KEY_FILE}}
         contents = {name: file.read() for name, file in files.items() if file}
-    keys = master_keys(contents[KEY_FILE].decode(), KEY_FILE) if KEY_FILE in contents else None
+    keys = parse_master_keys(contents[KEY_FILE].decode(), KEY_FILE) if KEY_FILE in contents else None
     (tmp_path / SQLITE_FILE).write_bytes(contents[DATABASE_FILE])
     with closing(sqlite3.connect(tmp_path / SQLITE_FILE)) as old:
         old_backup = back_up_old_database(old)
@@ -177,7 +177,7 @@ def test_restore_accepts_backups_of_earlier_releases(target: Meta, step: str, tm
 
     with sealing_with(keys):
         restore(target, old_backup)
-        assert faults_of(target) == []
+        assert find_faults(target) == []
 
     assert read_schema(target) == schema_before
     for table in ("entry", "version", "chunk", "extent", "copy"):

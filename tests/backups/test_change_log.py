@@ -9,17 +9,17 @@ import tarfile
 import pytest
 
 from backups.test_node_backups import SETTINGS, back_up, lose_database, pieces, reopen
-from cloudgrpc.actions.database.log_keeping import BUSY_ROUNDS
+from cloudgrpc.actions.database.log_maintenance import BUSY_INTERVAL_RUNS
 from cloudgrpc.core.database.change_log import MAX_SEGMENTS
-from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS
-from cloudgrpc.core.monitoring.concerns import ChangesUnsaved
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.monitoring.admin_warnings import ChangesUnsaved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.data_folder import ON_TRIAL
+from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.grpc_user import User, refused
+from support.clients.grpc_user import GrpcUser, rejected
 from support.executable import RELEASE_0_5_0
 from support.program import ROOT
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -27,14 +27,14 @@ HOUR_S = 3600
 
 
 @pytest.fixture
-def make_drive(make_cluster):
+def make_backed_up_cluster(make_cluster):
     """Return a function that starts a cluster and takes its first backup.
 
     The test must trigger all later maintenance runs itself.
     """
 
     def make(nodes=2, **settings):
-        cluster = make_cluster(nodes=nodes, **(CALM | {"cluster_heartbeat_s": 0.5} | settings))
+        cluster = make_cluster(nodes=nodes, **(IDLE | {"cluster_heartbeat_s": 0.5} | settings))
         alice = cluster.enroll("alice@example.org")
         cluster.run_round("backups")
         return cluster, alice
@@ -42,11 +42,11 @@ def make_drive(make_cluster):
     return make
 
 
-def stored(cluster, prefix, node_id="node1"):
+def stored_pieces(cluster, prefix, node_id="node1"):
     return {name: path for name, path in sorted(pieces(cluster, node_id).items()) if name.startswith(prefix)}
 
 
-def save(user, *names):
+def upload_and_log(user, *names):
     """Upload each file, and write it to its own change log segment."""
     for name in names:
         user.upload(name, name.encode())
@@ -54,7 +54,7 @@ def save(user, *names):
 
 
 def compare_nodes(cluster):
-    cluster.run_round(*["backup copies"] * BUSY_ROUNDS)
+    cluster.run_round(*["backup copies"] * BUSY_INTERVAL_RUNS)
 
 
 def recover(cluster, name="newest"):
@@ -62,7 +62,7 @@ def recover(cluster, name="newest"):
     return admin(cluster, "backups", "--restore", name, "--yes")
 
 
-def recovered_names(cluster, name="newest"):
+def recover_and_list(cluster, name="newest"):
     recover(cluster, name)
     return sorted(cluster.login("alice@example.org").names())
 
@@ -76,14 +76,14 @@ def check_out(commit, folder):
 
 def pass_hours(cluster, hours):
     cluster.pass_time(hours * HOUR_S)
-    cluster.pass_heartbeat()
+    cluster.advance_to_heartbeat()
     cluster.run_round("change log", "backups")
     compare_nodes(cluster)
 
 
 @pytest.mark.sample
 @pytest.mark.parametrize("end", ["killed after a round", "shut down"])
-def test_every_kind_of_change_survives_the_server_with_the_production_defaults(production, end):
+def test_all_kinds_of_change_survive_server_loss_with_production_defaults(production, end):
     alice = production.enroll("alice@example.org")
     edited_id = alice.upload("edited", b"first").file_id
     deleted_id = alice.upload("deleted", b"gone").file_id
@@ -99,63 +99,63 @@ def test_every_kind_of_change_survives_the_server_with_the_production_defaults(p
         production.wait(lambda: not production.rows("SELECT 1 FROM change_mark WHERE is_urgent"), what="the log")
 
     recover(production)
-    phone = User(production, alice.email, alice.user_id, key)
+    phone = GrpcUser(production, alice.email, alice.user_id, key)
     assert sorted(phone.names()) == ["edited", "new"]
     production.wait(lambda: len(production.online()) == 3, what="the nodes")
     assert phone.download(edited_id) == b"second"
     assert production.login("bob@example.org").names() == []
 
 
-def test_ten_files_cost_ten_small_segments_and_reading_or_waiting_costs_nothing(make_drive):
-    cluster, alice = make_drive(movable=True, upkeep_backup_s=0.5)
+def test_each_upload_adds_one_small_segment_and_reads_or_idling_add_none(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(movable=True, upkeep_backup_s=0.5)
     key = alice.add_key("phone").key
     cluster.run_round("change log")
     before = pieces(cluster, "node1")
-    save(alice, *"0123456789")
+    upload_and_log(alice, *"0123456789")
     after = pieces(cluster, "node1")
     assert len(after) == len(before) + 10
     assert all(after[name].stat().st_size < 10_000 for name in after.keys() - before.keys())
 
-    assert len(User(cluster, alice.email, alice.user_id, key).names()) == 10
+    assert len(GrpcUser(cluster, alice.email, alice.user_id, key).names()) == 10
     cluster.login(alice.email)
     pass_hours(cluster, 30)
     assert pieces(cluster, "node1") == after
     assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")
 
 
-def test_a_drive_without_backups_marks_and_sends_nothing(make_drive):
-    cluster, alice = make_drive(nodes=1, upkeep_backup_s=0)
-    save(alice, "a")
+def test_change_log_records_and_sends_nothing_when_backups_are_off(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1, upkeep_backup_s=0)
+    upload_and_log(alice, "a")
     assert not pieces(cluster, "node1")
     assert not cluster.rows("SELECT 1 FROM change_mark")
 
 
-def test_merging_keeps_the_last_state_and_the_state_of_each_hour(make_drive):
-    cluster, alice = make_drive(nodes=1, movable=True)
-    save(alice, "evening", "night")
+def test_merging_keeps_latest_state_and_hourly_restore_points(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1, movable=True)
+    upload_and_log(alice, "evening", "night")
     pass_hours(cluster, 1.5)
     later = [f"{number:03}" for number in range(MAX_SEGMENTS)]
-    save(cluster.login(alice.email), *later)
+    upload_and_log(cluster.login(alice.email), *later)
     compare_nodes(cluster)
-    assert len(stored(cluster, SEGMENTS)) < MAX_SEGMENTS / 2
+    assert len(stored_pieces(cluster, SEGMENT_PREFIX)) < MAX_SEGMENTS / 2
     _, hour, _ = admin_json(cluster, "backups")["backups"]
     assert hour["is_whole"]
-    assert recovered_names(cluster) == [*later, "evening", "night"]
-    assert recovered_names(cluster, hour["name"]) == ["evening", "night"]
+    assert recover_and_list(cluster) == [*later, "evening", "night"]
+    assert recover_and_list(cluster, hour["name"]) == ["evening", "night"]
 
 
-def test_the_end_of_an_earlier_list_can_be_restored_after_the_log_has_gone_on(make_drive):
-    cluster, alice = make_drive(nodes=1)
-    save(alice, "listed")
+def test_listed_restore_point_stays_restorable_after_log_grows(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1)
+    upload_and_log(alice, "listed")
     name = admin_json(cluster, "backups")["backups"][0]["name"]
-    save(alice, "later")
-    assert recovered_names(cluster, name) == ["listed"]
+    upload_and_log(alice, "later")
+    assert recover_and_list(cluster, name) == ["listed"]
 
 
-def test_a_node_that_withholds_swaps_or_alters_segments_is_outvoted(make_drive):
-    cluster, alice = make_drive()
-    save(alice, "a", "b", "c", "d")
-    *_, altered, first, second, newest = stored(cluster, SEGMENTS).values()
+def test_recovery_ignores_node_that_withholds_swaps_or_alters_segments(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster()
+    upload_and_log(alice, "a", "b", "c", "d")
+    *_, altered, first, second, newest = stored_pieces(cluster, SEGMENT_PREFIX).values()
     altered.write_bytes(altered.read_bytes()[:-5] + b"wrong")
     first.replace(newest)
     second.replace(first)
@@ -164,34 +164,34 @@ def test_a_node_that_withholds_swaps_or_alters_segments_is_outvoted(make_drive):
     assert sorted(cluster.login(alice.email).names()) == ["a", "b", "c", "d"]
 
 
-def test_a_gap_is_named_and_only_money_and_revocations_are_taken_from_behind_it(make_drive):
-    cluster, alice = make_drive(nodes=1)
+def test_log_gap_is_reported_and_only_money_and_revocations_apply_after_it(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1)
     key = alice.add_key("stolen").key
-    save(alice, "before")
-    alice.end_key("stolen")
-    save(alice, "lost")
-    max(stored(cluster, SEGMENTS).values()).unlink()
+    upload_and_log(alice, "before")
+    alice.revoke_key("stolen")
+    upload_and_log(alice, "lost")
+    max(stored_pieces(cluster, SEGMENT_PREFIX).values()).unlink()
     admin(cluster, "voucher", "add", "starter", "--yes")
-    save(alice, "after")
+    upload_and_log(alice, "after")
     assert "The change log has a gap" in recover(cluster)
     assert cluster.login(alice.email).names() == ["before"]
-    with refused("UNAUTHENTICATED"):
-        User(cluster, alice.email, alice.user_id, key).names()
+    with rejected("UNAUTHENTICATED"):
+        GrpcUser(cluster, alice.email, alice.user_id, key).names()
     cluster.wait(lambda: admin(cluster, "reconcile") and cluster.rows("SELECT 1 FROM voucher"), what="the voucher")
 
 
-def test_a_running_drive_mends_a_gap_by_a_new_backup(make_drive):
-    cluster, alice = make_drive(nodes=1)
-    save(alice, "lost")
-    max(stored(cluster, SEGMENTS).values()).unlink()
-    save(alice, "after")
+def test_running_server_repairs_log_gap_with_new_backup(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1)
+    upload_and_log(alice, "lost")
+    max(stored_pieces(cluster, SEGMENT_PREFIX).values()).unlink()
+    upload_and_log(alice, "after")
     compare_nodes(cluster)
     cluster.run_round("backups")
-    assert recovered_names(cluster) == ["after", "lost"]
+    assert recover_and_list(cluster) == ["after", "lost"]
 
 
-def test_nodes_that_are_away_raise_a_warning_and_each_catches_up_when_it_comes(make_drive):
-    cluster, alice = make_drive(movable=True)
+def test_offline_nodes_raise_warning_and_catch_up_on_reconnect(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(movable=True)
     cluster.kill("node1", "node2")
     alice.mkdir("while all were away")
     cluster.run_round("change log")
@@ -208,24 +208,24 @@ def test_nodes_that_are_away_raise_a_warning_and_each_catches_up_when_it_comes(m
         return pieces(cluster, "node1").keys() == pieces(cluster, "node2").keys() == pieces(cluster, "node3").keys()
 
     cluster.wait(are_equal, what="the whole log on every node")
-    assert len(stored(cluster, BACKUPS)) == 2, "the one backup, with its manifest"
+    assert len(stored_pieces(cluster, BACKUP_PREFIX)) == 2, "the one backup, with its manifest"
 
 
-def test_a_recovered_drive_begins_a_new_chain_and_survives_a_second_loss(make_cluster):
+def test_recovered_server_starts_new_chain_and_survives_second_loss(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     earlier = back_up(cluster)
-    save(alice, "given up")
+    upload_and_log(alice, "given up")
     recover(cluster, earlier)
     reopen(cluster)
     cluster.run_round("backups")
-    save(cluster.login(alice.email), "second life")
-    assert recovered_names(cluster) == ["second life"]
+    upload_and_log(cluster.login(alice.email), "second life")
+    assert recover_and_list(cluster) == ["second life"]
 
 
-def test_an_erased_account_leaves_the_nodes_within_eight_days_of_an_idle_drive(make_drive):
-    cluster, alice = make_drive(nodes=1, movable=True)
-    save(alice, "private")
+def test_erased_account_leaves_nodes_within_eight_days_on_idle_server(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1, movable=True)
+    upload_and_log(alice, "private")
     admin(cluster, "user", "remove", alice.email, "--yes")
     cluster.wait(
         lambda: cluster.run_round("purged trash", "closed accounts") or not cluster.rows("SELECT 1 FROM entry")
@@ -239,7 +239,7 @@ def test_an_erased_account_leaves_the_nodes_within_eight_days_of_an_idle_drive(m
     recover(cluster)
 
 
-def test_the_log_lives_on_nodes_of_0_5_0_and_that_release_regains_its_money(make_cluster, tmp_path):
+def test_log_works_on_0_5_0_nodes_and_downgrade_to_0_5_0_keeps_payments(make_cluster, tmp_path):
     released = check_out(RELEASE_0_5_0, tmp_path / "released")
     cluster = make_cluster(nodes=0, **SETTINGS)
     cluster.checkout = released
@@ -264,7 +264,7 @@ def test_the_log_lives_on_nodes_of_0_5_0_and_that_release_regains_its_money(make
     cluster.login(alice.email).end_link(link.link_id)
     bought_quota = bob.quota()
     cluster.stop_gateway()
-    assert stored(cluster, SEGMENTS)
+    assert stored_pieces(cluster, SEGMENT_PREFIX)
 
     cluster.checkout = released
     lose_database(cluster)
@@ -274,26 +274,26 @@ def test_the_log_lives_on_nodes_of_0_5_0_and_that_release_regains_its_money(make
     assert not cluster.rows("SELECT 1 FROM link")
 
 
-def test_a_release_on_trial_sends_no_changes_when_it_stops(make_cluster):
+def test_unconfirmed_upgrade_sends_no_changes_on_shutdown(make_cluster):
     cluster = make_cluster(nodes=1, production=True)
     admin(cluster, "backups", "--now")
     cluster.stop_gateway()
     position = cluster.rows("SELECT position FROM change_log")
-    (cluster.data / ON_TRIAL).touch()
+    (cluster.data / UPGRADE_TEST_MARKER).touch()
     cluster.start_gateway()
     cluster.enroll("trial@example.org").upload("probe", b"trial")
     cluster.stop_gateway()
     assert cluster.rows("SELECT position FROM change_log") == position
 
 
-def test_a_backup_that_is_damaged_after_its_first_piece_is_replaced_by_the_earlier_one_and_the_log(make_drive):
-    cluster, alice = make_drive(nodes=1)
-    save(alice, "before")
+def test_recovery_uses_earlier_backup_and_log_if_later_piece_is_damaged(make_backed_up_cluster):
+    cluster, alice = make_backed_up_cluster(nodes=1)
+    upload_and_log(alice, "before")
     # This makes the next backup larger than one piece.
     with cluster.transaction("rw") as cursor:
         cursor.execute("UPDATE cluster SET decoders = hex(randomblob(1500000))")
     admin(cluster, "backups", "--now")
-    save(alice, "after")
-    last_piece = max(stored(cluster, BACKUPS).values())
+    upload_and_log(alice, "after")
+    last_piece = max(stored_pieces(cluster, BACKUP_PREFIX).values())
     last_piece.write_bytes(last_piece.read_bytes()[:-5] + b"wrong")
-    assert recovered_names(cluster) == ["after", "before"]
+    assert recover_and_list(cluster) == ["after", "before"]

@@ -9,13 +9,13 @@ from itertools import product
 import pytest
 
 from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.backup_format import FORMAT, Header, Heading, TableRows
+from cloudgrpc.core.database.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.core.database.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.database import integrity
 from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.export.snapshot import loaded
+from cloudgrpc.meta.export.snapshot import open_backup
 from cloudgrpc.meta.models import DATABASE
 
 pytestmark = pytest.mark.quick
@@ -35,7 +35,7 @@ def test_damage_reported_by_the_driver_is_remembered(database, alice):
     database.read(integrity.check)
     assert not database.database.damage
     with pytest.raises(DatabaseDamaged) as failure:
-        asyncio.run(database.database.look(read_damaged_value))
+        asyncio.run(database.database.quick_read(read_damaged_value))
     assert database.database.damage == failure.value.reason
     assert "secre" not in str(failure.value)
 
@@ -51,19 +51,19 @@ def test_every_flipped_bit_in_a_key_is_harmless_or_repaired(table):
         flipped = text[:position] + chr(ord(text[position]) ^ 1 << bit) + text[position + 1 :]
         keys = good | {table: good[table]._replace(wrapped=flipped)}
         check = KeyCheck(KEYRING, keys.values())
-        check.offer(good.values())
+        check.find_replacements(good.values())
         account_key, file_key = (check.replacements.get(key, key.wrapped) for key in keys.values())
         assert KEYRING.seal(account_key, file_key).data_key == b"f" * 32
 
 
-def test_account_key_from_before_a_restore_is_rejected_if_it_opens_no_file():
+def test_account_key_from_before_restore_is_rejected_if_it_decrypts_no_file():
     damaged = StoredKey(ACCOUNT, "alice", "alice", ACCOUNT_KEY[:-4])
     check = KeyCheck(KEYRING, [damaged, StoredKey(VERSION, "1", "alice", FILE_KEY)])
-    check.offer([damaged._replace(wrapped=KEYRING.make_account_key(b"b" * 32))])
+    check.find_replacements([damaged._replace(wrapped=KEYRING.make_account_key(b"b" * 32))])
     assert check.unrepaired == [damaged]
 
 
-def test_key_of_a_missing_master_key_is_not_damaged():
+def test_key_wrapped_by_missing_master_key_does_not_count_as_damaged():
     other_keyring = Keyring({"0b0b0b0b": b"n" * 32}, "0b0b0b0b")
     assert not KeyCheck(other_keyring, [StoredKey(ACCOUNT, "alice", "alice", ACCOUNT_KEY)]).damaged_count
 
@@ -73,16 +73,16 @@ def test_export_places_orphans_and_folder_cycles_but_not_the_trash():
     parents |= {"deep": "orphan", "orphan": "lost", "sibling": "lost", "in cycle": "a", "a": "b", "b": "a"}
     entries = [[name, name, parent, "alice"] for name, parent in parents.items()]
     parts = [
-        Header(FORMAT, "test", [], "cluster", 0, "sqlite"),
-        TableRows(Heading("account", ["account_id", "root_id"]), [["alice", "root"]]),
-        TableRows(Heading("entry", ["entry_id", "name", "parent_id", "account_id"]), entries),
+        BackupHeader(FORMAT, "test", [], "cluster", 0, "sqlite"),
+        TableRows(BackupTableHeading("account", ["account_id", "root_id"]), [["alice", "root"]]),
+        TableRows(BackupTableHeading("entry", ["entry_id", "name", "parent_id", "account_id"]), entries),
     ]
-    with loaded(io.BytesIO(b"".join(backup_format.write(parts)))) as snapshot:
+    with open_backup(io.BytesIO(b"".join(backup_format.write(parts)))) as snapshot:
 
         def tree(folder_id):
-            return {entry.name: tree(entry.entry_id) for entry in snapshot.entries_in(folder_id)}
+            return {entry.name: tree(entry.entry_id) for entry in snapshot.iter_entries(folder_id)}
 
         assert not snapshot.is_consistent()
         snapshot.adopt_orphans("Found")
-        found = {"lost": {"orphan": {"deep": {}}, "sibling": {}}, "a": {"b": {}, "in cycle": {}}}
-        assert tree("root") == {"Found": {}, "Found_": found}
+        adopted = {"lost": {"orphan": {"deep": {}}, "sibling": {}}, "a": {"b": {}, "in cycle": {}}}
+        assert tree("root") == {"Found": {}, "Found_": adopted}

@@ -6,16 +6,16 @@ import shutil
 
 import pytest
 
-from backups.test_change_log import compare_nodes, recovered_names, save, stored
+from backups.test_change_log import compare_nodes, recover_and_list, stored_pieces, upload_and_log
 from backups.test_node_backups import back_up, pieces
-from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = CALM | {"cluster_heartbeat_s": 0.5}
+SETTINGS = IDLE | {"cluster_heartbeat_s": 0.5}
 
 
 def flip_last_bit(path):
@@ -23,7 +23,7 @@ def flip_last_bit(path):
     path.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
 
 
-def contents(cluster, node_id):
+def read_pieces(cluster, node_id):
     return {chunk_id: path.read_bytes() for chunk_id, path in pieces(cluster, node_id).items()}
 
 
@@ -39,31 +39,31 @@ def test_scrub_repairs_damaged_swapped_and_missing_pieces_of_every_backup(make_c
     cluster = make_cluster(nodes=2, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     cluster.run_round("backups")
-    save(alice, "a", "b", "c")
+    upload_and_log(alice, "a", "b", "c")
     back_up(cluster)
-    save(alice, "d")
-    intact = contents(cluster, "node2")
+    upload_and_log(alice, "d")
+    intact = read_pieces(cluster, "node2")
     assert scrub(cluster, "node2") == 0
 
-    _, older_backup, _, newer_backup = stored(cluster, BACKUPS, "node2").values()
-    first, second, third, *_, last = stored(cluster, SEGMENTS, "node2").values()
+    _, older_backup, _, newer_backup = stored_pieces(cluster, BACKUP_PREFIX, "node2").values()
+    first, second, third, *_, last = stored_pieces(cluster, SEGMENT_PREFIX, "node2").values()
     for path in (older_backup, newer_backup, last):
         flip_last_bit(path)
     shutil.copy(first, second)
     third.unlink()
 
     assert scrub(cluster, "node2") == 4
-    assert contents(cluster, "node2") == intact
+    assert read_pieces(cluster, "node2") == intact
 
 
-def test_scrub_that_finds_no_good_copy_leads_to_a_new_backup(make_cluster):
+def test_scrub_triggers_new_backup_if_no_good_copy_exists(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     cluster.run_round("backups")
-    save(alice, "a")
+    upload_and_log(alice, "a")
     compare_nodes(cluster)
-    flip_last_bit(max(stored(cluster, BACKUPS).values()))
+    flip_last_bit(max(stored_pieces(cluster, BACKUP_PREFIX).values()))
 
     assert scrub(cluster, "node1") == 1
     cluster.run_round("backup copies", "backups")
-    assert recovered_names(cluster) == ["a"]
+    assert recover_and_list(cluster) == ["a"]

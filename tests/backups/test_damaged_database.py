@@ -10,25 +10,25 @@ from contextlib import closing, suppress
 import grpc
 import pytest
 
-from backups.test_change_log import pass_hours, recover, recovered_names, stored
+from backups.test_change_log import pass_hours, recover, recover_and_list, stored_pieces
 from backups.test_node_backups import back_up
-from cloudgrpc.core.database.node_backups import BACKUPS
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, warning_codes
 from support.exports import export, tree
 from support.program import ROOT
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = CALM | {"cluster_heartbeat_s": 0.5}
+SETTINGS = IDLE | {"cluster_heartbeat_s": 0.5}
 RELEASE_0_6_0 = "0e1ede37"
 ALICE = "alice@example.org"
 NAMES = ["a", "b", "c"]
 
 
-def start_drive(cluster):
+def enroll_and_back_up(cluster):
     alice = cluster.enroll(ALICE)
     admin(cluster, "backups", "--now")
     return alice
@@ -58,7 +58,7 @@ def restart(cluster):
 
 def store_files_and_lose_a_write(cluster):
     """Upload files, then revert the folder indexes to their earlier pages. No query detects this damage."""
-    start_drive(cluster)
+    enroll_and_back_up(cluster)
     cluster.stop_gateway()
     stale_pages = read_pages(cluster, "type = 'index' AND tbl_name = 'entry' AND sql LIKE '%parent_id%'")
     restart(cluster)
@@ -80,23 +80,23 @@ def flip_bit(cluster, table, position=20):
 def test_torn_page_stops_full_backups_and_raises_a_warning_until_recovery(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, **SETTINGS)
     store_files_and_lose_a_write(cluster)
-    good_backups = stored(cluster, BACKUPS).keys()
+    good_backups = stored_pieces(cluster, BACKUP_PREFIX).keys()
 
     assert "damaged" in admin(cluster, "backups", "--now", exit_code=Exit.UNAVAILABLE)
     assert "damaged" in export(cluster, tmp_path / "out", exit_code=Exit.UNAVAILABLE)
-    assert stored(cluster, BACKUPS).keys() == good_backups
+    assert stored_pieces(cluster, BACKUP_PREFIX).keys() == good_backups
     cluster.run_round("database damage")
     cluster.kill_gateway()
     cluster.start_gateway()
     cluster.run_round("database damage")
     assert "database_damaged" in warning_codes(cluster)
 
-    assert recovered_names(cluster) == NAMES
+    assert recover_and_list(cluster) == NAMES
     cluster.run_round("database damage")
     assert "database_damaged" not in warning_codes(cluster)
 
 
-def test_recovery_and_export_keep_both_files_that_a_damaged_index_let_share_a_name(make_cluster, tmp_path):
+def test_recovery_and_export_keep_files_with_duplicate_names_from_damaged_index(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, **SETTINGS)
     store_files_and_lose_a_write(cluster)
     alice = cluster.login(ALICE)
@@ -105,7 +105,7 @@ def test_recovery_and_export_keep_both_files_that_a_damaged_index_let_share_a_na
     other_id = alice.upload("a (2)", b"other").file_id
     cluster.run_round("change log")
 
-    assert recovered_names(cluster) == ["a", "a (2)", "a (3)", "b", "c"]
+    assert recover_and_list(cluster) == ["a", "a (2)", "a (3)", "b", "c"]
     assert cluster.rows(f"SELECT name FROM entry WHERE entry_id = '{other_id}'") == [("a (2)",)]
     assert not cluster.rows("SELECT 1 FROM entry WHERE name <> '' AND sort_key = ''")
     export(cluster, tmp_path / "out", "--from", cluster.node_folder("node1"))
@@ -127,7 +127,7 @@ def test_no_chunk_is_deleted_until_the_damaged_database_is_repaired(make_cluster
     admin(cluster, "backup", cluster.folder / "backup", exit_code=Exit.UNAVAILABLE)
 
     cluster.pass_time(2 * 3600)
-    cluster.pass_heartbeat()
+    cluster.advance_to_heartbeat()
     cluster.run_round("database damage", "garbage collection")
     assert cluster.rows("SELECT state FROM copy") == [("good",)]
     admin(cluster, "reclaim", "--yes", exit_code=Exit.UNAVAILABLE)
@@ -136,7 +136,7 @@ def test_no_chunk_is_deleted_until_the_damaged_database_is_repaired(make_cluster
     cluster.stop_gateway()
     write_pages(cluster, pages)
     cluster.start_gateway()
-    cluster.pass_heartbeat()
+    cluster.advance_to_heartbeat()
     cluster.run_round("database damage", "garbage collection")
     assert not cluster.holders(chunk_id)
 
@@ -167,32 +167,32 @@ def test_recovery_and_export_skip_a_backup_that_0_6_0_made_from_a_torn_page(make
     back_up(cluster)
 
     cluster.checkout = ROOT
-    assert recovered_names(cluster) == NAMES
+    assert recover_and_list(cluster) == NAMES
     result = export(cluster, tmp_path / "out", "--from", cluster.node_folder("node1"))
     assert (sorted(tree(tmp_path / "out" / ALICE)), result["complete"]) == (NAMES, True)
 
 
 def test_previous_backup_stays_until_a_newer_one_has_passed_its_test(make_cluster):
     cluster = make_cluster(nodes=1, movable=True, **SETTINGS)
-    start_drive(cluster)
+    enroll_and_back_up(cluster)
     back_up(cluster)
     cluster.pass_time(11 * 60)
-    cluster.pass_heartbeat()
+    cluster.advance_to_heartbeat()
     cluster.run_round("backups")
-    tested = max(stored(cluster, BACKUPS))
+    tested = max(stored_pieces(cluster, BACKUP_PREFIX))
     assert len(cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")) == 2
 
     for _ in range(3):
         back_up(cluster)
-    assert tested in stored(cluster, BACKUPS)
+    assert tested in stored_pieces(cluster, BACKUP_PREFIX)
     cluster.run_round("backups", "backup copies")
-    assert tested not in stored(cluster, BACKUPS)
+    assert tested not in stored_pieces(cluster, BACKUP_PREFIX)
 
 
 @pytest.mark.parametrize(("table", "position"), [("account", 20), ("account", 3), ("version", 20)])
 def test_recovery_and_export_take_a_damaged_key_from_an_earlier_restore_point(make_cluster, tmp_path, table, position):
     cluster = make_cluster(nodes=1, **SETTINGS)
-    alice = start_drive(cluster)
+    alice = enroll_and_back_up(cluster)
     file_id = alice.upload("photo", b"photo").file_id
     cluster.run_round("change log")
     flip_bit(cluster, table, position)
@@ -212,7 +212,7 @@ def test_recovery_and_export_take_a_damaged_key_from_an_earlier_restore_point(ma
 def test_doctor_finds_a_damaged_key_and_the_gateway_repairs_it(make_cluster, request, tmp_path, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
     cluster = make_cluster(nodes=1, database=database, movable=True, **SETTINGS)
-    alice = start_drive(cluster)
+    alice = enroll_and_back_up(cluster)
     file_id = alice.upload("photo", b"photo").file_id
     cluster.run_round("change log")
 
@@ -247,12 +247,12 @@ def test_key_without_a_good_copy_warns_but_lets_backups_pass_and_expire(make_clu
     assert "backup.failed" not in warning_codes(cluster)
 
     back_up(cluster)
-    untested = max(stored(cluster, BACKUPS))
+    untested = max(stored_pieces(cluster, BACKUP_PREFIX))
     for _ in range(3):
         back_up(cluster)
     pass_hours(cluster, 0.2)
     assert not cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.failed'")
-    assert untested not in stored(cluster, BACKUPS)
+    assert untested not in stored_pieces(cluster, BACKUP_PREFIX)
 
     cluster.stop_gateway()
     restart(cluster)

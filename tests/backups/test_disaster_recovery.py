@@ -10,7 +10,7 @@ from contextlib import closing
 import pytest
 
 from cloudgrpc import cli
-from support.manual import PAGES, blocks
+from support.manual import PAGES, code_blocks
 from support.program import HOST
 from support.settings import UNHURRIED
 from support.tls_cluster import TlsCluster
@@ -20,24 +20,24 @@ pytestmark = pytest.mark.slow
 NODES = ("node1", "node2")
 
 
-def follow(cluster: TlsCluster, text: str) -> None:
+def run_documented_commands(cluster: TlsCluster, text: str) -> None:
     """Run the commands in `text`, changing only the server addresses."""
-    for line in (line for _, block in blocks(text) for line in block.splitlines()):
-        _, *words = shlex.split(line.replace("0.0.0.0", HOST), comments=True)
-        if words[0] == "gateway":
-            cluster._program("gateway", words, {"data_folder": cluster.data}).start()
+    for line in (line for _, block in code_blocks(text) for line in block.splitlines()):
+        _, *args = shlex.split(line.replace("0.0.0.0", HOST), comments=True)
+        if args[0] == "gateway":
+            cluster._program("gateway", args, {"data_folder": cluster.data}).start()
             cluster.wait_ready(cluster.gateway, cluster.port)
-        elif words[0] == "node":
-            words[2] = str(cluster.node_port(words[1]))
-            cluster._program(words[1], words, {"data_folder": cluster.folder / words[1]}).start()
-            cluster.wait_joined(words[1])
+        elif args[0] == "node":
+            args[2] = str(cluster.node_port(args[1]))
+            cluster._program(args[1], args, {"data_folder": cluster.folder / args[1]}).start()
+            cluster.wait_joined(args[1])
         else:
-            if "reconcile" in words:
+            if "reconcile" in args:
                 cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"))
-            assert cli.run(words) == 0, line
+            assert cli.run(args) == 0, line
 
 
-def test_the_page_brings_back_a_drive_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
+def test_documented_steps_recover_cluster_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
     before, after = PAGES["docs/running/disaster-recovery.md"].split("\n## Recover\n")
     with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **UNHURRIED)) as cluster:
         cluster.start()
@@ -48,17 +48,17 @@ def test_the_page_brings_back_a_drive_from_backup_secrets_and_disks(tmp_path, mo
         monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "home"))
         monkeypatch.setenv("CLOUDGRPC_DATA_FOLDER", str(cluster.data))
         monkeypatch.setenv("CLOUDGRPC_GATEWAY_PORT", str(cluster.port))
-        alice, data, authority = cluster.enroll("alice@example.org"), os.urandom(5 << 20), cluster.ca.read_bytes()
+        alice, data, ca_certificate = cluster.enroll("alice@example.org"), os.urandom(5 << 20), cluster.ca.read_bytes()
         kept = alice.upload("kept", data).file_id
-        follow(cluster, before)
+        run_documented_commands(cluster, before)
         alice.upload("late", b"after the backup")
 
         cluster.kill("gateway", *NODES)
         shutil.rmtree(cluster.data)
         cluster.database = None
-        follow(cluster, after)
+        run_documented_commands(cluster, after)
 
-        assert cluster.ca.read_bytes() == authority
+        assert cluster.ca.read_bytes() == ca_certificate
         alice = cluster.login(alice.email)
         assert [file.filename for file in alice.ls().files] == ["kept"]
         assert alice.download(kept) == data

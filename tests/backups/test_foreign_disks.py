@@ -6,18 +6,18 @@ import shutil
 
 import pytest
 
-from backups.test_change_log import save
+from backups.test_change_log import upload_and_log
 from backups.test_node_backups import lose_database
 from cloudgrpc.setup.disk_choice import choose_own_folders
-from cloudgrpc.setup.kit_secrets import read_secrets
+from cloudgrpc.setup.recovery_kit_secrets import read_secrets
 from cloudgrpc.terminal.recovery_kit import open_kit
 from support.clients.admin_cli import admin
-from support.exports import export, export_words, secrets, tree
-from support.settings import CALM
+from support.exports import export, export_args, run_secrets, tree
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
-SETTINGS = CALM | {"cluster_heartbeat_s": 0.5}
+SETTINGS = IDLE | {"cluster_heartbeat_s": 0.5}
 ALICE = "alice@example.org"
 
 
@@ -31,26 +31,26 @@ def disks(make_shared_cluster, tmp_path_factory):
     ours = make_shared_cluster(nodes=2, **SETTINGS)
     alice = ours.enroll(ALICE)
     ours.run_round("backups")
-    save(alice, "old")
+    upload_and_log(alice, "old")
     stale = shutil.copytree(ours.node_folder("node1"), folder / "stale/node_storage_node1")
-    save(alice, "new")
+    upload_and_log(alice, "new")
 
     theirs = make_shared_cluster(nodes=1, **SETTINGS)
     bob = theirs.enroll("bob@example.org")
     theirs.run_round("backups")
     # Each segment's name is at least a second later than the previous one, so these sort after all of ours.
-    save(bob, *"0123456789")
+    upload_and_log(bob, *"0123456789")
     foreign = shutil.copytree(theirs.node_folder("node1"), folder / "foreign/node_storage_node1")
     return ours, stale, foreign
 
 
 def test_export_from_a_stale_disk_names_the_disk_that_may_have_later_changes(disks, tmp_path):
     ours, stale, _ = disks
-    done = ours.run(*export_words(ours, tmp_path / "out"), "--from", str(stale))
-    assert done.returncode == 0
+    process = ours.run(*export_args(ours, tmp_path / "out"), "--from", str(stale))
+    assert process.returncode == 0
     assert list(tree(tmp_path / "out" / ALICE)) == ["old"]
-    assert "is complete" not in done.stdout
-    assert "node2" in done.stdout.splitlines()[-1]
+    assert "is complete" not in process.stdout
+    assert "node2" in process.stdout.splitlines()[-1]
 
     result = export(ours, tmp_path / "out", "--from", stale)
     assert result["nodes_missing"] == ["node2"]
@@ -70,13 +70,13 @@ def test_export_ignores_another_installations_disk_with_a_note(disks, tmp_path):
     assert result["nodes_missing"] == ["node1"]
 
 
-def test_empty_gateway_prefers_its_own_disks_to_a_foreign_one_that_came_first(disks, make_cluster):
+def test_empty_gateway_prefers_own_disks_to_foreign_disk_that_connects_first(disks, make_cluster):
     _, _, foreign = disks
     cluster = make_cluster(nodes=0, **SETTINGS)
     cluster.start_node("node2")
     alice = cluster.enroll(ALICE)
     cluster.run_round("backups")
-    save(alice, "ours")
+    upload_and_log(alice, "ours")
     cluster.kill("node2")
     lose_database(cluster)
     shutil.copytree(foreign, cluster.node_folder("node1"))
@@ -95,7 +95,7 @@ def test_empty_gateway_prefers_its_own_disks_to_a_foreign_one_that_came_first(di
 @pytest.mark.parametrize("damage", ["none", "no backups", "no identity"])
 def test_recovery_kit_chooses_its_own_disks_even_if_they_are_damaged(disks, tmp_path, damage):
     ours, stale, foreign = disks
-    secrets(ours, "backup", tmp_path / "kit")
+    run_secrets(ours, "backup", tmp_path / "kit")
     keys = read_secrets(open_kit(tmp_path / "kit"))
     damaged = shutil.copytree(stale, tmp_path / "node_storage_node1")
     if damage == "no backups":

@@ -25,7 +25,7 @@ backup_file.write(Path(sys.argv[1]), pieces())
 """
 
 
-def test_a_killed_backup_leaves_only_the_earlier_file(tmp_path):
+def test_killed_backup_leaves_only_previous_file(tmp_path):
     try:
         os.close(os.open(tmp_path, os.O_TMPFILE | os.O_WRONLY))
     except (AttributeError, OSError):
@@ -41,7 +41,7 @@ def test_a_killed_backup_leaves_only_the_earlier_file(tmp_path):
 
 
 @pytest.mark.parametrize("has_unnamed_files", [True, False])
-def test_a_private_file_is_replaced_whole_or_not_at_all(tmp_path, monkeypatch, has_unnamed_files):
+def test_private_file_is_replaced_atomically(tmp_path, monkeypatch, has_unnamed_files):
     if not has_unnamed_files:
         monkeypatch.delattr(os, "O_TMPFILE", raising=False)
     path = tmp_path / "drive.backup"

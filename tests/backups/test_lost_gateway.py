@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.core.database.backup_format import Packer
+from cloudgrpc.core.database.backup_format import BackupPacker
 from cloudgrpc.errors import Exit
-from support.acknowledged_files import Traffic, Truth, check_whole, dice
+from support.acknowledged_files import AcknowledgedFiles, BackgroundTraffic, check_integrity, seeded_rng
 from support.clients.admin_cli import admin, admin_json
-from support.clients.grpc_user import refused
-from support.cluster import Cluster
+from support.clients.grpc_user import rejected
+from support.cluster import LocalCluster
 from support.program import FAULTS
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-SMALL = 50_000
+SMALL_FILE_BYTES = 50_000
 SECRET = "known to all processes of this cluster"
 SETTINGS: dict[str, Any] = {
     "cluster_secret": SECRET,
@@ -53,64 +53,66 @@ def databases(request: pytest.FixtureRequest) -> Iterator[list[Database | None]]
 
 
 @pytest.mark.sample
-def test_a_new_gateway_is_filled_with_a_backup_and_goes_on_with_the_same_nodes(
-    make_cluster: Callable[..., Cluster], databases: list[Database | None]
+def test_new_gateway_restores_backup_and_continues_with_same_nodes(
+    make_cluster: Callable[..., LocalCluster], databases: list[Database | None]
 ) -> None:
     old, new = databases
-    cluster, rng = make_cluster(nodes=3, database=old, **SETTINGS), dice()
-    alice = Truth(cluster.enroll("alice@example.org"))
-    alice.fill(rng, 12, SMALL)
+    cluster, rng = make_cluster(nodes=3, database=old, **SETTINGS), seeded_rng()
+    alice = AcknowledgedFiles(cluster.enroll("alice@example.org"))
+    alice.fill(rng, 12, SMALL_FILE_BYTES)
     alice.delete("file000.bin")
     backup = cluster.folder / "drive.backup"
-    with Traffic(alice, rng).going_on() as traffic:
+    with BackgroundTraffic(alice, rng).running() as traffic:
         cluster.wait(lambda: traffic.writes > 3, what="uploads before it")
-        promised = dict(alice.files)
+        files_before_backup = dict(alice.files)
         admin(cluster, "backup", backup)
         writes = traffic.writes
         cluster.wait(lambda: traffic.writes > writes + 3, what="uploads after it")
-    later = alice.upload("later.bin", rng.randbytes(SMALL))
+    later = alice.upload("later.bin", rng.randbytes(SMALL_FILE_BYTES))
     lost = set(cluster.chunks_of(later))
-    deleted_later = min(promised)
+    deleted_later = min(files_before_backup)
     gone = cluster.chunks_of(alice.files[deleted_later][0])
     alice.delete(deleted_later)
 
-    lose_the_gateway(cluster, new)
+    lose_gateway(cluster, new)
     admin(cluster, "restore", backup, "--yes")
     assert not cluster.rows("SELECT 1 FROM session"), "a session of before works still"
     state = admin_json(cluster, "reconcile")
     assert not state["is_open"]
 
-    again = Truth(cluster.login("alice@example.org"))
-    with refused("UNAVAILABLE", "drive_restored"):
-        again.user.upload("too-early.bin", b"words")
-    with refused("UNAVAILABLE", "drive_restored"):
-        again.user.delete(promised[deleted_later][0])
+    restored_alice = AcknowledgedFiles(cluster.login("alice@example.org"))
+    with rejected("UNAVAILABLE", "drive_restored"):
+        restored_alice.user.upload("too-early.bin", b"words")
+    with rejected("UNAVAILABLE", "drive_restored"):
+        restored_alice.user.delete(files_before_backup[deleted_later][0])
     cluster.start_nodes("node1", "node2", "node3")
     cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="every node looked at")
     assert "reconcile --open" in admin(cluster, "reconcile")
     admin(cluster, "reconcile", "--open", "--yes")
 
     # Files uploaded while the backup ran may be missing from it. Files uploaded before must be there.
-    names = set(again.user.names())
-    assert set(promised) <= names
+    names = set(restored_alice.user.names())
+    assert set(files_before_backup) <= names
     assert "later.bin" not in names
-    with refused("NOT_FOUND"):
-        again.user.metadata(later)
-    again.files = {path: told for path, told in {**alice.files, **promised}.items() if path in names}
-    again.deleted = {"file000.bin": alice.deleted["file000.bin"]}
-    again.upload("new.bin", rng.randbytes(SMALL))
-    check_whole(cluster, again)
+    with rejected("NOT_FOUND"):
+        restored_alice.user.metadata(later)
+    restored_alice.files = {
+        path: file_info for path, file_info in {**alice.files, **files_before_backup}.items() if path in names
+    }
+    restored_alice.deleted = {"file000.bin": alice.deleted["file000.bin"]}
+    restored_alice.upload("new.bin", rng.randbytes(SMALL_FILE_BYTES))
+    check_integrity(cluster, restored_alice)
     assert all(cluster.holders(chunk) for chunk in [*lost, *gone]), "something was deleted that no backup knows"
 
 
-def test_what_is_lost_with_the_nodes_is_told_by_name_after_a_restore(make_cluster: Callable[..., Cluster]) -> None:
-    cluster, rng = make_cluster(nodes=2, **SETTINGS), dice()
-    alice = Truth(cluster.enroll("alice@example.org"))
-    alice.fill(rng, 5, SMALL)
+def test_files_lost_from_nodes_are_reported_by_name_after_restore(make_cluster: Callable[..., LocalCluster]) -> None:
+    cluster, rng = make_cluster(nodes=2, **SETTINGS), seeded_rng()
+    alice = AcknowledgedFiles(cluster.enroll("alice@example.org"))
+    alice.fill(rng, 5, SMALL_FILE_BYTES)
     (chunk,) = cluster.chunks_of(alice.files["file003.bin"][0])
     backup = cluster.folder / "drive.backup"
     admin(cluster, "backup", backup)
-    lose_the_gateway(cluster, None)
+    lose_gateway(cluster, None)
     for node in ("node1", "node2"):
         cluster.chunk_files(node)[chunk].unlink()
     admin(cluster, "restore", backup, "--yes")
@@ -125,27 +127,30 @@ def test_what_is_lost_with_the_nodes_is_told_by_name_after_a_restore(make_cluste
     assert "alice@example.org" in state["files"][0]
     admin(cluster, "reconcile", "--open", "--yes")
     assert "file003.bin" in admin(cluster, "check", exit_code=Exit.LOST)
-    again = cluster.login("alice@example.org")
-    assert again.download(alice.files["file001.bin"][0])
-    with refused("DATA_LOSS"):
-        again.download(alice.files["file003.bin"][0])
+    restored_alice = cluster.login("alice@example.org")
+    assert restored_alice.download(alice.files["file001.bin"][0])
+    with rejected("DATA_LOSS"):
+        restored_alice.download(alice.files["file003.bin"][0])
 
 
 @pytest.mark.parametrize("engine", ["sqlite", pytest.param("postgres", marks=pytest.mark.soak)])
-def test_a_gateway_that_is_killed_in_a_restore_has_all_of_the_backup_or_nothing(
+def test_restore_is_atomic_when_gateway_is_killed(
     request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, tmp_path: Path, engine: str
 ) -> None:
     monkeypatch.setenv("CRASH_ORDERS", "orders")
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    cluster = Cluster(tmp_path, nodes=0, database=database, **SETTINGS)
+    cluster = LocalCluster(tmp_path, nodes=0, database=database, **SETTINGS)
     backup, orders = tmp_path / "drive.backup", cluster.logs / "orders"
     write_backup(backup)
     cluster.start_gateway(FAULTS / "crash_launcher.py")
     try:
         fresh = cluster.rows("SELECT * FROM cluster")
-        for moment in ("after _put 2" if engine == "sqlite" else "after _begin_anew 1", "after restore_and_revoke 1"):
+        for crash_point in (
+            "after _put 2" if engine == "sqlite" else "after _begin_anew 1",
+            "after restore_and_revoke 1",
+        ):
             assert cluster.rows("SELECT * FROM cluster") == fresh, "it takes a backup, as any new one"
-            orders.write_text(moment)
+            orders.write_text(crash_point)
             admin(cluster, "restore", backup, "--yes", exit_code=Exit.UNAVAILABLE)
             assert cluster.gateway.wait() == -signal.SIGKILL
             orders.unlink()
@@ -155,7 +160,7 @@ def test_a_gateway_that_is_killed_in_a_restore_has_all_of_the_backup_or_nothing(
         assert "admin reconcile" in admin(cluster, "restore", backup, "--yes", exit_code=Exit.NOT_NOW)
         alice = cluster.login("alice@example.org")
         assert [folder.folder_name for folder in alice.ls().folders] == ["kept"]
-        with refused("UNAVAILABLE", "drive_restored"):
+        with rejected("UNAVAILABLE", "drive_restored"):
             alice.mkdir("too early")
     finally:
         cluster.close()
@@ -176,11 +181,11 @@ def write_backup(path: Path) -> None:
         ["kept", "a", "root", "folder", "kept", "kept", 1, 1],
         {"rows": {"cluster": 1, "account": 1, "entry": 2}},
     ]
-    packer = Packer()
+    packer = BackupPacker()
     path.write_bytes(packer.pack(lines) + packer.finish())
 
 
-def lose_the_gateway(cluster: Cluster, database: Database | None) -> None:
+def lose_gateway(cluster: LocalCluster, database: Database | None) -> None:
     """Kill all processes, delete the gateway's database, and restart the gateway with an empty one.
     Its secrets are kept.
     """

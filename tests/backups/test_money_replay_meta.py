@@ -9,106 +9,106 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.payments.incoming.transactions import Transaction
+from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
 from cloudgrpc.meta.accounts import account_admin
 from cloudgrpc.meta.database import journal, money_replay
 from cloudgrpc.meta.payments import claims, payments, vouchers
-from cloudgrpc.meta.payments.claims import Confirmation
+from cloudgrpc.meta.payments.claims import ClaimConfirmation
 from cloudgrpc.meta.payments.incoming import transactions
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
-from support.metadata.backups import journal_of
+from support.metadata.backups import journal_records
 from support.metadata.meta_database import visitor
-from support.metadata.payments import PLENTY
+from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy, order_transfer
 
 pytestmark = pytest.mark.quick
 
 GIFT = replace(MONTH, is_gift=True)
-LASTING = replace(MONTH, tier_id="lasting", days=0)
+PERMANENT_OFFER = replace(MONTH, tier_id="lasting", days=0)
 
 
 def lose_payments(database):
     """Delete all payments, and return a journal that still has them."""
-    records = journal_of(database)
+    records = journal_records(database)
     for table in ("storage_grant", "payment"):
         database.sql(f"DELETE FROM {table}")
     return records
 
 
-def cancelled(database):
+def cancelled_payment_ids(database):
     return {payment_id for (payment_id,) in database.rows("SELECT payment_id FROM payment WHERE state = 'cancelled'")}
 
 
-def test_an_open_payment_cancels_only_its_buyers_other_payment_for_the_same_product(database, alice, bob):
+def test_replayed_open_payment_cancels_only_same_customers_duplicate_order(database, alice, bob):
     begin(database, alice)
     order_transfer(database, bob, GIFT)
     records = lose_payments(database)
     duplicates = {begin(database, alice), order_transfer(database, bob, GIFT)}
-    begin(database, alice, LASTING)
+    begin(database, alice, PERMANENT_OFFER)
     order_transfer(database, alice)
     begin(database, bob)
     database.run(money_replay.replay, records)
-    assert cancelled(database) == duplicates
+    assert cancelled_payment_ids(database) == duplicates
 
 
-def test_neither_a_completed_payment_nor_a_claimed_gift_cancels_a_new_order(database, alice):
+def test_replayed_completed_payment_or_claimed_gift_does_not_cancel_new_order(database, alice):
     buy(database, alice)
     database.run(claims.claim, alice, order_transfer(database, alice, GIFT), "UAA0000001", "", visitor())
     records = lose_payments(database)
     begin(database, alice)
     order_transfer(database, alice, GIFT)
     database.run(money_replay.replay, records)
-    assert not cancelled(database)
+    assert not cancelled_payment_ids(database)
 
 
-def test_a_payment_that_was_completed_twice_keeps_its_first_receipt_and_counts_once(database):
-    payment_id = buy(database, database.enroll(100), LASTING)
-    first = journal_of(database)
+def test_payment_completed_twice_keeps_first_receipt_and_counts_once(database):
+    payment_id = buy(database, database.enroll(100), PERMANENT_OFFER)
+    first = journal_records(database)
     database.sql("UPDATE payment SET receipt_number = 500")
-    for records in (first, journal_of(database)):
+    for records in (first, journal_records(database)):
         database.run(money_replay.replay, records)
-        assert database.run(payments.known, payment_id).receipt_number == 1
+        assert database.run(payments.get_payment, payment_id).receipt_number == 1
     assert database.rows("SELECT quota_bytes FROM account") == [(1100,)]
 
 
-def test_a_lost_buyer_returns_with_her_restrictions_but_a_removed_one_does_not_return(database, bob):
-    for buyer in (database.enroll(0), bob):
-        buy(database, buyer, LASTING)
+def test_replay_recreates_lost_customer_with_restrictions_but_not_removed_one(database, bob):
+    for customer in (database.enroll(0), bob):
+        buy(database, customer, PERMANENT_OFFER)
     database.sql(
         "UPDATE account SET closes_at = 1, disabled_at = 2, disabled_reason = 'fraud', are_links_suspended = TRUE"
     )
     database.run(account_admin.remove, bob.email, bob.email, "boss", visitor())
     query = "SELECT quota_bytes, created_at, closes_at, disabled_at, disabled_reason, are_links_suspended FROM account"
-    wanted = database.rows(f"{query} WHERE root_id <> ''")
+    expected = database.rows(f"{query} WHERE root_id <> ''")
     records = lose_payments(database)
     for table in ("entry", "account"):
         database.sql(f"DELETE FROM {table}")
     database.run(money_replay.replay, records)
-    assert database.rows(query) == wanted
+    assert database.rows(query) == expected
 
 
-def test_a_used_transaction_stays_used_although_the_unused_row_is_newer(database):
-    database.run(transactions.save, [Transaction(key, key, "sms", None, "KES") for key in ("ours", "other")])
-    records = journal_of(database)
+def test_used_transaction_stays_used_even_if_unused_row_is_newer(database):
+    database.run(transactions.save, [ReportedTransaction(key, key, "sms", None, "KES") for key in ("ours", "other")])
+    records = journal_records(database)
     row = database.run(IncomingTransaction.select().dicts().first)
     for payment_id, changed_at in (("payment", 1), ("", 2)):
         for key in ("ours", "lost"):
             changes = {"transaction_key": key, "payment_id": payment_id, "changed_at": changed_at}
             records.rows[IncomingTransaction][key] = row | changes
         database.run(money_replay.replay, records)
-    found = database.rows("SELECT transaction_key, payment_id FROM incoming_transaction")
-    assert dict(found) == {"ours": "payment", "lost": "payment", "other": ""}
+    rows = database.rows("SELECT transaction_key, payment_id FROM incoming_transaction")
+    assert dict(rows) == {"ours": "payment", "lost": "payment", "other": ""}
 
 
-def test_a_payment_gets_the_reference_that_campay_gave_it_after_the_backup(database, alice):
+def test_replay_restores_campay_reference_assigned_after_backup(database, alice):
     payment_id = begin(database, alice)
-    records = journal_of(database)
+    records = journal_records(database)
     records.rows[Payment][payment_id]["reference"] = "at Campay"
     database.run(money_replay.replay, records)
     assert database.rows("SELECT state, reference FROM payment") == [("processing", "at Campay")]
 
 
-def go_back(database):
+def roll_back_purchases(database):
     """Undo all purchases as a rollback would, and return the records of the timeline that contains them."""
     records = database.read(journal.read_database)
     for table in ("storage_grant", "transaction_alias", "last_claim", "payment"):
@@ -119,13 +119,13 @@ def go_back(database):
 
 
 def redeem_voucher(database, customer):
-    return database.run(vouchers.redeem, customer, "a" * 64, PLENTY, "").payment_id
+    return database.run(vouchers.redeem, customer, "a" * 64, GENEROUS_POLICY, "").payment_id
 
 
 def pay_by_transfer(database, customer):
-    payment_id = order_transfer(database, customer, LASTING)
+    payment_id = order_transfer(database, customer, PERMANENT_OFFER)
     database.run(claims.claim, customer, payment_id, "SGH7K2LM9P", "", visitor())
-    database.run(claims.confirm, Confirmation(payment_id, "SGH7K2LM9P", 500), visitor(), "boss")
+    database.run(claims.confirm, ClaimConfirmation(payment_id, "SGH7K2LM9P", 500), visitor(), "boss")
     return payment_id
 
 
@@ -134,22 +134,22 @@ def pay_by_transfer(database, customer):
 def test_voucher_or_transaction_used_on_two_timelines_counts_once(database, pay, is_same_customer):
     first = database.enroll(100)
     second = first if is_same_customer else database.enroll(100)
-    database.run(vouchers.add, ["a" * 64], LASTING, "", "boss")
+    database.run(vouchers.add, ["a" * 64], PERMANENT_OFFER, "", "boss")
     lost_id = pay(database, first)
-    records = go_back(database)
+    records = roll_back_purchases(database)
     kept_id = pay(database, second)
     for _ in range(2):
         database.run(money_replay.replay, records)
         assert database.rows("SELECT payment_id FROM storage_grant") == [(kept_id,)]
-        assert cancelled(database) == {lost_id}
-        assert (kept_id in database.run(payments.known, lost_id).attention) != is_same_customer
+        assert cancelled_payment_ids(database) == {lost_id}
+        assert (kept_id in database.run(payments.get_payment, lost_id).attention) != is_same_customer
 
 
 def test_late_payment_gets_a_new_receipt_number_if_its_own_was_issued_again(database):
     customer = database.enroll(100)
-    lost_id = buy(database, customer, LASTING)
-    records = go_back(database)
-    kept_id = buy(database, customer, LASTING)
+    lost_id = buy(database, customer, PERMANENT_OFFER)
+    records = roll_back_purchases(database)
+    kept_id = buy(database, customer, PERMANENT_OFFER)
     for _ in range(2):
         database.run(money_replay.replay, records)
         assert dict(database.rows("SELECT payment_id, receipt_number FROM payment")) == {kept_id: 1, lost_id: 102}

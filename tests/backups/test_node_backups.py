@@ -11,12 +11,12 @@ import requests
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.database.node_backups import SEGMENTS, is_piece, next_name
+from cloudgrpc.core.database.node_backups import SEGMENT_PREFIX, is_piece, next_name
 from cloudgrpc.errors import BackupUnreadable, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.authenticator import PAGE, Authenticator, listed
-from support.clients.grpc_user import User, refused
+from support.clients.authenticator import PAGE, Authenticator, list_passkeys
+from support.clients.grpc_user import GrpcUser, rejected
 from support.program import HOST, ROOT, free_port
 from support.settings import LOGGED, UNHURRIED
 
@@ -36,7 +36,7 @@ def lose_database(cluster, database=None):
         path.unlink()
     cluster.database = database
     cluster.start_gateway()
-    running = sorted(name for name, one in cluster.programs.items() if name != "gateway" and one.is_running)
+    running = sorted(name for name, program in cluster.programs.items() if name != "gateway" and program.is_running)
     cluster.wait(lambda: cluster.online() == running, what="the nodes at the empty gateway")
 
 
@@ -53,7 +53,7 @@ def reopen(cluster):
 
 @pytest.mark.sample
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluster, request, engine):
+def test_lost_database_is_recovered_from_running_nodes(make_cluster, request, engine):
     cluster = make_cluster(nodes=2, **(SETTINGS | {"upkeep_inventory_s": 3600}))
     alice, data = cluster.enroll("alice@example.org"), os.urandom(100_000)
     file_id, key = alice.upload("holiday in Kribi.jpg", data).file_id, alice.add_key("phone").key
@@ -68,13 +68,13 @@ def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluste
     assert "the nodes contain files" in admin(cluster, "--status")
     # opening now would delete all chunks
     admin(cluster, "reconcile", "--open", "--force", "--yes", exit_code=Exit.NOT_NOW)
-    with refused("UNAVAILABLE", "drive_restored"):
+    with rejected("UNAVAILABLE", "drive_restored"):
         cluster.enroll("early@example.org")
     admin(cluster, "backups", "--restore", "newest", "--yes")
     reopen(cluster)
     cluster.wait(lambda: "aren't in the database" not in admin(cluster, "--status"), what="no alarm about later files")
 
-    phone = User(cluster, alice.email, alice.user_id, key)
+    phone = GrpcUser(cluster, alice.email, alice.user_id, key)
     assert phone.download(file_id) == passkey.log_in(cluster).download(file_id) == data
     assert phone.download(later_id) == b"in the log"
     assert phone.download(phone.upload("new", b"written again").file_id) == b"written again"
@@ -82,25 +82,25 @@ def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluste
     admin(cluster, "check")
 
 
-def test_a_backup_that_may_not_be_the_newest_must_be_named_and_brings_no_keys_back(make_cluster):
+def test_possibly_outdated_backup_must_be_named_and_restores_no_keys(make_cluster):
     cluster = make_cluster(nodes=2, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     key, passkey = alice.add_key("stolen").key, Authenticator("stolen").add_to(alice)
     first = back_up(cluster)
-    cluster.silence("node1")
-    alice.end_key("stolen")
+    cluster.take_offline("node1")
+    alice.revoke_key("stolen")
     admin(cluster, "backups", "--now")
     cluster.kill("node2")
     cluster.start_node("node1")
 
     lose_database(cluster)
-    refusal = cluster.run("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
-    assert "may have a newer backup: node2" in refusal.stderr
+    rejection = cluster.run("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
+    assert "may have a newer backup: node2" in rejection.stderr
     admin(cluster, "backups", "--restore", first, "--yes")
     assert cluster.login(alice.email).names() == []
-    with refused("UNAUTHENTICATED"):
-        User(cluster, alice.email, alice.user_id, key).names()
-    with refused("FAILED_PRECONDITION", "passkey_refused"):
+    with rejected("UNAUTHENTICATED"):
+        GrpcUser(cluster, alice.email, alice.user_id, key).names()
+    with rejected("FAILED_PRECONDITION", "passkey_refused"):
         passkey.log_in(cluster)
 
 
@@ -114,16 +114,16 @@ def test_restore_without_a_node_declared_lost_keeps_access_keys(make_cluster):
 
     lose_database(cluster)
     restore = ("backups", "--restore", "newest", "--yes", "--lost")
-    refusal = cluster.run("admin", "--data-dir", str(cluster.data), *restore, "node3")
-    assert "may have a newer backup: node2" in refusal.stderr
+    rejection = cluster.run("admin", "--data-dir", str(cluster.data), *restore, "node3")
+    assert "may have a newer backup: node2" in rejection.stderr
     admin(cluster, *restore, "node2")
-    assert User(cluster, alice.email, alice.user_id, key).names() == ["photo"]
+    assert GrpcUser(cluster, alice.email, alice.user_id, key).names() == ["photo"]
 
 
-def test_a_backup_that_fails_is_reported_and_then_made_again(make_cluster):
+def test_failed_backup_is_reported_and_retried(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     back_up(cluster)
-    cluster.silence("node1")
+    cluster.take_offline("node1")
     assert cluster.run("admin", "--data-dir", str(cluster.data), "backups", "--now").returncode
     cluster.wait(lambda: "The backup failed" in admin(cluster, "--status"))
     cluster.start_node("node1")
@@ -131,42 +131,42 @@ def test_a_backup_that_fails_is_reported_and_then_made_again(make_cluster):
     assert not cluster.rows("SELECT 1 FROM stray")
 
 
-def test_a_backup_passes_its_trial_if_the_launcher_was_started_from_another_folder(make_cluster):
+def test_restore_test_passes_when_launcher_starts_from_another_folder(make_cluster):
     cluster = make_cluster(nodes=1, as_deployed=True, **SETTINGS)
     cluster.kill_gateway()
     del cluster.gateway.environment["PYTHONPATH"], cluster.gateway.environment["PYTHONSAFEPATH"]
     cluster.gateway.launcher = ROOT / "cloudgrpc.py"
     cluster.gateway.start()
-    cluster.wait(lambda: "listens on" in cluster.gateway.said, what="the gateway")
+    cluster.wait(lambda: "listens on" in cluster.gateway.output, what="the gateway")
     cluster.wait(lambda: cluster.online() == ["node1"], what="the node")
     cluster.enroll("alice@example.org").upload("a.txt", b"a")
     admin(cluster, "backups", "--now")
     assert cluster.rows("SELECT 1 FROM event WHERE kind = 'backup.tried'")
 
 
-def test_what_was_revoked_after_the_last_backup_is_revoked_from_the_moment_of_the_restore(make_cluster):
+def test_restore_immediately_applies_revocations_made_after_backup(make_cluster):
     cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     mallory = cluster.enroll("mallory@example.org")
     folder = alice.mkdir("ended")
-    ended, kept_link = alice.link(folder), alice.link(folder)
+    disabled_link, kept_link = alice.link(folder), alice.link(folder)
     alice.share(folder, mallory.email)
     phishing = alice.link(alice.upload("bank.html", b"Enter your PIN").file_id)
-    of_mallory = mallory.link(mallory.mkdir("all"))
+    mallory_link = mallory.link(mallory.mkdir("all"))
     passport_id = alice.upload("passport", b"private").file_id
-    of_passport = alice.link(passport_id)
+    passport_link = alice.link(passport_id)
     key = alice.add_key("stolen").key
     passkey = Authenticator("stolen").add_to(alice)
     earlier = back_up(cluster)
 
-    alice.end_link(ended.link_id)
+    alice.end_link(disabled_link.link_id)
     alice.delete(passport_id)
     alice.unshare(file_id=folder, email=mallory.email)
-    alice.end_key("stolen")
-    (listed_passkey,) = listed(alice).passkeys
+    alice.revoke_key("stolen")
+    (listed_passkey,) = list_passkeys(alice).passkeys
     cluster.auth.RemovePasskey(pb.RemovePasskeyRequest(session_token=alice.token, passkey_id=listed_passkey.passkey_id))
     admin(cluster, "reports", "take-down", phishing.link_id, "--reason", "phishing")
-    admin(cluster, "reports", "suspend", of_mallory.link_id, "--reason", "phishing")
+    admin(cluster, "reports", "suspend", mallory_link.link_id, "--reason", "phishing")
     cluster.run_round("change log")
 
     # Keep maintenance from running: the restore itself must apply the revocations.
@@ -174,20 +174,20 @@ def test_what_was_revoked_after_the_last_backup_is_revoked_from_the_moment_of_th
     lose_database(cluster)
     summary = admin(cluster, "backups", "--restore", earlier, "--yes")
     origin = f"http://{HOST}:{cluster.settings['web_port']}"
-    links = (kept_link, ended, phishing, of_mallory, of_passport)
+    links = (kept_link, disabled_link, phishing, mallory_link, passport_link)
     statuses = [requests.get(origin + urlsplit(link.url).path, timeout=60).status_code for link in links]
     assert statuses == [200, 404, 404, 404, 404]
     assert not cluster.login(mallory.email).shared_with_me()
-    with refused("UNAUTHENTICATED"):
-        User(cluster, alice.email, alice.user_id, key).names()
-    with refused("FAILED_PRECONDITION", "passkey_refused"):
+    with rejected("UNAUTHENTICATED"):
+        GrpcUser(cluster, alice.email, alice.user_id, key).names()
+    with rejected("FAILED_PRECONDITION", "passkey_refused"):
         passkey.log_in(cluster)
     assert "1 takedown, 1 account, 1 link, 1 linked file, 1 share" in summary
-    notices = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=cluster.login(alice.email).token))
-    assert "suspended after a restore" in str(notices)
+    notifications = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=cluster.login(alice.email).token))
+    assert "suspended after a restore" in str(notifications)
 
 
-def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
+def test_restore_skips_damaged_copy_of_backup(make_cluster):
     cluster = make_cluster(nodes=2, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     admin(cluster, "backups", "--now")
@@ -199,13 +199,13 @@ def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
 
 
 @pytest.mark.parametrize("place", ["after the last piece", "as a later backup"])
-def test_a_node_that_plants_pieces_is_named_and_the_newest_backup_is_restored(make_cluster, place):
+def test_node_with_forged_pieces_is_reported_and_newest_backup_is_restored(make_cluster, place):
     cluster = make_cluster(nodes=3, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     stolen, kept_key = alice.add_key("stolen").key, alice.add_key("kept").key
     admin(cluster, "backups", "--now")
-    alice.end_key("stolen")
-    names = [one["name"] for one in admin_json(cluster, "backups", "--now")["backups"]]
+    alice.revoke_key("stolen")
+    names = [backup["name"] for backup in admin_json(cluster, "backups", "--now")["backups"]]
     last, path = max(pieces(cluster, "node2").items())
     planted = [f"{int(last, 16) + 1:032x}"]
     if place == "as a later backup":
@@ -214,17 +214,17 @@ def test_a_node_that_plants_pieces_is_named_and_the_newest_backup_is_restored(ma
         shutil.copy(path, path.with_name(path.name.replace(last, chunk_id)))
 
     listing = admin_json(cluster, "backups")
-    assert [one["name"] for one in listing["backups"]] == names
+    assert [backup["name"] for backup in listing["backups"]] == names
     assert (listing["unreadable"], listing["nodes_suspect"]) == (0, ["node2"])
     cluster.wait(lambda: "node2 has files that look like backups" in admin(cluster, "--status"), what="the warning")
     lose_database(cluster)
     assert "node2 has files that look like backups" in admin(cluster, "backups", "--restore", "newest", "--yes")
-    assert User(cluster, alice.email, alice.user_id, kept_key).names() == []
-    with refused("UNAUTHENTICATED"):
-        User(cluster, alice.email, alice.user_id, stolen).names()
+    assert GrpcUser(cluster, alice.email, alice.user_id, kept_key).names() == []
+    with rejected("UNAUTHENTICATED"):
+        GrpcUser(cluster, alice.email, alice.user_id, stolen).names()
 
 
-def test_the_list_says_which_backups_are_whole_also_after_the_database_is_lost(make_cluster):
+def test_backup_list_shows_which_have_all_chunks_even_after_database_loss(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
 
@@ -244,7 +244,7 @@ def test_the_list_says_which_backups_are_whole_also_after_the_database_is_lost(m
     assert whole() == [True, False]
 
 
-def test_money_that_no_key_opens_keeps_the_drive_closed_until_the_operator_insists(make_cluster):
+def test_undecryptable_payment_log_blocks_reopening_unless_forced(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     cluster.enroll("alice@example.org")
     earlier = back_up(cluster)
@@ -254,7 +254,7 @@ def test_money_that_no_key_opens_keeps_the_drive_closed_until_the_operator_insis
     cluster.kill_gateway()
     for chunk_id, path in pieces(cluster, "node1").items():
         if chunk_id not in before:  # each name has its own key, so a renamed piece can't be decrypted
-            path.rename(path.with_name(path.name.replace(chunk_id, f"{SEGMENTS}f{chunk_id[13:]}")))
+            path.rename(path.with_name(path.name.replace(chunk_id, f"{SEGMENT_PREFIX}f{chunk_id[13:]}")))
     lose_database(cluster)
     admin(cluster, "backups", "--restore", earlier, "--yes")
     cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="the node compared")
@@ -262,7 +262,7 @@ def test_money_that_no_key_opens_keeps_the_drive_closed_until_the_operator_insis
     admin(cluster, "reconcile", "--open", "--force", "--yes")
 
 
-def test_a_buyer_who_was_removed_after_the_newest_backup_stays_removed_in_an_older_one(make_cluster):
+def test_customer_removed_after_newest_backup_stays_removed_in_older_restore(make_cluster):
     cluster = make_cluster(nodes=1, **SETTINGS)
     (voucher,) = admin_json(cluster, "voucher", "add", "starter", "--yes")
     older = back_up(cluster)
@@ -280,7 +280,7 @@ def test_a_buyer_who_was_removed_after_the_newest_backup_stays_removed_in_an_old
 
 
 @given(st.lists(st.integers(0, 2**40), max_size=20))
-def test_later_backups_have_greater_names_whatever_the_clock_says(times_s):
+def test_backup_names_always_increase_regardless_of_clock(times_s):
     last = ""
     for time_s in times_s:
         assert (name := next_name(last, time_s, "0000")) > last

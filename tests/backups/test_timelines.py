@@ -7,33 +7,41 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from backups.test_change_log import check_out, compare_nodes, pass_hours, recover, recovered_names, save, stored
-from backups.test_change_log_bad_days import use_new_master_key
+from backups.test_change_log import (
+    check_out,
+    compare_nodes,
+    pass_hours,
+    recover,
+    recover_and_list,
+    stored_pieces,
+    upload_and_log,
+)
+from backups.test_change_log_faults import rotate_master_key
 from backups.test_damaged_copies import flip_last_bit
-from backups.test_lost_money import redeem
 from backups.test_node_backups import SETTINGS as ROUNDS_BY_THEMSELVES
 from backups.test_node_backups import back_up, lose_database, pieces, reopen
+from backups.test_payment_recovery import redeem
 from cloudgrpc.core.database.change_log import MAX_SEGMENTS
-from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import BackupUnreadable, Exit
-from support.clients.admin_cli import admin, admin_json, exit_code_of, warning_codes
-from support.clients.grpc_user import refused
+from support.clients.admin_cli import admin, admin_exit_code, admin_json, warning_codes
+from support.clients.grpc_user import rejected
 from support.database_snapshot import DatabaseSnapshot
 from support.executable import RELEASE_0_6_0
 from support.exports import export, tree
 from support.program import ROOT
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 # The tests trigger maintenance runs themselves.
-SETTINGS = CALM | {"cluster_heartbeat_s": 0.5, "web_public_url": "https://drive.example.org"}
-BEHIND = "database_behind"
-ABANDONED = "timeline_abandoned"
+SETTINGS = IDLE | {"cluster_heartbeat_s": 0.5, "web_public_url": "https://drive.example.org"}
+BEHIND_WARNING = "database_behind"
+ABANDONED_WARNING = "timeline_abandoned"
 
 
 @pytest.fixture
-def start(make_cluster, request):
+def launch_cluster(make_cluster, request):
     """Yield a function that starts a cluster with one file and a backup.
 
     The function returns the cluster, its user, and a function that takes a database snapshot.
@@ -47,7 +55,7 @@ def start(make_cluster, request):
             cluster = make_cluster(nodes=nodes, capacity_gb=500, database=database, **SETTINGS, **settings)
             alice = cluster.enroll("alice@example.org")
             cluster.run_round("backups")
-            save(alice, "old")
+            upload_and_log(alice, "old")
 
             def take_snapshot():
                 cluster.stop_gateway()
@@ -62,11 +70,11 @@ def start(make_cluster, request):
 
 def boot_from(cluster, snapshot):
     cluster.kill_gateway()
-    snapshot.put_back()
+    snapshot.restore()
     cluster.start_gateway()
 
 
-def open_server(cluster, *flags):
+def reopen_server(cluster, *flags):
     def is_compared():
         cluster.run_round("inventories")
         return set(admin_json(cluster, "reconcile")["nodes_waiting"]).isdisjoint(running_nodes(cluster))
@@ -81,18 +89,18 @@ def running_nodes(cluster):
 
 
 def add_vouchers(cluster, count):
-    return [one["code"] for one in admin_json(cluster, "voucher", "add", "starter", "--count", count, "--yes")]
+    return [voucher["code"] for voucher in admin_json(cluster, "voucher", "add", "starter", "--count", count, "--yes")]
 
 
-def folders(cluster):
+def list_folders(cluster):
     return sorted(folder.folder_name for folder in cluster.login("alice@example.org").ls().folders)
 
 
-def fingerprint(cluster):
+def read_fingerprint(cluster):
     return cluster.rows("SELECT fingerprint FROM cluster")
 
 
-def offered_state(cluster):
+def wait_for_offered_state(cluster):
     """Wait until the server finds another timeline, and return the time that `--use-nodes` would restore."""
     cluster.wait(
         lambda: cluster.run_round("timelines") or cluster.rows("SELECT 1 FROM abandoned_timeline"),
@@ -102,48 +110,48 @@ def offered_state(cluster):
 
 
 def abandoned_points(cluster):
-    return [one for one in admin_json(cluster, "backups")["backups"] if one["is_abandoned"]]
+    return [point for point in admin_json(cluster, "backups")["backups"] if point["is_abandoned"]]
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(start, engine):
-    cluster, alice, take_snapshot = start(engine)
+def test_older_database_is_read_only_until_admin_returns_to_state_on_nodes(launch_cluster, engine):
+    cluster, alice, take_snapshot = launch_cluster(engine)
     snapshot = take_snapshot()
-    save(alice, "a", "b", "c")
-    segments = stored(cluster, SEGMENTS).keys()
-    known_to_sync_apps = fingerprint(cluster)
+    upload_and_log(alice, "a", "b", "c")
+    segments = stored_pieces(cluster, SEGMENT_PREFIX).keys()
+    old_fingerprint = read_fingerprint(cluster)
 
     boot_from(cluster, snapshot)
-    with refused("UNAVAILABLE", "drive_restored"):
+    with rejected("UNAVAILABLE", "drive_restored"):
         alice.mkdir("the very first request")
-    assert fingerprint(cluster) != known_to_sync_apps
-    assert BEHIND in warning_codes(cluster)
+    assert read_fingerprint(cluster) != old_fingerprint
+    assert BEHIND_WARNING in warning_codes(cluster)
     cluster.run_round("change log", "backups")
     compare_nodes(cluster)
-    assert stored(cluster, SEGMENTS).keys() == segments
+    assert stored_pieces(cluster, SEGMENT_PREFIX).keys() == segments
     assert "--use-nodes" in admin(cluster, "reconcile")
     assert "nodes are ahead of the database" in admin(cluster, "--status", exit_code=Exit.MISSING)
 
     admin(cluster, "reconcile", "--use-nodes", "--yes")
-    open_server(cluster)
+    reopen_server(cluster)
     alice = cluster.login(alice.email)
     assert sorted(alice.names()) == ["a", "b", "c", "old"]
-    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
+    assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
     admin(cluster, "check")
     assert "no newer data waiting" in admin(cluster, "reconcile", "--use-nodes", "--yes", exit_code=Exit.NOT_NOW)
-    save(alice, "d")
-    assert recovered_names(cluster) == ["a", "b", "c", "d", "old"]
+    upload_and_log(alice, "d")
+    assert recover_and_list(cluster) == ["a", "b", "c", "d", "old"]
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned_files(start, engine):
-    cluster, alice, take_snapshot = start(engine)
+def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned_files(launch_cluster, engine):
+    cluster, alice, take_snapshot = launch_cluster(engine)
     bob = cluster.enroll("bob@example.org")
     link = alice.link(alice.mkdir("public"))
     first_code, second_code = add_vouchers(cluster, 2)
     admin(cluster, "key", "add", "helper", "--role", "view", "--yes")
     snapshot = take_snapshot()
-    save(alice, "a")
+    upload_and_log(alice, "a")
     receipt = redeem(alice, first_code)
     alice.end_link(link.link_id)
     admin(cluster, "key", "revoke", "helper", "--yes")
@@ -152,97 +160,97 @@ def test_continuing_from_older_database_keeps_payments_revocations_and_abandoned
     paid_quota = alice.quota()
 
     boot_from(cluster, snapshot)
-    with refused("UNAUTHENTICATED"):  # the user may have signed out since the snapshot
+    with rejected("UNAUTHENTICATED"):  # the user may have signed out since the snapshot
         alice.names()
     assert not cluster.rows("SELECT 1 FROM link")
     assert not cluster.rows("SELECT 1 FROM admin_key WHERE revoked_at IS NULL")
-    open_server(cluster)
+    reopen_server(cluster)
     alice, bob = cluster.login(alice.email), cluster.login(bob.email)
     assert alice.quota() == paid_quota
-    with refused("FAILED_PRECONDITION", "voucher_used"):
+    with rejected("FAILED_PRECONDITION", "voucher_used"):
         redeem(bob, first_code)
     assert redeem(bob, second_code).receipt_number != receipt.receipt_number
-    assert ABANDONED in warning_codes(cluster)
+    assert ABANDONED_WARNING in warning_codes(cluster)
 
-    save(alice, "later")
+    upload_and_log(alice, "later")
     compare_nodes(cluster)
     abandoned, *_ = abandoned_points(cluster)
     assert abandoned["is_whole"]
     assert abandoned["expires_at"]
     assert abandoned["name"] in admin(cluster, "--status", exit_code=Exit.MISSING)
-    assert recovered_names(cluster) == ["later", "old"]
-    assert not offered_state(cluster)
-    assert recovered_names(cluster, abandoned["name"]) == ["a", "b", "old"]
-    assert offered_state(cluster)
+    assert recover_and_list(cluster) == ["later", "old"]
+    assert not wait_for_offered_state(cluster)
+    assert recover_and_list(cluster, abandoned["name"]) == ["a", "b", "old"]
+    assert wait_for_offered_state(cluster)
     cluster.wait(cluster.online)
     assert cluster.login(alice.email).download(lost_id) == b"b"
 
 
-def test_failover_that_loses_seconds_continues_and_keeps_lost_segments_through_merges(start):
-    cluster, alice, take_snapshot = start("postgres")
+def test_brief_failover_continues_and_keeps_lost_segments_through_merges(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster("postgres")
     (code,) = add_vouchers(cluster, 1)
     standby = take_snapshot()
-    save(alice, "lost")
+    upload_and_log(alice, "lost")
     redeem(alice, code)
     paid_quota = alice.quota()
-    known_to_sync_apps = fingerprint(cluster)
+    old_fingerprint = read_fingerprint(cluster)
 
-    standby.put_back()
-    cluster.wait(lambda: exit_code_of(cluster, "--nodes") == Exit.OK, what="the new connection")
+    standby.restore()
+    cluster.wait(lambda: admin_exit_code(cluster, "--nodes") == Exit.OK, what="the new connection")
     later = [f"{number:03}" for number in range(MAX_SEGMENTS)]
-    save(alice, *later)
+    upload_and_log(alice, *later)
     compare_nodes(cluster)
-    assert len(stored(cluster, SEGMENTS)) < MAX_SEGMENTS / 2
+    assert len(stored_pieces(cluster, SEGMENT_PREFIX)) < MAX_SEGMENTS / 2
     cluster.wait(lambda: alice.quota() == paid_quota, what="the voucher's storage")
-    assert fingerprint(cluster) != known_to_sync_apps
-    assert warning_codes(cluster) & {BEHIND, ABANDONED} == {ABANDONED}
+    assert read_fingerprint(cluster) != old_fingerprint
+    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
     (abandoned,) = abandoned_points(cluster)
-    assert recovered_names(cluster) == [*later, "old"]
-    assert recovered_names(cluster, abandoned["name"]) == ["lost", "old"]
+    assert recover_and_list(cluster) == [*later, "old"]
+    assert recover_and_list(cluster, abandoned["name"]) == ["lost", "old"]
 
 
-def test_restart_one_segment_behind_continues_without_admin(start):
-    cluster, alice, take_snapshot = start()
+def test_restart_one_segment_behind_continues_without_admin(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
-    save(alice, "lost")
+    upload_and_log(alice, "lost")
     boot_from(cluster, snapshot)
-    save(alice, "later")
-    assert warning_codes(cluster) & {BEHIND, ABANDONED} == {ABANDONED}
-    assert recovered_names(cluster) == ["later", "old"]
-    assert not offered_state(cluster)
+    upload_and_log(alice, "later")
+    assert warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING} == {ABANDONED_WARNING}
+    assert recover_and_list(cluster) == ["later", "old"]
+    assert not wait_for_offered_state(cluster)
 
 
-def test_snapshot_from_before_a_key_rotation_is_read_only_although_it_cannot_open_the_newer_log(start, tmp_path):
-    cluster, alice, take_snapshot = start()
+def test_snapshot_from_before_key_rotation_is_read_only_despite_unreadable_log(launch_cluster, tmp_path):
+    cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
     shutil.copytree(cluster.data / "secrets", tmp_path / "secrets")
-    use_new_master_key(cluster)
+    rotate_master_key(cluster)
     cluster.run_round("backups")
-    save(alice, "new")
+    upload_and_log(alice, "new")
     cluster.kill_gateway()
     shutil.copytree(tmp_path / "secrets", cluster.data / "secrets", dirs_exist_ok=True)
     boot_from(cluster, snapshot)
-    with refused("UNAVAILABLE", "drive_restored"):
+    with rejected("UNAVAILABLE", "drive_restored"):
         alice.mkdir("too early")
     assert "newer recovery kit" in admin(cluster, "reconcile", "--open", "--yes", exit_code=BackupUnreadable.exit_code)
 
 
-def test_snapshot_from_before_a_recovery_can_return_to_state_on_nodes(start):
-    cluster, alice, take_snapshot = start()
+def test_snapshot_from_before_a_recovery_can_return_to_state_on_nodes(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster()
     snapshot = take_snapshot()
     recover(cluster)
-    open_server(cluster)
-    save(cluster.login(alice.email), "new")
+    reopen_server(cluster)
+    upload_and_log(cluster.login(alice.email), "new")
     boot_from(cluster, snapshot)
-    with refused("UNAVAILABLE", "drive_moving"):
+    with rejected("UNAVAILABLE", "drive_moving"):
         alice.mkdir("too early")
     admin(cluster, "reconcile", "--use-nodes", "--yes")
-    open_server(cluster)
+    reopen_server(cluster)
     assert sorted(cluster.login(alice.email).names()) == ["new", "old"]
 
 
-def test_restart_continues_without_offline_node_and_compares_it_when_it_returns(start):
-    cluster, alice, take_snapshot = start(nodes=2)
+def test_restart_continues_without_offline_node_and_compares_it_when_it_returns(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(nodes=2)
     snapshot = take_snapshot()
     cluster.kill("node1")
     alice.mkdir("a")
@@ -251,46 +259,46 @@ def test_restart_continues_without_offline_node_and_compares_it_when_it_returns(
     cluster.run_round("change log")
     cluster.kill("node2")
     cluster.kill_gateway()
-    snapshot.put_back()
+    snapshot.restore()
     cluster.start_gateway()
     cluster.start_node("node1")
     (code,) = add_vouchers(cluster, 1)
     redeem(alice, code)
     paid_quota = alice.quota()
     cluster.run_round("timelines")
-    assert BEHIND not in warning_codes(cluster)
+    assert BEHIND_WARNING not in warning_codes(cluster)
 
     cluster.start_node("node2")
-    cluster.wait(lambda: cluster.run_round("timelines") or BEHIND in warning_codes(cluster), what="the warning")
+    cluster.wait(lambda: cluster.run_round("timelines") or BEHIND_WARNING in warning_codes(cluster), what="the warning")
     admin(cluster, "reconcile", "--use-nodes", "--yes")
     alice = cluster.login(alice.email)
-    assert folders(cluster) == ["a", "b"]
+    assert list_folders(cluster) == ["a", "b"]
     assert alice.quota() == paid_quota
 
 
-def test_revived_server_ships_nothing_to_marked_nodes_and_never_wins_a_recovery(start, tmp_path):
-    cluster, alice, _ = start(nodes=2)
+def test_revived_server_sends_nothing_to_marked_nodes_and_never_wins_recovery(launch_cluster, tmp_path):
+    cluster, alice, _ = launch_cluster(nodes=2)
     alice.mkdir("unsent")
     cluster.kill_gateway()
     with closing(DatabaseSnapshot(cluster)) as old_server:
         recover(cluster)
         cluster.kill("node2")
-        open_server(cluster, "--force")
+        reopen_server(cluster, "--force")
         cluster.login(alice.email).mkdir("after the recovery")
         cluster.run_round("change log")
-        segments = stored(cluster, SEGMENTS).keys()
+        segments = stored_pieces(cluster, SEGMENT_PREFIX).keys()
 
         boot_from(cluster, old_server)
         cluster.run_round("change log")
-        assert stored(cluster, SEGMENTS).keys() == segments
+        assert stored_pieces(cluster, SEGMENT_PREFIX).keys() == segments
         assert warning_codes(cluster) == {"replaced"}
 
         # The node that missed the recovery can't tell the old server about it.
         cluster.kill("node1")
         boot_from(cluster, old_server)
     cluster.start_node("node2")
-    while max(stored(cluster, SEGMENTS, "node2")) <= max(segments):
-        alice.mkdir(f"old branch {len(stored(cluster, SEGMENTS, 'node2'))}")
+    while max(stored_pieces(cluster, SEGMENT_PREFIX, "node2")) <= max(segments):
+        alice.mkdir(f"old branch {len(stored_pieces(cluster, SEGMENT_PREFIX, 'node2'))}")
         cluster.run_round("change log")
     cluster.kill_gateway()
     export(cluster, tmp_path / "export", "--from", cluster.data)
@@ -299,12 +307,12 @@ def test_revived_server_ships_nothing_to_marked_nodes_and_never_wins_a_recovery(
     ]
     cluster.start_node("node1", ready=False)
     recover(cluster)
-    assert folders(cluster) == ["after the recovery"]
-    assert not offered_state(cluster)
+    assert list_folders(cluster) == ["after the recovery"]
+    assert not wait_for_offered_state(cluster)
 
 
-def test_late_node_brings_back_payments_and_revocations_after_forced_opening(start):
-    cluster, alice, _ = start(nodes=2)
+def test_late_node_restores_payments_and_revocations_after_forced_reopening(launch_cluster):
+    cluster, alice, _ = launch_cluster(nodes=2)
     bob = cluster.enroll("bob@example.org")
     link = alice.link(alice.mkdir("public"))
     once, twice = add_vouchers(cluster, 2)
@@ -321,28 +329,30 @@ def test_late_node_brings_back_payments_and_revocations_after_forced_opening(sta
     cluster.start_node("node1", ready=False)
     lose_database(cluster)
     admin(cluster, "backups", "--restore", admin_json(cluster, "backups")["backups"][0]["name"], "--yes")
-    open_server(cluster, "--force")
+    reopen_server(cluster, "--force")
     alice, bob = cluster.login(alice.email), cluster.login(bob.email)
     assert alice.quota() < paid_quota
     redeem(bob, twice)
 
     cluster.start_node("node2")
-    cluster.wait(lambda: cluster.run_round("timelines") or ABANDONED in warning_codes(cluster), what="the warning")
+    cluster.wait(
+        lambda: cluster.run_round("timelines") or ABANDONED_WARNING in warning_codes(cluster), what="the warning"
+    )
     assert alice.quota() == bob.quota() == paid_quota
     assert not alice.links()
     alice.mkdir("still open")
 
 
-def test_abandoned_timeline_and_its_chunks_expire_when_the_warning_says(start):
-    cluster, alice, take_snapshot = start(movable=True)
+def test_abandoned_timeline_and_its_chunks_expire_at_time_given_in_warning(launch_cluster):
+    cluster, alice, take_snapshot = launch_cluster(movable=True)
     snapshot = take_snapshot()
-    save(alice, "a", "b")
+    upload_and_log(alice, "a", "b")
     (chunk_id,) = cluster.chunks_of(alice.upload("c", b"c").file_id)
     cluster.run_round("change log")
-    earlier = stored(cluster, SEGMENTS).keys()
+    earlier = stored_pieces(cluster, SEGMENT_PREFIX).keys()
     boot_from(cluster, snapshot)
     cluster.run_round("timelines")
-    open_server(cluster)
+    reopen_server(cluster)
 
     def wait_hours(hours):
         pass_hours(cluster, hours)
@@ -351,15 +361,15 @@ def test_abandoned_timeline_and_its_chunks_expire_when_the_warning_says(start):
     wait_hours(70)
     assert earlier <= pieces(cluster, "node1").keys()
     assert chunk_id in cluster.chunk_files("node1")
-    assert ABANDONED in warning_codes(cluster)
+    assert ABANDONED_WARNING in warning_codes(cluster)
     wait_hours(3)
     assert not abandoned_points(cluster)
     assert chunk_id not in cluster.chunk_files("node1")
-    assert ABANDONED not in warning_codes(cluster)
-    assert recovered_names(cluster) == ["old"]
+    assert ABANDONED_WARNING not in warning_codes(cluster)
+    assert recover_and_list(cluster) == ["old"]
 
 
-def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(make_cluster, tmp_path):
+def test_log_stays_usable_after_upgrade_from_0_6_0_downgrade_and_second_upgrade(make_cluster, tmp_path):
     released = check_out(RELEASE_0_6_0, tmp_path / "released")
     cluster = make_cluster(nodes=0, start=False, **ROUNDS_BY_THEMSELVES)
 
@@ -376,9 +386,9 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     (code,) = add_vouchers(cluster, 1)
     alice.upload("under 0.6.0", b"old")
     # `upgrade` leaves this file in the gateway's working directory.
-    way_back = cluster.logs / "before-upgrade" / "0021_lasting.backup"
-    way_back.parent.mkdir()
-    admin(cluster, "backup", way_back)
+    rollback_backup = cluster.logs / "before-upgrade" / "0021_lasting.backup"
+    rollback_backup.parent.mkdir()
+    admin(cluster, "backup", rollback_backup)
     cluster.stop_gateway()
 
     start_release(ROOT)
@@ -387,12 +397,12 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     redeem(alice, code)
     alice.end_link(link.link_id)
     paid_quota = alice.quota()
-    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
+    assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
     cluster.stop_gateway()
 
     cluster.checkout = released
     lose_database(cluster)
-    admin(cluster, "restore", way_back, "--yes")
+    admin(cluster, "restore", rollback_backup, "--yes")
     reopen(cluster)
     alice = cluster.login(alice.email)
     assert alice.quota() == paid_quota
@@ -405,30 +415,30 @@ def test_upgrade_from_0_6_0_going_back_and_upgrading_again_keep_the_log_usable(m
     export(cluster, tmp_path / "export", "--from", cluster.node_folder("node1"))
     assert sorted(tree(tmp_path / "export" / alice.email)) == ["after going back", "under 0.6.0"]
     with closing(DatabaseSnapshot(cluster)) as before_second_upgrade:
-        assert recovered_names(cluster) == ["after going back", "under 0.6.0"]
+        assert recover_and_list(cluster) == ["after going back", "under 0.6.0"]
         boot_from(cluster, before_second_upgrade)
     alice.mkdir("after the second upgrade")
     admin(cluster, "backups", "--now")
-    assert not warning_codes(cluster) & {BEHIND, ABANDONED}
+    assert not warning_codes(cluster) & {BEHIND_WARNING, ABANDONED_WARNING}
 
 
-def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_it(start):
-    cluster, alice, _ = start(nodes=2)
+def test_late_node_that_fills_gap_restores_its_payment_and_later_files(launch_cluster):
+    cluster, alice, _ = launch_cluster(nodes=2)
     (code,) = add_vouchers(cluster, 1)
     cluster.run_round("change log")
-    earlier = stored(cluster, SEGMENTS)
+    earlier = stored_pieces(cluster, SEGMENT_PREFIX)
     redeem(alice, code)
     cluster.run_round("change log")
-    missed = [path for name, path in stored(cluster, SEGMENTS).items() if name not in earlier]
+    missed = [path for name, path in stored_pieces(cluster, SEGMENT_PREFIX).items() if name not in earlier]
     paid_quota = alice.quota()
-    save(alice, "after the gap")
+    upload_and_log(alice, "after the gap")
     cluster.kill("node2")
     for path in missed:
         path.unlink()
 
     lose_database(cluster)
     admin(cluster, "backups", "--restore", admin_json(cluster, "backups")["backups"][0]["name"], "--yes")
-    assert not offered_state(cluster)
+    assert not wait_for_offered_state(cluster)
     alice = cluster.login(alice.email)
     assert alice.quota() < paid_quota
 
@@ -439,8 +449,8 @@ def test_late_node_that_fills_a_gap_brings_back_its_payment_and_the_files_after_
     assert sorted(cluster.login(alice.email).names()) == ["after the gap", "old"]
 
 
-def test_restore_applies_later_revocations_and_payments_although_newest_backup_is_damaged(start):
-    cluster, alice, _ = start()
+def test_restore_applies_later_revocations_and_payments_if_newest_backup_is_damaged(launch_cluster):
+    cluster, alice, _ = launch_cluster()
     link = alice.link(alice.mkdir("public"))
     (code,) = add_vouchers(cluster, 1)
     earlier = back_up(cluster)
@@ -449,7 +459,7 @@ def test_restore_applies_later_revocations_and_payments_although_newest_backup_i
     redeem(alice, code)
     cluster.run_round("change log")
     paid_quota = alice.quota()
-    flip_last_bit(max(stored(cluster, BACKUPS).values()))
+    flip_last_bit(max(stored_pieces(cluster, BACKUP_PREFIX).values()))
 
     recover(cluster, earlier)
     # Public downloads already work, so the link must be disabled without waiting for the nodes to reconnect.

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from bench.main import arguments, main
-from support.installed import installed, search_path
+from bench.main import main, parse_options
+from support.installed_programs import installed, search_path
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -17,15 +17,13 @@ pytestmark = pytest.mark.quick
 
 
 @pytest.mark.parametrize("option", ["--gateways 2", "--accounts 600", "--baseline HEAD", "--no-baseline"])
-def test_an_option_of_the_crowd_is_refused_for_another_benchmark(
-    option: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_crowd_options_are_rejected_for_other_benchmarks(option: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
-        arguments(["--only", "scale", *option.split()])
+        parse_options(["--only", "scale", *option.split()])
     assert "need --only crowd" in capsys.readouterr().err
 
 
-def test_a_missing_folder_of_peers_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_missing_peers_folder_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     missing = tmp_path / "bin"
     assert main(["--tiny", "--parts", "peers", "--peers", str(missing)]) == 1
     assert capsys.readouterr().err == f"error: {missing}: no such folder\n"
@@ -39,7 +37,7 @@ def test_a_missing_folder_of_peers_is_refused(tmp_path: Path, capsys: pytest.Cap
         ("--baseline 67a93f1 --gateways 2", "67a93f1 cannot run several gateways on one server; add --no-baseline"),
     ],
 )
-def test_an_unusable_baseline_is_refused_before_accounts_are_created(
+def test_unusable_baseline_is_rejected_before_accounts_are_created(
     options: str, error: str, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if os.geteuid():

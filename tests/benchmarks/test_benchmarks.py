@@ -9,14 +9,14 @@ from pathlib import Path
 import pytest
 
 from bench.main import BENCHMARKS
-from bench.sizes import MAIN_TABLE, SIZES, sizes_of
+from bench.sizes import MAIN_TABLE, SIZES, get_sizes
 from support.benchmarks import run_tiny
-from support.installed import NEWER_RCLONE, installed
+from support.installed_programs import NEWER_RCLONE, installed
 
 pytestmark = pytest.mark.slow
 
 # These benchmarks have their own tests. The test for "start" is in tests/executable because it needs the executable.
-TESTED_APART = {MAIN_TABLE, "crowd", "dav", "start"}
+TESTED_SEPARATELY = {MAIN_TABLE, "crowd", "dav", "start"}
 WITH_BROWSER = {"web", "photos"}
 WITHOUT_ROOT = {"idle", "web", "export", "photos", "scale", "calls", "large", "statements", "month", "restore"}
 FIGURE = r"\d[\d,.]*"
@@ -31,11 +31,11 @@ def require_root() -> None:
 def test_every_benchmark_has_a_tiny_size() -> None:
     assert set(SIZES) == set(BENCHMARKS)
     for name in BENCHMARKS:
-        assert sizes_of(name, is_tiny=True) != sizes_of(name, is_tiny=False), name
+        assert get_sizes(name, is_tiny=True) != get_sizes(name, is_tiny=False), name
 
 
-@pytest.mark.parametrize("name", sorted(set(BENCHMARKS) - TESTED_APART))
-def test_a_benchmark_prints_its_figures(name: str) -> None:
+@pytest.mark.parametrize("name", sorted(set(BENCHMARKS) - TESTED_SEPARATELY))
+def test_benchmark_prints_figures(name: str) -> None:
     if name in WITH_BROWSER:
         installed("chromium")
     if name not in WITHOUT_ROOT:
@@ -43,7 +43,7 @@ def test_a_benchmark_prints_its_figures(name: str) -> None:
     assert re.search(r"\d\.\d", run_tiny("--only", name))
 
 
-def test_the_crowd_is_compared_with_the_older_release() -> None:
+def test_crowd_benchmark_compares_with_previous_release() -> None:
     require_root()
     installed("caddy")
     installed("ffmpeg")
@@ -54,7 +54,7 @@ def test_the_crowd_is_compared_with_the_older_release() -> None:
     assert "| customers | cores | memory |" in table
 
 
-def test_the_crowd_meets_two_gateways_on_postgresql() -> None:
+def test_crowd_benchmark_runs_two_gateways_on_postgresql() -> None:
     require_root()
     installed("caddy")
     installed("ffmpeg")
@@ -65,7 +65,7 @@ def test_the_crowd_meets_two_gateways_on_postgresql() -> None:
     assert "| customers | cores | memory | of these, PostgreSQL |" in table
 
 
-def test_the_main_table_has_our_figure_in_every_row() -> None:
+def test_main_table_has_our_figure_in_every_row() -> None:
     require_root()
     for program in ("chromium", "nginx", "curl"):
         installed(program)
@@ -74,7 +74,7 @@ def test_the_main_table_has_our_figure_in_every_row() -> None:
     assert [row for row in rows if not re.match(rf"\|[^|]+\| {FIGURE} \|", row)] == []
 
 
-def test_webdav_is_compared_with_rclones_server() -> None:
+def test_webdav_benchmark_compares_with_rclone_server() -> None:
     rclone = Path(installed(NEWER_RCLONE))
     installed("nextcloudcmd")
     figures = run_tiny("--only", "dav", "--no-baseline", "--peers", str(rclone.parent))
@@ -82,7 +82,7 @@ def test_webdav_is_compared_with_rclones_server() -> None:
     assert "PostgreSQL, nextcloudcmd up" in figures
 
 
-def test_the_main_table_has_the_figures_of_the_peers() -> None:
+def test_main_table_includes_peer_figures() -> None:
     require_root()
     peers = os.environ.get("TEST_PEERS")
     if not peers:

@@ -18,7 +18,7 @@ from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.config import Config, Data, Store
 from cloudgrpc.servers.node.storage import open_store
 from support.program import HOST, free_port
-from support.servers.chunk_stores import GIB, Driven, chunk_of, random_chunk
+from support.servers.chunk_stores import GIB, BlockingWrapper, make_chunk, random_chunk
 from support.servers.s3 import HANG_UP, LISTS, SECRET, S3Server
 
 if TYPE_CHECKING:
@@ -45,19 +45,19 @@ def start(s3: S3Server, url: str, tmp_path: Path) -> Iterator[Any]:
 
         def start(
             node_id: str = "node1", url: str | None = url, machine: str = "a", capacity: int = GIB, **settings: Any
-        ) -> Driven:
+        ) -> BlockingWrapper:
             store = Store(**s3.settings(**{"retry_s": NO_RETRY, **settings}))
             config = Config(data=Data(folder=str(tmp_path / machine)), store=store)
-            return Driven(runner, runner.run(open_store(config, node_id, url, capacity, asyncio.Event())))
+            return BlockingWrapper(runner, runner.run(open_store(config, node_id, url, capacity, asyncio.Event())))
 
         yield start
 
 
-def counts(store: Any) -> tuple[int, int]:
+def usage_counts(store: Any) -> tuple[int, int]:
     return store.usage().chunk_count, store.usage().used_bytes
 
 
-def test_throttling_and_lost_answers_are_retried(s3: S3Server, start: Any) -> None:
+def test_throttled_requests_and_lost_responses_are_retried(s3: S3Server, start: Any) -> None:
     store = start(retry_s=30)
     for status in (429, 500, 503, HANG_UP):
         chunk = random_chunk()
@@ -65,13 +65,13 @@ def test_throttling_and_lost_answers_are_retried(s3: S3Server, start: Any) -> No
             store.put(chunk)
         with s3.failing("GET", status, times=2):
             assert store.get(chunk.chunk_id) == chunk
-    assert counts(store) == (4, 4000)
+    assert usage_counts(store) == (4, 4000)
 
 
-def test_an_outage_is_never_reported_as_loss_or_success(s3: S3Server, start: Any) -> None:
+def test_outage_is_never_reported_as_data_loss_or_success(s3: S3Server, start: Any) -> None:
     store, chunk = start(), random_chunk(chunk_id=ID)
     store.put(chunk)
-    node = Driven(store._runner, NodeDisk(store.inner, lambda *_: store.inner))
+    node = BlockingWrapper(store._runner, NodeDisk(store.inner, lambda *_: store.inner))
     calls = [(store.get, ID), (store.put, random_chunk()), (store.delete, [ID]), (store.page, "", 9)]
     for status in (403, 404, 500, 503, HANG_UP):
         with s3.failing("", status):
@@ -80,10 +80,10 @@ def test_an_outage_is_never_reported_as_loss_or_success(s3: S3Server, start: Any
                 with pytest.raises(errors.NodeUnavailable, match=r"its object store failed: .{5,99}\Z"):
                     call(*arguments)
         store.check()
-        assert (store.get(ID), counts(store), store.usage().read_only) == (chunk, (1, 1000), False)
+        assert (store.get(ID), usage_counts(store), store.usage().read_only) == (chunk, (1, 1000), False)
 
 
-def test_a_node_is_read_only_while_writes_are_refused(s3: S3Server, start: Any) -> None:
+def test_node_is_read_only_while_writes_are_rejected(s3: S3Server, start: Any) -> None:
     store = start()
     with s3.failing("PUT", 403):
         assert store.put_each([random_chunk()]) != [None]
@@ -94,18 +94,18 @@ def test_a_node_is_read_only_while_writes_are_refused(s3: S3Server, start: Any) 
 
 
 @pytest.mark.parametrize("is_applied", [False, True])
-def test_changes_without_an_answer_are_counted_as_they_happened(s3: S3Server, start: Any, is_applied: bool) -> None:
+def test_usage_counts_are_correct_after_lost_responses(s3: S3Server, start: Any, is_applied: bool) -> None:
     store = start()
     store.put(random_chunk(7, ID))
     with s3.failing("PUT|POST|DELETE", HANG_UP, is_applied=is_applied):
         assert store.put_each([random_chunk(100)]) != [None]
         assert store.delete([ID]) == [ID]
     store.check()
-    assert counts(store) == (1, 100 if is_applied else 7)
+    assert usage_counts(store) == (1, 100 if is_applied else 7)
 
 
 @pytest.mark.parametrize("status", [400, 404, 501])
-def test_a_store_without_bulk_delete_frees_space(s3: S3Server, url: str, start: Any, status: int) -> None:
+def test_delete_works_without_bulk_delete_support(s3: S3Server, url: str, start: Any, status: int) -> None:
     store = start()
     store.put(random_chunk(chunk_id=ID))
     with s3.failing(r"POST .*\?delete", status):
@@ -113,39 +113,41 @@ def test_a_store_without_bulk_delete_frees_space(s3: S3Server, url: str, start: 
     assert KEY not in s3.objects(url)
 
 
-def test_concurrent_writers_cannot_overfill_a_node(start: Any) -> None:
+def test_concurrent_writes_cannot_exceed_capacity(start: Any) -> None:
     store = start(capacity=2000)
-    assert sum(isinstance(one, errors.DiskFull) for one in store.put_each([random_chunk() for _ in range(5)])) == 3
+    assert (
+        sum(isinstance(result, errors.DiskFull) for result in store.put_each([random_chunk() for _ in range(5)])) == 3
+    )
     assert store.usage().read_only
     store.delete(store.page("", 1))
-    assert (counts(store), store.usage().read_only) == ((1, 1000), False)
+    assert (usage_counts(store), store.usage().read_only) == ((1, 1000), False)
 
 
-def test_a_slow_or_broken_list_is_whole_or_an_error(s3: S3Server, start: Any) -> None:
+def test_slow_or_failing_listing_is_never_truncated(s3: S3Server, start: Any) -> None:
     store, ids = start(), [f"{number:032x}" for number in range(22)]
-    store.put_each([chunk_of(b"x", chunk_id) for chunk_id in ids])
+    store.put_each([make_chunk(b"x", chunk_id) for chunk_id in ids])
     with s3.failing(LISTS, delay_s=0.2):
         assert store.page("", 100) == ids
     with s3.failing("continuation-token", 503), pytest.raises(errors.NodeUnavailable, match="SlowDown"):
         store.page("", 100)
     with s3.failing("continuation-token", 503, times=1):
-        assert counts(start()) == (22, 22)
+        assert usage_counts(start()) == (22, 22)
 
 
-def test_pages_are_right_if_the_server_ignores_their_start(s3: S3Server, start: Any) -> None:
+def test_paging_works_if_server_ignores_start_after(s3: S3Server, start: Any) -> None:
     store = start()
-    store.put_each([chunk_of(b"x", digit * 32) for digit in "0af"])
+    store.put_each([make_chunk(b"x", digit * 32) for digit in "0af"])
     with s3.failing(LISTS, without="&start-after=[^&]*"):
         assert store.page(ID, 9) == ["f" * 32]
 
 
-def test_a_server_that_hangs_times_out(s3: S3Server, url: str) -> None:
+def test_request_to_hung_server_times_out(s3: S3Server, url: str) -> None:
     with s3.failing("", HANG_UP, delay_s=5), pytest.raises(BucketError, match="the request timed out"):
         asyncio.run(s3.bucket(url, timeout_s=0.2, retry_s=NO_RETRY).read(KEY))
 
 
-def test_a_damaged_object_is_quarantined_and_replaced(s3: S3Server, url: str, start: Any) -> None:
-    store, chunk = start(), chunk_of(b"right", ID)
+def test_damaged_object_is_quarantined_and_replaced(s3: S3Server, url: str, start: Any) -> None:
+    store, chunk = start(), make_chunk(b"right", ID)
     store.put(chunk)
     damaged = s3.objects(url)[KEY].replace(b"right", b"wrong")
     s3.write(url, KEY, damaged)
@@ -155,30 +157,30 @@ def test_a_damaged_object_is_quarantined_and_replaced(s3: S3Server, url: str, st
     store.put(chunk)
     s3.write(url, KEY, damaged)
     store.put(chunk)
-    assert (store.get(ID), counts(store), store.free_space().quarantined) == (chunk, (1, 5), 2)
+    assert (store.get(ID), usage_counts(store), store.free_space().quarantined) == (chunk, (1, 5), 2)
     assert list(s3.objects(url).values()).count(damaged) == 2
 
 
-def test_one_unreadable_object_is_a_bad_copy_that_can_be_replaced(s3: S3Server, start: Any) -> None:
+def test_unreadable_object_counts_as_bad_copy_and_can_be_replaced(s3: S3Server, start: Any) -> None:
     store, chunk = start(), random_chunk(chunk_id=ID)
     store.put(chunk)
     with s3.failing(f"GET .*{ID}", 500), s3.failing("PUT") as writes:
         with pytest.raises(errors.DiskFailed):
             store.get(ID)
         store.put(chunk)
-    assert (writes.seen, counts(store)) == (1, (1, 1000))
+    assert (writes.seen, usage_counts(store)) == (1, (1, 1000))
 
 
-def test_a_batch_of_reads_has_an_outcome_for_each_and_a_limit(start: Any) -> None:
+def test_batch_read_returns_result_per_chunk_and_enforces_size_limit(start: Any) -> None:
     store, chunk = start(), random_chunk(chunk_id=ID)
     store.put(chunk)
-    missing, found = store.get_each(["0" * 32, ID], 1000)
-    assert (type(missing), found) == (errors.ChunkMissing, chunk)
+    missing, fetched = store.get_each(["0" * 32, ID], 1000)
+    assert (type(missing), fetched) == (errors.ChunkMissing, chunk)
     with pytest.raises(errors.InvalidField):
         store.get_each([ID], 999)
 
 
-def test_a_prefix_of_another_node_cluster_or_program_is_refused(s3: S3Server, url: str, start: Any) -> None:
+def test_prefix_owned_by_other_node_cluster_or_program_is_rejected(s3: S3Server, url: str, start: Any) -> None:
     start().adopt("ours")
     s3.write(url, "photos/cat.jpg", b"cat")
     before = s3.objects(url)
@@ -191,16 +193,16 @@ def test_a_prefix_of_another_node_cluster_or_program_is_refused(s3: S3Server, ur
     assert s3.objects(url) == before
 
 
-def test_of_two_nodes_that_claim_a_prefix_at_once_one_gets_it(s3: S3Server, url: str) -> None:
+def test_concurrent_claims_of_prefix_have_one_winner(s3: S3Server, url: str) -> None:
     async def race() -> list[Any]:
         starts = [BucketStore.open(s3.bucket(url), name, capacity_bytes=GIB) for name in ("node1", "node2")]
         return await asyncio.gather(*starts, return_exceptions=True)
 
     with s3.failing("PUT", delay_s=0.5, times=1):
-        assert {type(one) for one in asyncio.run(race())} == {BucketStore, errors.StoreForeign}
+        assert {type(result) for result in asyncio.run(race())} == {BucketStore, errors.StoreForeign}
 
 
-def test_a_node_whose_claim_was_overwritten_deletes_nothing(s3: S3Server, url: str, start: Any) -> None:
+def test_node_with_overwritten_claim_deletes_nothing(s3: S3Server, url: str, start: Any) -> None:
     with s3.failing("PUT", 501, times=1):  # a server without conditional writes
         store = start()
     store.put(random_chunk(chunk_id=ID))
@@ -212,7 +214,7 @@ def test_a_node_whose_claim_was_overwritten_deletes_nothing(s3: S3Server, url: s
     assert KEY in s3.objects(url)
 
 
-def test_a_forgotten_mistyped_or_added_store_is_refused(s3: S3Server, url: str, start: Any) -> None:
+def test_removed_mistyped_or_added_store_url_is_rejected(s3: S3Server, url: str, start: Any) -> None:
     start()
     start("disk1", None).close()
     for node_id, wrong in [("node1", None), ("node1", f"{url}x"), ("disk1", f"{url}x")]:
@@ -221,12 +223,14 @@ def test_a_forgotten_mistyped_or_added_store_is_refused(s3: S3Server, url: str, 
     assert s3.objects(f"{url}x") == {}
 
 
-def test_bad_settings_are_refused_without_a_request(s3: S3Server, start: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_invalid_settings_are_rejected_without_sending_requests(
+    s3: S3Server, start: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with s3.failing() as requests:
         for url in ("", "drive/a", "file:///a", "s3://", "s3://drive/../a", "s3://drive//a", f"s3://a:{SECRET}@drive"):
-            with pytest.raises(errors.UsageWrong) as refused:
+            with pytest.raises(errors.UsageWrong) as raised:
                 start(url=url)
-            assert SECRET not in str(refused.value)
+            assert SECRET not in str(raised.value)
         for scheme in ("gs", "az"):
             with pytest.raises(errors.StoreUnusable, match="malformed"):
                 start(url=f"{scheme}://drive/a")
@@ -237,20 +241,22 @@ def test_bad_settings_are_refused_without_a_request(s3: S3Server, start: Any, mo
     assert requests.seen == 0
 
 
-def test_a_missing_bucket_or_refused_key_ends_the_start(s3: S3Server, start: Any) -> None:
+def test_startup_fails_on_missing_bucket_or_rejected_key(s3: S3Server, start: Any) -> None:
     with pytest.raises(errors.StoreUnusable, match="NoSuchBucket"):
         start(url="s3://missing/a")
     with s3.failing("", 403), pytest.raises(errors.StoreUnusable, match="AccessDenied"):
         start()
 
 
-def test_a_providers_variable_does_not_redirect_chunks(s3: S3Server, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_aws_endpoint_variable_does_not_redirect_chunks(
+    s3: S3Server, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setenv("AWS_ENDPOINT_URL_S3", f"http://{HOST}:{free_port()}")
     asyncio.run(s3.bucket(url, retry_s=NO_RETRY).write("a", b"a"))
     assert s3.objects(url) == {"a": b"a"}
 
 
-def test_google_is_reached_by_its_xml_interface_which_resembles_s3(url: str, start: Any) -> None:
+def test_google_cloud_storage_uses_s3_like_xml_api(url: str, start: Any) -> None:
     key = rsa.generate_private_key(65537, 2048).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
     account = {"private_key": key.decode(), "private_key_id": "1", "client_email": "node@example.org"}
     store, chunk = start(url=url.replace("s3:", "gs:"), secret=json.dumps(account)), random_chunk(chunk_id=ID)

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import Chunk, ChunkStore, checksum_of
+from cloudgrpc.chunks.base import ChunkData, ChunkStore, compute_checksum
 from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.errors import ChunkMissing, ChunkRefused, InvalidField
 from support.servers.chunk_stores import (
+    CLUSTER_SECRET,
     GIB,
-    KNOWN,
-    Driven,
-    chunk_of,
+    BlockingWrapper,
     driving,
+    make_chunk,
     open_disk,
     random_chunk,
     serving,
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-NOT_IDS = [
+INVALID_IDS = [
     "",
     "../../x",
     "../" * 10 + "etc/passwd",
@@ -49,7 +49,7 @@ NOT_IDS = [
 ]
 
 
-def no_trouble(store: str, chunk_id: str, error: object) -> None:
+def ignore_error(store: str, chunk_id: str, error: object) -> None:
     """Ignore errors from individual stores; these tests don't check them."""
 
 
@@ -68,11 +68,11 @@ async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contex
     if kind == "disk":
         return disks[0]
     if kind == "replicated":
-        return ReplicatedStore(disks, 2, 2, no_trouble)
+        return ReplicatedStore(disks, 2, 2, ignore_error)
     port = await stack.enter_async_context(serving(disks[0]))
     if kind == "tunnel":
         port = await stack.enter_async_context(tunnel_to(port))
-    remote = RemoteStore("node1", "127.0.0.1", port, KNOWN, 10)
+    remote = RemoteStore("node1", "127.0.0.1", port, CLUSTER_SECRET, 10)
     stack.push_async_callback(remote.close)
     return remote
 
@@ -84,31 +84,31 @@ BUCKET = pytest.param("bucket", marks=pytest.mark.lengthy)
 @pytest.fixture(params=["memory", "disk", BUCKET, "remote", "tunnel", "replicated"])
 def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Any]:
     with driving() as (runner, stack):
-        yield Driven(runner, runner.run(open_store(request, tmp_path, stack)))
+        yield BlockingWrapper(runner, runner.run(open_store(request, tmp_path, stack)))
 
 
 @pytest.mark.parametrize("size", [0, 1, 127, 128, 70_000, 4 << 20])
-def test_what_is_put_can_be_got(store: Any, size: int) -> None:
+def test_get_returns_stored_chunk(store: Any, size: int) -> None:
     chunk = random_chunk(size)
     assert store.put(chunk)
     assert store.get(chunk.chunk_id) == chunk
 
 
-def test_receipts_name_every_holder_once(store: Any) -> None:
+def test_put_acknowledges_each_node_once(store: Any) -> None:
     receipts = store.put(random_chunk())
     assert len(set(receipts)) == len(receipts)
     assert set(receipts) <= set(store.name.split("+"))
 
 
-def test_putting_a_chunk_again_is_no_error_and_changes_nothing(store: Any) -> None:
+def test_put_is_idempotent(store: Any) -> None:
     chunk = random_chunk()
     first = store.put(chunk)
-    assert store.put(Chunk(chunk.chunk_id, chunk.data, chunk.checksum)) == first
+    assert store.put(ChunkData(chunk.chunk_id, chunk.data, chunk.checksum)) == first
     assert store.get(chunk.chunk_id) == chunk
     assert store.page("", 10) == [chunk.chunk_id]
 
 
-def test_many_puts_of_one_chunk_at_once_keep_it_whole(store: Any) -> None:
+def test_concurrent_puts_of_same_chunk_keep_it_intact(store: Any) -> None:
     chunk = random_chunk(100_000)
 
     async def put_all() -> None:
@@ -119,9 +119,9 @@ def test_many_puts_of_one_chunk_at_once_keep_it_whole(store: Any) -> None:
     assert store.page("", 10) == [chunk.chunk_id]
 
 
-def test_of_many_small_puts_at_once_each_has_its_own_outcome(store: Any) -> None:
+def test_concurrent_small_puts_each_get_their_own_result(store: Any) -> None:
     good, wrong = [random_chunk(4096) for _ in range(40)], random_chunk(4096)
-    wrong = Chunk(wrong.chunk_id, b"other bytes", wrong.checksum)
+    wrong = ChunkData(wrong.chunk_id, b"other bytes", wrong.checksum)
 
     async def put_all() -> list[Any]:
         puts = [store.inner.put(chunk) for chunk in [*good[:20], wrong, *good[20:]]]
@@ -134,53 +134,53 @@ def test_of_many_small_puts_at_once_each_has_its_own_outcome(store: Any) -> None
     assert [store.get(chunk.chunk_id) for chunk in good] == good
 
 
-def test_bytes_that_do_not_match_their_checksum_are_refused(store: Any) -> None:
+def test_put_rejects_checksum_mismatch(store: Any) -> None:
     chunk = random_chunk()
     with pytest.raises(ChunkRefused):
-        store.put(Chunk(chunk.chunk_id, chunk.data + b"!", chunk.checksum))
+        store.put(ChunkData(chunk.chunk_id, chunk.data + b"!", chunk.checksum))
     with pytest.raises(ChunkMissing):
         store.get(chunk.chunk_id)
 
 
-def test_a_refused_put_leaves_the_chunk_of_that_id_alone(store: Any) -> None:
+def test_rejected_put_keeps_existing_chunk(store: Any) -> None:
     chunk = random_chunk()
     store.put(chunk)
     with pytest.raises(ChunkRefused):
-        store.put(Chunk(chunk.chunk_id, b"other", chunk.checksum))
+        store.put(ChunkData(chunk.chunk_id, b"other", chunk.checksum))
     assert store.get(chunk.chunk_id) == chunk
 
 
-def test_a_checksum_that_is_none_is_refused(store: Any) -> None:
+def test_put_rejects_malformed_checksum(store: Any) -> None:
     for checksum in ("", "0" * 31, "0" * 33, "G" * 32, "../" * 11):
         with pytest.raises(InvalidField, match="checksum"):
-            store.put(Chunk("a" * 32, b"x", checksum))
+            store.put(ChunkData("a" * 32, b"x", checksum))
 
 
-def test_what_is_not_an_id_is_refused_and_touches_nothing(store: Any, tmp_path: Path) -> None:
+def test_invalid_chunk_id_is_rejected_without_side_effects(store: Any, tmp_path: Path) -> None:
     kept = random_chunk()
     store.put(kept)
     (tmp_path / "x").write_bytes(b"a file that ../../x would name")
     before = tree(tmp_path)
-    for chunk_id in NOT_IDS:
+    for chunk_id in INVALID_IDS:
         with pytest.raises(InvalidField, match="chunk_id"):
-            store.put(Chunk(chunk_id, b"x", checksum_of(b"x")))
+            store.put(ChunkData(chunk_id, b"x", compute_checksum(b"x")))
         with pytest.raises(InvalidField, match="chunk_id"):
             store.get(chunk_id)
         with pytest.raises(InvalidField, match="chunk_id"):
             store.delete([kept.chunk_id, chunk_id])
-    for token in filter(None, NOT_IDS):
+    for token in filter(None, INVALID_IDS):
         with pytest.raises(InvalidField, match="page_token"):
             store.page(token, 10)
     assert tree(tmp_path) == before
     assert store.get(kept.chunk_id) == kept
 
 
-def test_a_chunk_that_was_never_put_is_missing(store: Any) -> None:
+def test_get_of_unknown_chunk_raises_chunk_missing(store: Any) -> None:
     with pytest.raises(ChunkMissing):
         store.get("0" * 32)
 
 
-def test_deleting_twice_is_no_error(store: Any) -> None:
+def test_delete_is_idempotent(store: Any) -> None:
     gone, kept = random_chunk(), random_chunk()
     store.put(gone)
     store.put(kept)
@@ -195,7 +195,7 @@ def test_deleting_an_empty_list_succeeds(store: Any) -> None:
     assert store.delete([]) == []
 
 
-def test_a_deleted_chunk_can_be_put_again(store: Any) -> None:
+def test_deleted_chunk_can_be_stored_again(store: Any) -> None:
     chunk = random_chunk()
     store.put(chunk)
     store.delete([chunk.chunk_id])
@@ -205,11 +205,11 @@ def test_a_deleted_chunk_can_be_put_again(store: Any) -> None:
 
 @pytest.mark.parametrize("limit", [1, 2, 7, 25, 100])
 @pytest.mark.lengthy
-def test_pages_hold_every_id_once_and_in_order(store: Any, limit: int) -> None:
+def test_paging_lists_every_id_once_in_order(store: Any, limit: int) -> None:
     ids = {chunk.chunk_id for chunk in [random_chunk(10) for _ in range(20)]}
     ids |= {f"ab{number:030x}" for number in range(5)}  # same prefix, so these share a folder on disk
     for chunk_id in ids:
-        store.put(chunk_of(b"x", chunk_id))
+        store.put(make_chunk(b"x", chunk_id))
     seen: list[str] = []
     while page := store.page(seen[-1] if seen else "", limit):
         assert len(page) <= limit
@@ -217,9 +217,9 @@ def test_pages_hold_every_id_once_and_in_order(store: Any, limit: int) -> None:
     assert seen == sorted(ids)
 
 
-def test_a_page_may_begin_after_an_id_that_is_not_here(store: Any) -> None:
+def test_page_can_start_after_unknown_id(store: Any) -> None:
     for prefix in ("00", "7f", "ff"):
-        store.put(chunk_of(b"x", prefix + "5" * 30))
+        store.put(make_chunk(b"x", prefix + "5" * 30))
     assert store.page("7f" + "4" * 30, 10) == ["7f" + "5" * 30, "ff" + "5" * 30]
     assert store.page("7f" + "6" * 30, 10) == ["ff" + "5" * 30]
     assert store.page("f" * 32, 10) == []

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.durable import BLOCK, DIRECT_FROM, FileImage, NewFile, Os, write_durably
+from cloudgrpc.chunks.durable_io import BLOCK_BYTES, MIN_DIRECT_BYTES, DiskOperations, FileImage, NewFile, write_durably
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -20,10 +20,10 @@ pytestmark = [
     pytest.mark.quick,
     pytest.mark.skipif(not hasattr(os, "O_DIRECT"), reason="this system has no direct I/O"),
 ]
-DATA = os.urandom(DIRECT_FROM + 5)
+DATA = os.urandom(MIN_DIRECT_BYTES + 5)
 
 
-def refuse_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
+def reject_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
     """Make direct I/O fail with errno `code`, and return a list that collects the size of each flushed file."""
     flags: dict[int, int] = {}
     flushed: list[int] = []
@@ -31,7 +31,7 @@ def refuse_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
 
     def writev(descriptor: int, pieces: Any) -> int:
         if flags.get(descriptor):
-            os.write(descriptor, bytes(len(DATA) + BLOCK))  # a failed write can leave anything behind
+            os.write(descriptor, bytes(len(DATA) + BLOCK_BYTES))  # a failed write can leave anything behind
             raise OSError(code, os.strerror(code))
         return real_writev(descriptor, pieces)
 
@@ -45,25 +45,25 @@ def refuse_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
     return flushed
 
 
-def test_a_chunk_is_written_flushed_and_read_through_the_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    flushed = refuse_direct_io(monkeypatch, errno.EINVAL)
-    write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [b"head", DATA]))
+def test_rejected_direct_io_falls_back_to_page_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    flushed = reject_direct_io(monkeypatch, errno.EINVAL)
+    write_durably(DiskOperations(), NewFile(tmp_path / "aside", tmp_path / "chunk", [b"head", DATA]))
     assert flushed == [4 + len(DATA)]
-    assert Os().read(tmp_path / "chunk", 4) == (b"head", DATA)
+    assert DiskOperations().read(tmp_path / "chunk", 4) == (b"head", DATA)
 
 
-def test_a_failing_disk_is_not_hidden_by_the_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuse_direct_io(monkeypatch, errno.EIO)
+def test_disk_error_is_not_hidden_by_page_cache_fallback(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    reject_direct_io(monkeypatch, errno.EIO)
     with pytest.raises(OSError, match="Input/output"):
-        write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [DATA]))
+        write_durably(DiskOperations(), NewFile(tmp_path / "aside", tmp_path / "chunk", [DATA]))
     assert not list(tmp_path.iterdir())
 
 
 @pytest.mark.on_disk
-def test_a_buffer_that_is_written_without_a_copy_leaves_nothing_of_its_last_use(tmp_path: Path) -> None:
+def test_reused_zero_copy_buffer_writes_no_stale_data(tmp_path: Path) -> None:
     image = FileImage(2 * len(DATA))
     for head, data in ((b"long", DATA * 2), (b"head", DATA[1:]), (b"larger head", DATA)):
         content = image.content(4, len(data))
         content[:] = data
-        write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [head, content]))
+        write_durably(DiskOperations(), NewFile(tmp_path / "aside", tmp_path / "chunk", [head, content]))
         assert (tmp_path / "chunk").read_bytes() == head + data

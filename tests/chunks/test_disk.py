@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.durable import Os
+from cloudgrpc.chunks.durable_io import DiskOperations
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -24,19 +24,19 @@ from cloudgrpc.errors import (
     LocalFile,
     NodeForeign,
 )
-from cloudgrpc.trust import private_files, sealed_kit
-from support.servers.chunk_stores import Driven, driving, open_disk, random_chunk, tree
+from cloudgrpc.trust import private_files, sealed_recovery_kit
+from support.servers.chunk_stores import BlockingWrapper, driving, open_disk, random_chunk, tree
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.chunks.base import ChunkData
 
 pytestmark = [pytest.mark.quick, pytest.mark.on_disk]
 
 
-class MoodyDisk(Os):
+class FaultyDisk(DiskOperations):
     """A disk with configurable free space, whose operations can be made to fail with a given errno."""
 
     def __init__(self) -> None:
@@ -45,15 +45,15 @@ class MoodyDisk(Os):
         self.mounted_read_only = False
 
     def create(self, path: Path) -> int:
-        self._mood("create")
+        self._maybe_fail("create")
         return super().create(path)
 
     def open_lock(self, path: Path) -> int:
-        self._mood("open_lock")
+        self._maybe_fail("open_lock")
         return super().open_lock(path)
 
     def make_folder(self, folder: Path) -> None:
-        self._mood("make_folder")
+        self._maybe_fail("make_folder")
         super().make_folder(folder)
 
     def is_read_only(self, folder: Path) -> bool:
@@ -61,40 +61,40 @@ class MoodyDisk(Os):
 
     def write(self, descriptor: int, pieces: Sequence[bytes | memoryview]) -> None:
         super().write(descriptor, [pieces[0]])  # only the first part is written, as on a full disk
-        self._mood("write")
+        self._maybe_fail("write")
         super().write(descriptor, pieces[1:])
 
     def fdatasync(self, descriptor: int) -> None:
-        self._mood("fdatasync")
+        self._maybe_fail("fdatasync")
 
     def flush_together(self, descriptors: Sequence[int]) -> bool:
         return False
 
     def rename(self, source: Path, target: Path) -> None:
-        self._mood("rename")
+        self._maybe_fail("rename")
         super().rename(source, target)
 
     def fsync_folder(self, folder: Path) -> None:
-        self._mood("fsync_folder")
+        self._maybe_fail("fsync_folder")
 
     def unlink(self, path: Path) -> None:
-        self._mood("unlink")
+        self._maybe_fail("unlink")
         super().unlink(path)
 
     def read(self, path: Path, head_bytes: int) -> tuple[bytes, bytes | memoryview]:
-        self._mood("read")
+        self._maybe_fail("read")
         return super().read(path, head_bytes)
 
     def free_bytes(self, folder: Path) -> int:
-        self._mood("free_bytes")
+        self._maybe_fail("free_bytes")
         return super().free_bytes(folder) if self.free is None else self.free
 
-    def _mood(self, step: str) -> None:
+    def _maybe_fail(self, step: str) -> None:
         if step in self.failing:
             raise OSError(self.failing[step], os.strerror(self.failing[step]))
 
 
-class Clock:
+class FakeDiskClock:
     now = 0.0
 
     def __call__(self) -> float:
@@ -102,13 +102,13 @@ class Clock:
 
 
 @pytest.fixture
-def disk() -> MoodyDisk:
-    return MoodyDisk()
+def disk() -> FaultyDisk:
+    return FaultyDisk()
 
 
 @pytest.fixture
-def clock() -> Clock:
-    return Clock()
+def clock() -> FakeDiskClock:
+    return FakeDiskClock()
 
 
 @pytest.fixture
@@ -118,32 +118,32 @@ def run() -> Iterator[Callable[..., Any]]:
         def open_store(folder: Path, **settings: Any) -> Any:
             store = open_disk(folder, **settings)
             stack.callback(store.close)
-            return Driven(runner, store)
+            return BlockingWrapper(runner, store)
 
         yield open_store
 
 
 @pytest.fixture
-def store(run: Callable[..., Any], tmp_path: Path, disk: MoodyDisk, clock: Clock) -> Any:
+def store(run: Callable[..., Any], tmp_path: Path, disk: FaultyDisk, clock: FakeDiskClock) -> Any:
     return run(tmp_path / "node", disk=disk, clock=clock)
 
 
-def file_of(store: Any, chunk: Chunk) -> Path:
+def chunk_path(store: Any, chunk: ChunkData) -> Path:
     return Path(store.path / chunk.chunk_id[:2] / chunk.chunk_id)
 
 
-def quarantined(store: Any) -> list[Path]:
+def quarantined_files(store: Any) -> list[Path]:
     return list((store.path / "quarantine").iterdir())
 
 
-def flip(place: int) -> Callable[[bytes], bytes]:
-    return lambda data: data[:place] + bytes([data[place] ^ 1]) + data[place + 1 :]
+def flip_bit(offset: int) -> Callable[[bytes], bytes]:
+    return lambda data: data[:offset] + bytes([data[offset] ^ 1]) + data[offset + 1 :]
 
 
 DAMAGES: dict[str, Callable[[bytes], bytes]] = {
-    **{f"a flipped bit at {place} of the header": flip(place) for place in range(HEADER.size)},
-    "a flipped bit in the first byte": flip(HEADER.size),
-    "a flipped bit in the last byte": lambda data: flip(len(data) - 1)(data),
+    **{f"a flipped bit at {place} of the header": flip_bit(place) for place in range(HEADER.size)},
+    "a flipped bit in the first byte": flip_bit(HEADER.size),
+    "a flipped bit in the last byte": lambda data: flip_bit(len(data) - 1)(data),
     "the last byte cut off": lambda data: data[:-1],
     "only the header left": lambda data: data[: HEADER.size],
     "half a header left": lambda data: data[: HEADER.size // 2],
@@ -153,52 +153,54 @@ DAMAGES: dict[str, Callable[[bytes], bytes]] = {
 }
 
 
-def test_every_damage_is_noticed_and_the_file_kept_for_a_person(store: Any) -> None:
-    for number, (what, damage) in enumerate(DAMAGES.items(), start=1):
+def test_all_kinds_of_damage_are_detected_and_quarantined(store: Any) -> None:
+    for number, (description, damage) in enumerate(DAMAGES.items(), start=1):
         chunk = random_chunk()
         store.put(chunk)
-        damaged = damage(file_of(store, chunk).read_bytes())
-        file_of(store, chunk).write_bytes(damaged)
+        damaged = damage(chunk_path(store, chunk).read_bytes())
+        chunk_path(store, chunk).write_bytes(damaged)
         with pytest.raises(ChunkCorrupt):
-            pytest.fail(f"{what}: got {store.get(chunk.chunk_id)}")
-        assert damaged in [path.read_bytes() for path in quarantined(store)], what
-        assert len(quarantined(store)) == number
+            pytest.fail(f"{description}: got {store.get(chunk.chunk_id)}")
+        assert damaged in [path.read_bytes() for path in quarantined_files(store)], description
+        assert len(quarantined_files(store)) == number
         with pytest.raises(ChunkMissing):
             store.get(chunk.chunk_id)
         assert store.page("", 10) == []
     assert store.chunk_count == 0
 
 
-def test_a_chunk_damaged_twice_is_kept_twice(store: Any) -> None:
+def test_chunk_damaged_twice_is_quarantined_twice(store: Any) -> None:
     chunk = random_chunk()
     for _ in range(2):
         store.put(chunk)
-        file_of(store, chunk).write_bytes(b"damaged")
+        chunk_path(store, chunk).write_bytes(b"damaged")
         with pytest.raises(ChunkCorrupt):
             store.get(chunk.chunk_id)
-    assert len(quarantined(store)) == 2
+    assert len(quarantined_files(store)) == 2
 
 
-def test_a_put_heals_a_damaged_file_of_the_same_chunk(store: Any) -> None:
+def test_put_repairs_damaged_chunk_file(store: Any) -> None:
     chunk = random_chunk()
     store.put(chunk)
-    file_of(store, chunk).write_bytes(DAMAGES["a flipped bit in the last byte"](file_of(store, chunk).read_bytes()))
+    chunk_path(store, chunk).write_bytes(
+        DAMAGES["a flipped bit in the last byte"](chunk_path(store, chunk).read_bytes())
+    )
     store.put(chunk)
     assert store.get(chunk.chunk_id) == chunk
-    assert len(quarantined(store)) == 1
+    assert len(quarantined_files(store)) == 1
     assert (store.chunk_count, store.used_bytes) == (1, len(chunk.data))
 
 
-def test_a_put_of_other_bytes_under_the_same_id_puts_the_old_ones_aside(store: Any) -> None:
+def test_put_of_different_data_with_same_id_quarantines_old_file(store: Any) -> None:
     old = random_chunk()
     new = random_chunk(chunk_id=old.chunk_id)
     store.put(old)
     store.put(new)
     assert store.get(old.chunk_id) == new
-    assert len(quarantined(store)) == 1
+    assert len(quarantined_files(store)) == 1
 
 
-def test_puts_of_different_bytes_under_one_id_at_once_leave_one_of_them_whole(store: Any) -> None:
+def test_concurrent_conflicting_puts_leave_one_intact_chunk(store: Any) -> None:
     first = random_chunk(50_000)
     others = [random_chunk(50_000, first.chunk_id) for _ in range(8)]
 
@@ -210,16 +212,16 @@ def test_puts_of_different_bytes_under_one_id_at_once_leave_one_of_them_whole(st
     assert (store.chunk_count, store.used_bytes) == (1, 50_000)
 
 
-def test_a_removed_file_is_missing(store: Any) -> None:
+def test_deleted_chunk_file_is_reported_as_missing(store: Any) -> None:
     chunk = random_chunk()
     store.put(chunk)
-    file_of(store, chunk).unlink()
+    chunk_path(store, chunk).unlink()
     with pytest.raises(ChunkMissing):
         store.get(chunk.chunk_id)
-    assert quarantined(store) == []
+    assert quarantined_files(store) == []
 
 
-def test_a_disk_that_is_not_there_is_a_failure_and_no_loss(store: Any) -> None:
+def test_unplugged_disk_is_reported_as_disk_failure_not_data_loss(store: Any) -> None:
     chunk = random_chunk()
     store.put(chunk)
     store.path.rename(store.path.with_name("unplugged"))
@@ -232,7 +234,7 @@ def test_a_disk_that_is_not_there_is_a_failure_and_no_loss(store: Any) -> None:
     assert store.delete([chunk.chunk_id]) == [chunk.chunk_id]
 
 
-def test_an_unreadable_file_is_a_failing_disk_and_stays_until_a_whole_one_comes(store: Any, disk: MoodyDisk) -> None:
+def test_unreadable_file_reports_disk_failure_and_is_kept_until_replaced(store: Any, disk: FaultyDisk) -> None:
     chunk = random_chunk()
     store.put(chunk)
     disk.failing = {"read": errno.EIO}
@@ -249,8 +251,8 @@ def test_an_unreadable_file_is_a_failing_disk_and_stays_until_a_whole_one_comes(
 @pytest.mark.parametrize(
     ("number", "kind"), [(errno.ENOSPC, DiskFull), (errno.EDQUOT, DiskFull), (errno.EIO, DiskFailed)]
 )
-def test_a_write_that_fails_leaves_nothing_behind(
-    store: Any, disk: MoodyDisk, step: str, number: int, kind: type[CloudError]
+def test_failed_write_leaves_nothing_behind(
+    store: Any, disk: FaultyDisk, step: str, number: int, kind: type[CloudError]
 ) -> None:
     before = tree(store.path)
     chunk = random_chunk()
@@ -264,7 +266,7 @@ def test_a_write_that_fails_leaves_nothing_behind(
     assert store.get(chunk.chunk_id) == chunk
 
 
-def reason(store: Any) -> str:
+def read_only_reason(store: Any) -> str:
     usage = store.usage()
     assert usage.read_only == bool(usage.read_only_reason)
     return str(usage.read_only_reason)
@@ -272,72 +274,78 @@ def reason(store: Any) -> str:
 
 def wait_for_reason(store: Any, wanted: str) -> None:
     """Wait for the store to report this read-only reason. It retests writing in the background."""
-    wait_until(lambda: reason(store) == wanted, wanted, describe=lambda: reason(store))
+    wait_until(lambda: read_only_reason(store) == wanted, wanted, describe=lambda: read_only_reason(store))
 
 
-def test_after_a_failed_write_the_node_is_read_only_until_it_can_write_again(
-    store: Any, disk: MoodyDisk, clock: Clock
+def test_failed_write_makes_node_read_only_until_disk_recovers(
+    store: Any, disk: FaultyDisk, clock: FakeDiskClock
 ) -> None:
-    assert reason(store) == ""
+    assert read_only_reason(store) == ""
     disk.failing = {"fdatasync": errno.EIO}
     with pytest.raises(DiskFailed):
         store.put(random_chunk())
     clock.now += 12
-    assert reason(store) == "a write failed 12 s ago: Input/output error"
+    assert read_only_reason(store) == "a write failed 12 s ago: Input/output error"
     clock.now += 19
     wait_for_reason(store, "a write failed 0 s ago: Input/output error")  # the store tried to write again, and failed
     disk.failing = {}
     clock.now += 29
-    assert reason(store) == "a write failed 29 s ago: Input/output error"
+    assert read_only_reason(store) == "a write failed 29 s ago: Input/output error"
     clock.now += 2
     wait_for_reason(store, "")
     assert list((store.path / "tmp").iterdir()) == []
 
 
-def test_heartbeats_go_on_while_a_disk_hangs(store: Any, disk: MoodyDisk, clock: Clock) -> None:
+def test_heartbeats_continue_while_disk_hangs(store: Any, disk: FaultyDisk, clock: FakeDiskClock) -> None:
     disk.failing = {"fdatasync": errno.EIO}
     with pytest.raises(DiskFailed):
         store.put(random_chunk())
-    wakes = threading.Event()
-    disk.fdatasync = lambda _descriptor: wakes.wait(20)  # type: ignore[assignment, method-assign]
+    unblocked = threading.Event()
+    disk.fdatasync = lambda _descriptor: unblocked.wait(20)  # type: ignore[assignment, method-assign]
     for seconds in range(31, 43):  # more calls than the disk has threads
         clock.now = seconds
-        assert reason(store) == f"a write failed {seconds} s ago: Input/output error"
-    wakes.set()
+        assert read_only_reason(store) == f"a write failed {seconds} s ago: Input/output error"
+    unblocked.set()
     wait_for_reason(store, "")
 
 
-def test_deleting_makes_room_but_heals_no_disk(store: Any, disk: MoodyDisk) -> None:
-    for number, still in ((errno.ENOSPC, False), (errno.EIO, True)):
+def test_delete_clears_disk_full_state_but_not_io_error(store: Any, disk: FaultyDisk) -> None:
+    for number, stays_read_only in ((errno.ENOSPC, False), (errno.EIO, True)):
         chunk = random_chunk()
         store.put(chunk)
         disk.failing = {"write": number}
         with pytest.raises(CloudError):
             store.put(random_chunk())
-        assert reason(store) == f"a write failed 0 s ago: {os.strerror(number)}"
+        assert read_only_reason(store) == f"a write failed 0 s ago: {os.strerror(number)}"
         assert store.delete([chunk.chunk_id]) == []
-        assert store.usage().read_only is still
+        assert store.usage().read_only is stays_read_only
         disk.failing = {}
 
 
-def test_a_disk_without_an_answer_about_its_space_is_read_only(store: Any, disk: MoodyDisk) -> None:
+def test_disk_is_read_only_if_free_space_is_unknown(store: Any, disk: FaultyDisk) -> None:
     disk.failing = {"free_bytes": errno.EIO}
-    assert reason(store) == "its free disk space can't be determined: Input/output error"
+    assert read_only_reason(store) == "its free disk space can't be determined: Input/output error"
 
 
-def test_a_file_system_that_became_read_only_is_named_so_and_still_read(store: Any, disk: MoodyDisk) -> None:
+def test_read_only_mount_is_reported_and_still_readable(store: Any, disk: FaultyDisk) -> None:
     chunk = random_chunk()
     store.put(chunk)
     disk.mounted_read_only = True
-    assert reason(store) == "its file system is mounted read-only"
+    assert read_only_reason(store) == "its file system is mounted read-only"
     assert store.get(chunk.chunk_id) == chunk
     disk.mounted_read_only = False
-    assert reason(store) == ""
+    assert read_only_reason(store) == ""
 
 
 @pytest.mark.parametrize(("step", "is_known_at_once"), [("open_lock", False), ("unlink", True), ("make_folder", True)])
-def test_a_folder_that_cannot_be_written_any_more_is_opened_to_be_read(
-    run: Callable[..., Any], tmp_path: Path, disk: MoodyDisk, clock: Clock, *, step: str, is_known_at_once: bool
+def test_unwritable_existing_folder_opens_read_only(
+    run: Callable[..., Any],
+    tmp_path: Path,
+    disk: FaultyDisk,
+    clock: FakeDiskClock,
+    *,
+    step: str,
+    is_known_at_once: bool,
 ) -> None:
     store = run(tmp_path / "node")
     chunk = random_chunk()
@@ -346,21 +354,21 @@ def test_a_folder_that_cannot_be_written_any_more_is_opened_to_be_read(
     (store.path / "tmp" / "half").write_bytes(b"half")
     (store.path / "quarantine").rmdir()
     disk.failing = dict.fromkeys([step, "create", "rename"], errno.EROFS)
-    again = run(tmp_path / "node", disk=disk, clock=clock)
-    assert (again.chunk_count, again.identity) == (1, store.identity)
-    assert again.get(chunk.chunk_id) == chunk
-    assert again.usage().read_only is is_known_at_once
+    reopened = run(tmp_path / "node", disk=disk, clock=clock)
+    assert (reopened.chunk_count, reopened.identity) == (1, store.identity)
+    assert reopened.get(chunk.chunk_id) == chunk
+    assert reopened.usage().read_only is is_known_at_once
     with pytest.raises(DiskFailed):
-        again.put(random_chunk())
-    assert reason(again) == "a write failed 0 s ago: Read-only file system"
+        reopened.put(random_chunk())
+    assert read_only_reason(reopened) == "a write failed 0 s ago: Read-only file system"
     with pytest.raises(FolderInUse):
         open_disk(store.path, disk=disk)
     disk.failing = {}
     clock.now += 31
-    wait_for_reason(again, "")
+    wait_for_reason(reopened, "")
 
 
-def test_a_new_folder_that_cannot_be_written_is_refused(tmp_path: Path, disk: MoodyDisk) -> None:
+def test_unwritable_new_folder_is_rejected(tmp_path: Path, disk: FaultyDisk) -> None:
     disk.failing = {"create": errno.EROFS}
     with pytest.raises(LocalFile, match="Read-only file system"):
         open_disk(tmp_path / "node", disk=disk)
@@ -369,8 +377,8 @@ def test_a_new_folder_that_cannot_be_written_is_refused(tmp_path: Path, disk: Mo
         open_disk(tmp_path / "file")
 
 
-def test_below_its_reserve_a_disk_is_read_only_but_reads_and_deletes(
-    run: Callable[..., Any], tmp_path: Path, disk: MoodyDisk
+def test_disk_below_reserve_rejects_puts_but_allows_reads_and_deletes(
+    run: Callable[..., Any], tmp_path: Path, disk: FaultyDisk
 ) -> None:
     store = run(tmp_path / "node", disk=disk, reserve_bytes=1 << 20)
     chunk = random_chunk()
@@ -378,9 +386,9 @@ def test_below_its_reserve_a_disk_is_read_only_but_reads_and_deletes(
     disk.free = (1 << 20) + 999
     with pytest.raises(DiskFull):
         store.put(random_chunk(1000))
-    assert reason(store) == "a 1000 B chunk was rejected 0 s ago: not enough space"
+    assert read_only_reason(store) == "a 1000 B chunk was rejected 0 s ago: not enough space"
     disk.free = 1023 << 10
-    assert reason(store) == "its disk has 1023.0 KB free, and 1.0 MB must be kept in reserve"
+    assert read_only_reason(store) == "its disk has 1023.0 KB free, and 1.0 MB must be kept in reserve"
     with pytest.raises(DiskFull):
         store.put(random_chunk(0))
     assert store.put(chunk) == ("node1",)  # the store has this chunk already
@@ -391,7 +399,7 @@ def test_below_its_reserve_a_disk_is_read_only_but_reads_and_deletes(
     store.put(random_chunk())
 
 
-def test_the_declared_capacity_is_the_limit_and_deleting_makes_room(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_capacity_is_enforced_and_delete_frees_space(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node", capacity_bytes=2500)
     first, second = random_chunk(1000), random_chunk(1000)
     store.put(first)
@@ -399,13 +407,13 @@ def test_the_declared_capacity_is_the_limit_and_deleting_makes_room(run: Callabl
     with pytest.raises(DiskFull):
         store.put(random_chunk(501))
     store.put(random_chunk(500))
-    assert reason(store) == "full: 2.4 KB of 2.4 KB used"
+    assert read_only_reason(store) == "full: 2.4 KB of 2.4 KB used"
     assert store.delete([first.chunk_id]) == []
     assert not store.usage().read_only
     store.put(random_chunk(1000))
 
 
-def test_puts_at_once_do_not_overfill_the_node_together(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_concurrent_puts_cannot_exceed_capacity(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node", capacity_bytes=3000)
 
     async def put_all() -> list[Any]:
@@ -417,7 +425,7 @@ def test_puts_at_once_do_not_overfill_the_node_together(run: Callable[..., Any],
     assert len(store.page("", 100)) == 3
 
 
-def test_a_chunk_that_cannot_be_deleted_is_named(store: Any, disk: MoodyDisk) -> None:
+def test_delete_returns_chunks_it_could_not_delete(store: Any, disk: FaultyDisk) -> None:
     chunk = random_chunk()
     store.put(chunk)
     disk.failing = {"unlink": errno.EROFS}
@@ -425,7 +433,7 @@ def test_a_chunk_that_cannot_be_deleted_is_named(store: Any, disk: MoodyDisk) ->
     assert store.chunk_count == 1
 
 
-def test_a_restart_keeps_chunks_counts_and_identity(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_restart_keeps_chunks_counts_and_identity(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node")
     chunks = [random_chunk(size) for size in (0, 1, 5000)]
     for chunk in chunks:
@@ -433,29 +441,27 @@ def test_a_restart_keeps_chunks_counts_and_identity(run: Callable[..., Any], tmp
     store.adopt("cluster1")
     identity = store.identity
     store.close()
-    again = run(tmp_path / "node")
-    assert (again.chunk_count, again.used_bytes) == (3, 5001)
-    assert again.identity == identity
-    assert again.identity.cluster_id == "cluster1"
-    assert [again.get(chunk.chunk_id) for chunk in chunks] == chunks
+    reopened = run(tmp_path / "node")
+    assert (reopened.chunk_count, reopened.used_bytes) == (3, 5001)
+    assert reopened.identity == identity
+    assert reopened.identity.cluster_id == "cluster1"
+    assert [reopened.get(chunk.chunk_id) for chunk in chunks] == chunks
 
 
-def test_what_was_being_written_is_swept_at_start_and_strange_files_are_no_chunks(
-    run: Callable[..., Any], tmp_path: Path
-) -> None:
+def test_startup_removes_temp_files_and_ignores_unknown_files(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node")
     store.close()
     (store.path / "tmp" / "half").write_bytes(b"half")
     (store.path / "00" / "notes.txt").write_bytes(b"mine")
     (store.path / "00" / ("f" * 32)).write_bytes(b"in another's folder")
-    again = run(tmp_path / "node")
+    reopened = run(tmp_path / "node")
     assert list((store.path / "tmp").iterdir()) == []
-    assert again.page("", 10) == []
-    assert again.chunk_count == 0
+    assert reopened.page("", 10) == []
+    assert reopened.chunk_count == 0
     assert (store.path / "00" / "notes.txt").read_bytes() == b"mine"
 
 
-def test_every_folder_has_its_own_instance(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_each_folder_has_unique_instance_id(run: Callable[..., Any], tmp_path: Path) -> None:
     instances = {run(tmp_path / name).identity.instance_id for name in ("a", "b")}
     assert len(instances) == 2
     assert all(len(instance) == 32 for instance in instances)
@@ -470,9 +476,7 @@ def test_every_folder_has_its_own_instance(run: Callable[..., Any], tmp_path: Pa
         lambda folder: (folder / "holiday.jpg").write_text("a person's"),
     ],
 )
-def test_a_folder_of_somebody_else_is_refused_and_left_alone(
-    tmp_path: Path, make_foreign: Callable[[Path], object]
-) -> None:
+def test_foreign_folder_is_rejected_and_left_unchanged(tmp_path: Path, make_foreign: Callable[[Path], object]) -> None:
     make_foreign(tmp_path)
     before = tree(tmp_path)
     with pytest.raises(FolderForeign):
@@ -480,7 +484,7 @@ def test_a_folder_of_somebody_else_is_refused_and_left_alone(
     assert tree(tmp_path) == before
 
 
-def test_a_lost_identity_is_not_replaced_by_a_new_one(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_missing_identity_file_is_not_recreated(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node")
     store.close()
     (store.path / "identity.json").unlink()
@@ -488,7 +492,7 @@ def test_a_lost_identity_is_not_replaced_by_a_new_one(run: Callable[..., Any], t
         open_disk(store.path)
 
 
-def test_a_first_start_that_broke_off_is_finished_by_the_next(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_interrupted_first_start_is_completed_on_next_start(run: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "node").mkdir()
     (tmp_path / "node" / "lock").touch()
     (tmp_path / "node" / "identity.json.new").write_text("{")
@@ -498,11 +502,11 @@ def test_a_first_start_that_broke_off_is_finished_by_the_next(run: Callable[...,
 
 def test_new_disk_is_accepted_if_it_has_only_the_recovery_kit(run: Callable[..., Any], tmp_path: Path) -> None:
     (tmp_path / "node").mkdir()
-    private_files.write(tmp_path / "node" / sealed_kit.NAME, b"written by the node before its restart")
+    private_files.write(tmp_path / "node" / sealed_recovery_kit.FILE_NAME, b"written by the node before its restart")
     run(tmp_path / "node").put(random_chunk())
 
 
-def test_a_folder_serves_one_process_at_a_time(run: Callable[..., Any], tmp_path: Path) -> None:
+def test_folder_is_locked_to_one_process(run: Callable[..., Any], tmp_path: Path) -> None:
     store = run(tmp_path / "node")
     with pytest.raises(FolderInUse):
         open_disk(store.path)
@@ -511,7 +515,7 @@ def test_a_folder_serves_one_process_at_a_time(run: Callable[..., Any], tmp_path
 
 
 @pytest.mark.lengthy
-def test_a_folder_belongs_to_the_first_cluster_that_took_it(store: Any) -> None:
+def test_folder_belongs_to_first_cluster_that_adopts_it(store: Any) -> None:
     store.adopt("cluster1")
     store.adopt("cluster1")
     with pytest.raises(NodeForeign, match="cluster1"):

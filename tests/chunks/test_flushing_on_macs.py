@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.chunks.durable import Os
+from cloudgrpc.chunks.durable_io import DiskOperations
 from cloudgrpc.system import flushing
 from cloudgrpc.trust import private_files
 from support.metadata.meta_database import opened
@@ -24,7 +24,7 @@ SOURCE = Path(flushing.__file__).parents[1]
 F_FULLFSYNC = 51
 
 
-class Mac:
+class FakeMacSyscalls:
     def __init__(self):
         self.refusal = 0
         self.calls = []
@@ -41,7 +41,7 @@ class Mac:
 
 @pytest.fixture
 def mac(monkeypatch):
-    mac = Mac()
+    mac = FakeMacSyscalls()
     monkeypatch.setattr(sys, "platform", "darwin")
     monkeypatch.setattr(fcntl, "F_FULLFSYNC", F_FULLFSYNC, raising=False)
     monkeypatch.setattr(fcntl, "fcntl", mac.fcntl)
@@ -50,29 +50,29 @@ def mac(monkeypatch):
 
 
 @pytest.mark.parametrize(("refusal", "call"), [(0, "full"), (errno.ENOTSUP, "fsync"), (errno.ENOTTY, "fsync")])
-def test_a_secret_and_its_name_are_flushed_as_far_as_the_volume_allows(mac, tmp_path, refusal, call):
+def test_secret_file_and_folder_use_full_fsync_where_supported(mac, tmp_path, refusal, call):
     mac.refusal = refusal
     private_files.write_new(tmp_path / "kit", b"secret")
     assert mac.calls == [(call, (tmp_path / "kit").stat().st_ino), (call, tmp_path.stat().st_ino)]
 
 
-def test_a_failing_drive_is_not_taken_for_a_share(mac, tmp_path):
+def test_io_error_is_not_mistaken_for_unsupported_full_fsync(mac, tmp_path):
     mac.refusal = errno.EIO
     with (tmp_path / "chunk").open("wb") as file, pytest.raises(OSError, match="Input/output"):
-        Os().fdatasync(file.fileno())
+        DiskOperations().fdatasync(file.fileno())
 
 
-def test_many_files_empty_the_cache_of_the_drive_once_and_last(mac, tmp_path):
-    with (tmp_path / "a").open("wb") as one, (tmp_path / "b").open("wb") as other:
-        flushing.flush_each([one.fileno(), other.fileno()])
+def test_flushing_many_files_ends_with_single_full_fsync(mac, tmp_path):
+    with (tmp_path / "a").open("wb") as first, (tmp_path / "b").open("wb") as second:
+        flushing.flush_each([first.fileno(), second.fileno()])
     assert [call for call, _ in mac.calls] == ["fsync", "fsync", "full"]
 
 
-def test_sqlite_flushes_its_commits_to_the_medium(tmp_path):
+def test_sqlite_uses_full_fsync(tmp_path):
     with opened(config.Database(), tmp_path) as meta:
         assert meta.rows("PRAGMA fullfsync") == [(1,)]
 
 
-def test_no_other_module_flushes_in_a_way_of_its_own():
+def test_only_flush_modules_call_fsync_directly():
     callers = {path.name for path in SOURCE.rglob("*.py") if re.search(rb"os\.f(data)?sync\(", path.read_bytes())}
     assert callers == {"flushing.py", "shared_flush.py"}  # the latter only after a Linux-only call

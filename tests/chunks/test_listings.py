@@ -33,37 +33,37 @@ def store(tmp_path: Path) -> Iterator[DiskStore]:
         yield opened
 
 
-def page(store: DiskStore, after: str, limit: int = 4) -> list[str]:
+def list_page(store: DiskStore, after: str, limit: int = 4) -> list[str]:
     return asyncio.run(store.page(after, limit))
 
 
-def test_a_subfolder_is_read_once_for_all_its_pages(store: DiskStore, monkeypatch: pytest.MonkeyPatch) -> None:
-    read: list[str] = []
+def test_paging_scans_each_subfolder_once(store: DiskStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    scanned: list[str] = []
     scandir = os.scandir
 
     def counting(path: str) -> Any:
-        read.append(path[-2:])
+        scanned.append(path[-2:])
         return scandir(path)
 
     monkeypatch.setattr(os, "scandir", counting)
-    listed = page(store, "")
+    listed = list_page(store, "")
     while len(listed) < len(IDS):
-        assert page(store, LAST_ID, 1) == []  # probes continue between pages
-        listed += page(store, listed[-1])
+        assert list_page(store, LAST_ID, 1) == []  # probes continue between pages
+        listed += list_page(store, listed[-1])
     assert listed == IDS
-    assert read.count("00") == 1
+    assert scanned.count("00") == 1
 
 
-def test_a_chunk_stored_between_two_pages_is_listed_even_if_the_folder_keeps_its_time(store: DiskStore) -> None:
+def test_chunk_stored_between_pages_is_listed_even_if_folder_mtime_is_same(store: DiskStore) -> None:
     os.utime(store.path / "00", ns=(1, 1))
-    assert page(store, "") == IDS[:4]
+    assert list_page(store, "") == IDS[:4]
     asyncio.run(store.put(replace(random_chunk(), chunk_id=NEW_ID)))
     os.utime(store.path / "00", ns=(1, 1))
-    assert NEW_ID in page(store, IDS[3])
+    assert NEW_ID in list_page(store, IDS[3])
 
 
-def test_a_file_that_another_program_deletes_between_two_pages_is_not_listed(store: DiskStore) -> None:
+def test_file_deleted_externally_between_pages_is_not_listed(store: DiskStore) -> None:
     os.utime(store.path / "00", ns=(1, 1))
-    page(store, "")
+    list_page(store, "")
     (store.path / "00" / IDS[4]).unlink()
-    assert page(store, IDS[3]) == IDS[5:9]
+    assert list_page(store, IDS[3]) == IDS[5:9]

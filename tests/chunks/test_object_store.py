@@ -7,18 +7,20 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.program import Program, free_port
+from support.program import ClusterProcess, free_port
 from support.servers.s3 import SECRET, S3Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
-def test_the_only_copy_outlasts_an_outage_and_the_machine(make_cluster: Callable[..., Cluster], s3: S3Server) -> None:
+def test_only_copy_survives_object_store_outage_and_machine_replacement(
+    make_cluster: Callable[..., LocalCluster], s3: S3Server
+) -> None:
     cluster = make_cluster(
         nodes=0,
         cluster_secret="the-secret-that-both-machines-have-in-common",
@@ -43,8 +45,8 @@ def test_the_only_copy_outlasts_an_outage_and_the_machine(make_cluster: Callable
     cluster.wait(cluster.online, what="the node back")
 
     moved = {str(cluster.node_port("node1")): str(free_port()), str(cluster.data): str(cluster.folder / "other")}
-    words = [moved.get(word, word) for word in first.words]
-    second = cluster.programs["second"] = Program("second", words, first.environment, cluster.logs)
+    args = [moved.get(word, word) for word in first.words]
+    second = cluster.programs["second"] = ClusterProcess("second", args, first.environment, cluster.logs)
     second.start()
     cluster.wait_joined("second")
     assert first.wait() > 0

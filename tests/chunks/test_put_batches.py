@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.put_batches import AT_ONCE, PutBatcher
+from cloudgrpc.chunks.put_batches import MAX_CHUNKS, PutBatcher
 from cloudgrpc.errors import CloudError, DiskFull, NodeUnavailable
 from support.waiting import PATIENCE_S
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-class Node:
+class BatchRecordingNode:
     """A fake node that records the batches it receives. Messages that start with "full" fail."""
 
     def __init__(self) -> None:
@@ -29,56 +29,56 @@ class Node:
         return [DiskFull(node_id="node1") if message.startswith(b"full") else None for message in messages]
 
 
-def test_a_put_right_after_the_answer_to_the_last_is_answered_too() -> None:
-    async def one_after_the_other() -> None:
-        together = PutBatcher(Node().send)
+def test_back_to_back_puts_all_complete() -> None:
+    async def put_sequentially() -> None:
+        batcher = PutBatcher(BatchRecordingNode().send)
         for number in range(50):
-            await asyncio.wait_for(together.put(b"%d" % number), PATIENCE_S)
+            await asyncio.wait_for(batcher.put(b"%d" % number), PATIENCE_S)
 
-    asyncio.run(one_after_the_other())
+    asyncio.run(put_sequentially())
 
 
-def test_waiting_puts_are_sent_in_batches_and_in_order() -> None:
-    node = Node()
+def test_queued_puts_are_sent_in_batches_and_in_order() -> None:
+    node = BatchRecordingNode()
 
-    async def at_once() -> None:
-        together = PutBatcher(node.send)
-        await asyncio.wait_for(asyncio.gather(*(together.put(b"%03d" % number) for number in range(100))), PATIENCE_S)
+    async def put_concurrently() -> None:
+        batcher = PutBatcher(node.send)
+        await asyncio.wait_for(asyncio.gather(*(batcher.put(b"%03d" % number) for number in range(100))), PATIENCE_S)
 
-    asyncio.run(at_once())
+    asyncio.run(put_concurrently())
     assert [message for batch in node.batches for message in batch] == [b"%03d" % number for number in range(100)]
-    assert max(map(len, node.batches)) == AT_ONCE
+    assert max(map(len, node.batches)) == MAX_CHUNKS
     assert len(node.batches) < 20
 
 
-def test_one_that_fails_is_not_the_others_failure() -> None:
-    async def at_once() -> list[BaseException | None]:
-        together = PutBatcher(Node().send)
-        puts = [together.put(message) for message in (b"a", b"full", b"b")]
+def test_failed_put_does_not_fail_rest_of_batch() -> None:
+    async def put_concurrently() -> list[BaseException | None]:
+        batcher = PutBatcher(BatchRecordingNode().send)
+        puts = [batcher.put(message) for message in (b"a", b"full", b"b")]
         return await asyncio.wait_for(asyncio.gather(*puts, return_exceptions=True), PATIENCE_S)
 
-    first, refused, last = asyncio.run(at_once())
+    first, rejected, last = asyncio.run(put_concurrently())
     assert (first, last) == (None, None)
-    assert isinstance(refused, DiskFull)
+    assert isinstance(rejected, DiskFull)
 
 
-def test_a_node_out_of_reach_is_told_to_everyone_who_waits() -> None:
-    async def nobody(_messages: Sequence[bytes]) -> list[CloudError | None]:
+def test_unreachable_node_fails_all_queued_puts() -> None:
+    async def send_unreachable(_messages: Sequence[bytes]) -> list[CloudError | None]:
         raise NodeUnavailable(node_id="node1", reason="gone")
 
-    async def at_once() -> list[BaseException | None]:
-        together = PutBatcher(nobody)
-        return await asyncio.gather(*(together.put(b"x") for _ in range(40)), return_exceptions=True)
+    async def put_concurrently() -> list[BaseException | None]:
+        batcher = PutBatcher(send_unreachable)
+        return await asyncio.gather(*(batcher.put(b"x") for _ in range(40)), return_exceptions=True)
 
-    assert {type(outcome) for outcome in asyncio.run(at_once())} == {NodeUnavailable}
+    assert {type(outcome) for outcome in asyncio.run(put_concurrently())} == {NodeUnavailable}
 
 
-def test_a_node_that_tells_too_little_keeps_nobody_waiting() -> None:
-    async def mute(_messages: Sequence[bytes]) -> list[CloudError | None]:
+def test_put_fails_instead_of_hanging_if_node_returns_too_few_results() -> None:
+    async def send_without_results(_messages: Sequence[bytes]) -> list[CloudError | None]:
         return []
 
     async def put() -> None:
-        await asyncio.wait_for(PutBatcher(mute).put(b"x"), PATIENCE_S)
+        await asyncio.wait_for(PutBatcher(send_without_results).put(b"x"), PATIENCE_S)
 
     with pytest.raises(RuntimeError, match="every chunk"):
         asyncio.run(put())

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.base import Chunk, check_id
+from cloudgrpc.chunks.base import ChunkData, check_id
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.errors import (
@@ -23,7 +23,7 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     QuorumMissed,
 )
-from support.servers.chunk_stores import KNOWN, random_chunk
+from support.servers.chunk_stores import CLUSTER_SECRET, random_chunk
 from support.servers.memory_store import MemoryStore
 
 if TYPE_CHECKING:
@@ -39,10 +39,10 @@ class FailingStore(MemoryStore):
         super().__init__(name)
         self.error = error
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         raise self.error
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         check_id(chunk_id)
         raise self.error
 
@@ -62,7 +62,7 @@ class SlowStore(MemoryStore):
         self.waiting = 0
         self.cancelled = False
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         self.waiting += 1
         try:
             await self.release.wait()
@@ -73,7 +73,7 @@ class SlowStore(MemoryStore):
         return await super().put(chunk)
 
 
-class Troubles:
+class StoreErrorLog:
     def __init__(self) -> None:
         self.heard: list[tuple[str, str, CloudError]] = []
 
@@ -86,136 +86,136 @@ class Troubles:
 
 
 @pytest.fixture
-def troubles() -> Troubles:
-    return Troubles()
+def error_log() -> StoreErrorLog:
+    return StoreErrorLog()
 
 
-def down(name: str) -> FailingStore:
+def offline_store(name: str) -> FailingStore:
     return FailingStore(name, NodeUnavailable(node_id=name, reason="it is down"))
 
 
-def full(name: str) -> FailingStore:
+def full_store(name: str) -> FailingStore:
     return FailingStore(name, DiskFull(node_id=name))
 
 
-def put(stores: Sequence[Any], troubles: Troubles, *, wanted: int = 2, quorum: int = 2) -> tuple[str, ...]:
+def put(stores: Sequence[Any], troubles: StoreErrorLog, *, wanted: int = 2, quorum: int = 2) -> tuple[str, ...]:
     return asyncio.run(ReplicatedStore(stores, wanted, quorum, troubles).put(random_chunk()))
 
 
-def get(stores: Sequence[Any], troubles: Troubles, chunk_id: str) -> Chunk:
+def get(stores: Sequence[Any], troubles: StoreErrorLog, chunk_id: str) -> ChunkData:
     return asyncio.run(ReplicatedStore(stores, 2, 2, troubles).get(chunk_id))
 
 
-def holding(name: str, *chunks: Chunk) -> MemoryStore:
+def store_with(name: str, *chunks: ChunkData) -> MemoryStore:
     store = MemoryStore(name)
     store.chunks = {chunk.chunk_id: chunk for chunk in chunks}
     return store
 
 
-def test_a_chunk_goes_to_the_best_candidates_only(troubles: Troubles) -> None:
+def test_put_writes_only_to_best_candidates(error_log: StoreErrorLog) -> None:
     stores = [MemoryStore(name) for name in "abcd"]
-    assert put(stores, troubles) == ("a", "b")
+    assert put(stores, error_log) == ("a", "b")
     assert [len(store.chunks) for store in stores] == [1, 1, 0, 0]
-    assert troubles.heard == []
+    assert error_log.heard == []
 
 
-def test_a_failing_store_is_replaced_by_the_next_candidate_and_told_of(troubles: Troubles) -> None:
-    stores = [down("a"), MemoryStore("b"), full("c"), MemoryStore("d")]
-    assert sorted(put(stores, troubles)) == ["b", "d"]
-    assert troubles.names == ["a", "c"]
+def test_put_reports_failing_store_and_uses_next_candidate(error_log: StoreErrorLog) -> None:
+    stores = [offline_store("a"), MemoryStore("b"), full_store("c"), MemoryStore("d")]
+    assert sorted(put(stores, error_log)) == ["b", "d"]
+    assert error_log.names == ["a", "c"]
 
 
-def test_fewer_copies_than_wanted_suffice_when_they_are_the_quorum(troubles: Troubles) -> None:
-    stores = [MemoryStore("a"), down("b"), MemoryStore("c")]
-    assert sorted(put(stores, troubles, wanted=3, quorum=2)) == ["a", "c"]
+def test_put_succeeds_with_fewer_copies_than_wanted_if_quorum_is_met(error_log: StoreErrorLog) -> None:
+    stores = [MemoryStore("a"), offline_store("b"), MemoryStore("c")]
+    assert sorted(put(stores, error_log, wanted=3, quorum=2)) == ["a", "c"]
 
 
-@pytest.mark.parametrize("stores", [[], [MemoryStore("a")], [down("a"), MemoryStore("b"), full("c")]])
-def test_fewer_copies_than_the_quorum_are_a_failure(stores: list[Any], troubles: Troubles) -> None:
+@pytest.mark.parametrize("stores", [[], [MemoryStore("a")], [offline_store("a"), MemoryStore("b"), full_store("c")]])
+def test_put_fails_below_quorum(stores: list[Any], error_log: StoreErrorLog) -> None:
     with pytest.raises(QuorumMissed):
-        put(stores, troubles)
+        put(stores, error_log)
 
 
-def test_no_store_gets_the_same_chunk_twice(troubles: Troubles) -> None:
-    assert put([MemoryStore("a")], troubles, wanted=3, quorum=1) == ("a",)
+def test_put_never_writes_to_same_store_twice(error_log: StoreErrorLog) -> None:
+    assert put([MemoryStore("a")], error_log, wanted=3, quorum=1) == ("a",)
 
 
-def test_copies_are_written_at_the_same_time(troubles: Troubles) -> None:
+def test_put_writes_copies_concurrently(error_log: StoreErrorLog) -> None:
     async def main() -> tuple[str, ...]:
         stores = [SlowStore("a"), SlowStore("b")]
-        putting = asyncio.create_task(ReplicatedStore(stores, 2, 2, troubles).put(random_chunk()))
+        put_task = asyncio.create_task(ReplicatedStore(stores, 2, 2, error_log).put(random_chunk()))
         while sum(store.waiting for store in stores) < 2:
             await asyncio.sleep(0)
         for store in stores:
             store.release.set()
-        return await putting
+        return await put_task
 
     assert sorted(asyncio.run(main())) == ["a", "b"]
 
 
-def test_bytes_that_are_wrong_in_themselves_are_refused_without_asking_everyone(troubles: Troubles) -> None:
-    refusing = FailingStore("a", ChunkRefused(chunk_id="a" * 32))
+def test_rejected_chunk_is_not_sent_to_remaining_stores(error_log: StoreErrorLog) -> None:
+    rejecting = FailingStore("a", ChunkRefused(chunk_id="a" * 32))
     last = MemoryStore("c")
     with pytest.raises(ChunkRefused):
-        put([refusing, MemoryStore("b"), last], troubles)
+        put([rejecting, MemoryStore("b"), last], error_log)
     assert last.chunks == {}
 
 
-def test_a_refusal_ends_the_other_writes_before_it_is_told(troubles: Troubles) -> None:
+def test_rejected_put_cancels_other_writes_before_raising(error_log: StoreErrorLog) -> None:
     async def main() -> None:
         slow = SlowStore("b")
-        refusing = FailingStore("a", ChunkRefused(chunk_id="a" * 32))
+        rejecting = FailingStore("a", ChunkRefused(chunk_id="a" * 32))
         with pytest.raises(ChunkRefused):
-            await ReplicatedStore([slow, refusing], 2, 2, troubles).put(random_chunk())
+            await ReplicatedStore([slow, rejecting], 2, 2, error_log).put(random_chunk())
         assert slow.cancelled
 
     asyncio.run(main())
 
 
-def test_a_cancelled_put_ends_its_writes_before_it_ends_itself(troubles: Troubles) -> None:
+def test_cancelled_put_waits_for_its_writes_to_be_cancelled(error_log: StoreErrorLog) -> None:
     async def main() -> None:
         stores = [SlowStore("a"), SlowStore("b")]
-        putting = asyncio.create_task(ReplicatedStore(stores, 2, 2, troubles).put(random_chunk()))
+        put_task = asyncio.create_task(ReplicatedStore(stores, 2, 2, error_log).put(random_chunk()))
         while sum(store.waiting for store in stores) < 2:
             await asyncio.sleep(0)
-        putting.cancel()
+        put_task.cancel()
         with pytest.raises(asyncio.CancelledError):
-            await putting
+            await put_task
         assert all(store.cancelled for store in stores)
 
     asyncio.run(main())
 
 
-def test_a_hung_node_costs_its_deadline_and_no_more(troubles: Troubles) -> None:
+def test_put_skips_hung_node_after_deadline(error_log: StoreErrorLog) -> None:
     async def main(port: int) -> tuple[str, ...]:
-        hung = RemoteStore("hung", "127.0.0.1", port, KNOWN, 0.5)
+        hung = RemoteStore("hung", "127.0.0.1", port, CLUSTER_SECRET, 0.5)
         stores = [hung, MemoryStore("b"), MemoryStore("c")]
         try:
-            return await ReplicatedStore(stores, 2, 2, troubles).put(random_chunk())
+            return await ReplicatedStore(stores, 2, 2, error_log).put(random_chunk())
         finally:
             await hung.close()
 
     with socket.create_server(("127.0.0.1", 0)) as silent:  # accepts connections but never responds
-        began = time.monotonic()
+        started = time.monotonic()
         holders = asyncio.run(main(silent.getsockname()[1]))
-        took_s = time.monotonic() - began
+        took_s = time.monotonic() - started
     assert sorted(holders) == ["b", "c"]
-    assert troubles.names == ["hung"]
-    assert isinstance(troubles.heard[0][2], NodeUnavailable)
+    assert error_log.names == ["hung"]
+    assert isinstance(error_log.heard[0][2], NodeUnavailable)
     assert took_s > 0.4
 
 
-def test_a_chunk_is_read_from_the_first_store_that_has_it_whole(troubles: Troubles) -> None:
+def test_get_reads_from_first_store_with_intact_copy(error_log: StoreErrorLog) -> None:
     chunk = random_chunk()
-    damaged = holding("b", Chunk(chunk.chunk_id, b"other", chunk.checksum))
-    stores = [down("a"), damaged, MemoryStore("c"), holding("d", chunk), down("e")]
-    assert get(stores, troubles, chunk.chunk_id) == chunk
-    assert [(name, type(error)) for name, _, error in troubles.heard] == [
+    damaged = store_with("b", ChunkData(chunk.chunk_id, b"other", chunk.checksum))
+    stores = [offline_store("a"), damaged, MemoryStore("c"), store_with("d", chunk), offline_store("e")]
+    assert get(stores, error_log, chunk.chunk_id) == chunk
+    assert [(name, type(error)) for name, _, error in error_log.heard] == [
         ("a", NodeUnavailable),
         ("b", ChunkCorrupt),
         ("c", ChunkMissing),
     ]
-    assert {chunk_id for _, chunk_id, _ in troubles.heard} == {chunk.chunk_id}
+    assert {chunk_id for _, chunk_id, _ in error_log.heard} == {chunk.chunk_id}
 
 
 @pytest.mark.parametrize(
@@ -226,46 +226,46 @@ def test_a_chunk_is_read_from_the_first_store_that_has_it_whole(troubles: Troubl
         Internal(reference="b"),
     ],
 )
-def test_while_a_store_cannot_say_the_chunk_is_not_lost(error: CloudError, troubles: Troubles) -> None:
+def test_get_does_not_report_loss_while_a_store_is_unavailable(error: CloudError, error_log: StoreErrorLog) -> None:
     chunk = random_chunk()
-    damaged = holding("a", Chunk(chunk.chunk_id, b"other", chunk.checksum))
+    damaged = store_with("a", ChunkData(chunk.chunk_id, b"other", chunk.checksum))
     with pytest.raises(NodeUnavailable, match="b"):
-        get([damaged, FailingStore("b", error), MemoryStore("c")], troubles, chunk.chunk_id)
-    assert troubles.names == ["a", "b", "c"]
+        get([damaged, FailingStore("b", error), MemoryStore("c")], error_log, chunk.chunk_id)
+    assert error_log.names == ["a", "b", "c"]
 
 
-def test_a_chunk_with_damaged_copies_only_is_corrupt(troubles: Troubles) -> None:
+def test_get_raises_chunk_corrupt_if_all_copies_are_damaged(error_log: StoreErrorLog) -> None:
     chunk = random_chunk()
-    damaged = holding("b", Chunk(chunk.chunk_id, b"other", chunk.checksum))
+    damaged = store_with("b", ChunkData(chunk.chunk_id, b"other", chunk.checksum))
     with pytest.raises(ChunkCorrupt):
-        get([MemoryStore("a"), damaged], troubles, chunk.chunk_id)
+        get([MemoryStore("a"), damaged], error_log, chunk.chunk_id)
 
 
 @pytest.mark.parametrize("stores", [[], [MemoryStore("a"), MemoryStore("b")]])
-def test_a_chunk_that_no_store_has_is_missing(stores: list[Any], troubles: Troubles) -> None:
+def test_get_raises_chunk_missing_if_no_store_has_chunk(stores: list[Any], error_log: StoreErrorLog) -> None:
     with pytest.raises(ChunkMissing):
-        get(stores, troubles, "a" * 32)
+        get(stores, error_log, "a" * 32)
 
 
-def test_what_a_store_out_of_reach_may_hold_counts_as_still_here(troubles: Troubles) -> None:
+def test_delete_reports_chunk_as_remaining_if_a_store_is_unreachable(error_log: StoreErrorLog) -> None:
     chunk = random_chunk()
-    whole = holding("a", chunk)
-    store = ReplicatedStore([whole, down("b")], 2, 2, troubles)
+    healthy = store_with("a", chunk)
+    store = ReplicatedStore([healthy, offline_store("b")], 2, 2, error_log)
     assert asyncio.run(store.delete([chunk.chunk_id])) == [chunk.chunk_id]
-    assert whole.chunks == {}
-    assert troubles.names == ["b"]
+    assert healthy.chunks == {}
+    assert error_log.names == ["b"]
 
 
-def test_a_list_without_one_store_is_no_list(troubles: Troubles) -> None:
-    store = ReplicatedStore([holding("a", random_chunk()), down("b")], 2, 2, troubles)
+def test_paging_fails_if_any_store_is_unreachable(error_log: StoreErrorLog) -> None:
+    store = ReplicatedStore([store_with("a", random_chunk()), offline_store("b")], 2, 2, error_log)
     with pytest.raises(NodeUnavailable):
         asyncio.run(store.page("", 10))
 
 
-def test_pages_merge_what_the_stores_hold(troubles: Troubles) -> None:
-    one, two, both = sorted((random_chunk() for _ in range(3)), key=lambda chunk: chunk.chunk_id)
-    store = ReplicatedStore([holding("a", one, both), holding("b", two, both)], 2, 2, troubles)
-    ids = [one.chunk_id, two.chunk_id, both.chunk_id]
+def test_paging_merges_ids_from_all_stores(error_log: StoreErrorLog) -> None:
+    first, second, both = sorted((random_chunk() for _ in range(3)), key=lambda chunk: chunk.chunk_id)
+    store = ReplicatedStore([store_with("a", first, both), store_with("b", second, both)], 2, 2, error_log)
+    ids = [first.chunk_id, second.chunk_id, both.chunk_id]
     assert asyncio.run(store.page("", 10)) == ids
     assert asyncio.run(store.page("", 2)) == ids[:2]
     assert asyncio.run(store.page(ids[1], 2)) == ids[2:]

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -39,7 +39,7 @@ sys.meta_path.insert(0, Interrupts)
 
 
 @pytest.fixture
-def idle(make_cluster: Callable[..., Cluster]) -> Cluster:
+def stopped_cluster(make_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Return a cluster with no processes started yet."""
     return make_cluster(nodes=0, start=False)
 
@@ -50,48 +50,48 @@ def taken_port() -> Iterator[int]:
         yield int(listener.getsockname()[1])
 
 
-def gateway(cluster: Cluster, *words: str, **settings: object) -> subprocess.CompletedProcess[str]:
+def run_failing_gateway(cluster: LocalCluster, *words: str, **settings: object) -> subprocess.CompletedProcess[str]:
     """Run a gateway that is expected to fail at startup."""
-    where = ["--data-dir", str(cluster.data), *([] if "--port" in words else ["--port", str(cluster.port)])]
-    return cluster.run("gateway", *where, *words, timeout_s=60, **settings)
+    data_and_port = ["--data-dir", str(cluster.data), *([] if "--port" in words else ["--port", str(cluster.port)])]
+    return cluster.run("gateway", *data_and_port, *words, timeout_s=60, **settings)
 
 
-def assert_refusal(ran: subprocess.CompletedProcess[str], exit_code: int, *words: str) -> None:
+def assert_fails(result: subprocess.CompletedProcess[str], exit_code: int, *words: str) -> None:
     """Check the exit code, and that stderr ends with an error line followed by a hint line."""
-    assert ran.returncode == exit_code, ran.stderr
-    assert "Traceback" not in ran.stderr
-    wrong, hint = ran.stderr.strip().splitlines()[-2:]
-    assert wrong.endswith(".")
+    assert result.returncode == exit_code, result.stderr
+    assert "Traceback" not in result.stderr
+    error, hint = result.stderr.strip().splitlines()[-2:]
+    assert error.endswith(".")
     assert hint
-    for word in words:
-        assert word in wrong
+    for fragment in words:
+        assert fragment in error
 
 
 # Help and usage
 
 
-def test_a_ctrl_c_while_the_program_is_loaded_ends_it_without_a_traceback(tmp_path: Path) -> None:
+def test_ctrl_c_during_import_exits_without_traceback(tmp_path: Path) -> None:
     (tmp_path / "sitecustomize.py").write_text(INTERRUPTS)
     environment = {**clean_environment(), "PYTHONPATH": f"{tmp_path}:{ROOT}"}
     command = [sys.executable, "-m", "cloudgrpc", "--version"]
-    ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    assert (ran.returncode, ran.stderr) == (-signal.SIGINT, "")
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stderr) == (-signal.SIGINT, "")
 
 
-def test_help_lists_every_role_and_every_exit_code(idle: Cluster) -> None:
-    ran = idle.run("--help")
-    assert ran.returncode == 0
+def test_help_lists_every_role_and_every_exit_code(stopped_cluster: LocalCluster) -> None:
+    result = stopped_cluster.run("--help")
+    assert result.returncode == 0
     for role in cli.MODULES:
-        assert re.search(rf"^ +{role}\b", ran.stdout, re.MULTILINE), role
-    _, _, codes = ran.stdout.partition("exit codes:")
+        assert re.search(rf"^ +{role}\b", result.stdout, re.MULTILINE), role
+    _, _, codes = result.stdout.partition("exit codes:")
     assert set(re.findall(r"\d+", codes)) == {str(code) for name, code in vars(Exit).items() if name.isupper()}
 
 
 @pytest.mark.parametrize("role", cli.MODULES)
-def test_every_role_explains_itself(role: str, capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_every_role_has_help(role: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as raised:
         cli.main([role, "--help"])
-    assert ended.value.code == 0
+    assert raised.value.code == 0
     assert f"cloudgrpc {role}" in capsys.readouterr().out
 
 
@@ -112,10 +112,10 @@ def test_every_role_explains_itself(role: str, capsys: pytest.CaptureFixture[str
     ],
     ids=" ".join,
 )
-def test_wrong_words_end_with_the_usage(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+def test_invalid_arguments_print_usage(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as raised:
         cli.main(words)
-    assert ended.value.code == Exit.USAGE
+    assert raised.value.code == Exit.USAGE
     assert capsys.readouterr().err.startswith("usage: cloudgrpc")
 
 
@@ -131,19 +131,19 @@ def test_wrong_words_end_with_the_usage(words: list[str], capsys: pytest.Capture
         (["node1", "9001", "inf"], "capacity"),
     ],
 )
-def test_a_node_that_makes_no_sense_is_wrong_usage(
+def test_invalid_node_arguments_are_usage_errors(
     words: list[str], what: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    with pytest.raises(SystemExit) as ended:
+    with pytest.raises(SystemExit) as raised:
         cli.main(["node", *words, "--data-dir", str(tmp_path / "data")])
-    assert ended.value.code == Exit.USAGE
+    assert raised.value.code == Exit.USAGE
     assert what in capsys.readouterr().err
     assert not (tmp_path / "data").exists()
 
 
-def test_the_launcher_works_from_any_folder(tmp_path: Path) -> None:
+def test_launcher_works_from_any_folder(tmp_path: Path) -> None:
     environment = {key: value for key, value in clean_environment().items() if not key.startswith("PYTHON")}
-    ran = subprocess.run(
+    result = subprocess.run(
         [sys.executable, str(ROOT / "cloudgrpc.py"), "--version"],
         cwd=tmp_path,
         env=environment,
@@ -151,23 +151,25 @@ def test_the_launcher_works_from_any_folder(tmp_path: Path) -> None:
         text=True,
         check=True,
     )
-    assert ran.stdout == f"cloudgrpc {__version__}\n"
+    assert result.stdout == f"cloudgrpc {__version__}\n"
 
 
 # Settings
 
 
-def test_every_fault_of_the_settings_is_told_at_once_with_its_place(idle: Cluster) -> None:
-    config = idle.folder / "own.toml"
+def test_all_settings_errors_are_reported_together_with_their_source(stopped_cluster: LocalCluster) -> None:
+    config = stopped_cluster.folder / "own.toml"
     config.write_text(
         "[gateway]\nport = 70000\nprot = 1\n[cluster]\nwrite_quorum = 3\nsecret = 'short'\n"
         "[clutser]\nx = 1\n[drive]\nsilence_s = -1\n"
     )
     environment = {"upkeep_round_s": "soon", "upkeep_ronud_s": "1"}
-    ran = idle.run("gateway", "--config", str(config), "--data-dir", str(idle.data / "x"), **environment)
-    assert ran.returncode == Exit.USAGE
-    assert "Traceback" not in ran.stderr
-    for fault in (
+    result = stopped_cluster.run(
+        "gateway", "--config", str(config), "--data-dir", str(stopped_cluster.data / "x"), **environment
+    )
+    assert result.returncode == Exit.USAGE
+    assert "Traceback" not in result.stderr
+    for problem in (
         "own.toml: [gateway] prot",
         "own.toml: [clutser]",
         "own.toml: [drive] silence_s",
@@ -176,46 +178,48 @@ def test_every_fault_of_the_settings_is_told_at_once_with_its_place(idle: Cluste
         "CLOUDGRPC_UPKEEP_ROUND_S",
         "CLOUDGRPC_UPKEEP_RONUD_S",
     ):
-        assert fault in ran.stderr, fault
-    assert not (idle.data / "x").exists()
-    assert "short" not in ran.stderr.replace("shorter", ""), "a secret is not repeated"
+        assert problem in result.stderr, problem
+    assert not (stopped_cluster.data / "x").exists()
+    assert "short" not in result.stderr.replace("shorter", ""), "a secret is not repeated"
 
 
-def test_a_config_file_that_is_not_there_or_no_toml_is_wrong(idle: Cluster) -> None:
-    broken = idle.folder / "broken.toml"
+def test_missing_or_invalid_config_file_is_usage_error(stopped_cluster: LocalCluster) -> None:
+    broken = stopped_cluster.folder / "broken.toml"
     broken.write_text("[gateway\nport=")
-    for path in (broken, idle.folder / "missing.toml"):
-        ran = idle.run("gateway", "--config", str(path))
-        assert ran.returncode == Exit.USAGE
-        assert str(path) in ran.stderr
-        assert "Traceback" not in ran.stderr
+    for path in (broken, stopped_cluster.folder / "missing.toml"):
+        result = stopped_cluster.run("gateway", "--config", str(path))
+        assert result.returncode == Exit.USAGE
+        assert str(path) in result.stderr
+        assert "Traceback" not in result.stderr
 
 
 # Startup failures
 
 
-def test_a_port_in_use_is_a_clear_refusal_of_a_gateway(idle: Cluster, taken_port: int) -> None:
-    ran = gateway(idle, "--port", str(taken_port))
-    assert_refusal(ran, Exit.NOT_NOW, str(taken_port), "in use")
-    assert "--port" in ran.stderr
+def test_gateway_reports_port_in_use(stopped_cluster: LocalCluster, taken_port: int) -> None:
+    result = run_failing_gateway(stopped_cluster, "--port", str(taken_port))
+    assert_fails(result, Exit.NOT_NOW, str(taken_port), "in use")
+    assert "--port" in result.stderr
 
 
-def test_a_port_in_use_is_a_clear_refusal_of_a_node(idle: Cluster, taken_port: int) -> None:
-    ran = idle.run("node", "node1", str(taken_port), "1", "--data-dir", str(idle.data))
-    assert_refusal(ran, Exit.NOT_NOW, str(taken_port), "in use")
+def test_node_reports_port_in_use(stopped_cluster: LocalCluster, taken_port: int) -> None:
+    result = stopped_cluster.run("node", "node1", str(taken_port), "1", "--data-dir", str(stopped_cluster.data))
+    assert_fails(result, Exit.NOT_NOW, str(taken_port), "in use")
 
 
-def test_plaintext_stays_on_this_machine_unless_the_settings_allow_it(idle: Cluster) -> None:
+def test_plaintext_is_limited_to_loopback_unless_settings_allow_it(stopped_cluster: LocalCluster) -> None:
     for host in ("0.0.0.0", "192.0.2.7"):
-        assert_refusal(gateway(idle, "--host", host), Exit.NOT_NOW, "without TLS", host)
-    node = idle.run("node", "node1", str(free_port()), "1", "--data-dir", str(idle.data), "--host", "0.0.0.0")
-    assert_refusal(node, Exit.NOT_NOW, "without TLS")
-    assert not idle.node_folder("node1").exists()
-    port = str(idle.port)
+        assert_fails(run_failing_gateway(stopped_cluster, "--host", host), Exit.NOT_NOW, "without TLS", host)
+    node = stopped_cluster.run(
+        "node", "node1", str(free_port()), "1", "--data-dir", str(stopped_cluster.data), "--host", "0.0.0.0"
+    )
+    assert_fails(node, Exit.NOT_NOW, "without TLS")
+    assert not stopped_cluster.node_folder("node1").exists()
+    port = str(stopped_cluster.port)
     allowed = subprocess.Popen(
         [sys.executable, "-m", "cloudgrpc", "gateway", "--host", "0.0.0.0", "--port", port],
-        env=idle.environment(cluster_allow_plaintext=True, data_folder=idle.data),
-        cwd=idle.logs,
+        env=stopped_cluster.environment(cluster_allow_plaintext=True, data_folder=stopped_cluster.data),
+        cwd=stopped_cluster.logs,
         stdout=subprocess.PIPE,
         text=True,
     )
@@ -229,62 +233,70 @@ def test_plaintext_stays_on_this_machine_unless_the_settings_allow_it(idle: Clus
 
 
 @pytest.mark.parametrize("name", ["data folder", "database"])
-def test_what_stands_in_the_way_of_the_data_is_told_without_a_traceback(idle: Cluster, name: str) -> None:
-    place = idle.folder / "place"
+def test_unusable_data_folder_or_database_is_reported_without_traceback(
+    stopped_cluster: LocalCluster, name: str
+) -> None:
+    path = stopped_cluster.folder / "place"
     if name == "database":
-        place.mkdir()
-        (place / "metadata.sqlite3").write_bytes(b"this is no database, but somebody's letter" * 100)
+        path.mkdir()
+        (path / "metadata.sqlite3").write_bytes(b"this is no database, but somebody's letter" * 100)
     else:
-        place.write_text("a file")
-    ran = gateway(idle, "--data-dir", str(place))
-    assert_refusal(ran, Exit.UNAVAILABLE if name == "database" else Exit.NOT_NOW)
+        path.write_text("a file")
+    result = run_failing_gateway(stopped_cluster, "--data-dir", str(path))
+    assert_fails(result, Exit.UNAVAILABLE if name == "database" else Exit.NOT_NOW)
     if name == "database":
-        assert (place / "metadata.sqlite3").read_bytes().startswith(b"this is no database"), "nothing was touched"
+        assert (path / "metadata.sqlite3").read_bytes().startswith(b"this is no database"), "nothing was touched"
 
 
-def test_a_postgresql_that_does_not_answer_is_told_without_a_traceback_or_the_password(idle: Cluster) -> None:
+def test_unreachable_postgresql_is_reported_without_traceback_or_password(stopped_cluster: LocalCluster) -> None:
     password = "a-password-nobody-sees"
     settings = {"database_host": HOST, "database_port": free_port(), "database_password": password}
-    ran = gateway(idle, database_wait_at_start=False, **settings)
-    assert ran.returncode == Exit.UNAVAILABLE
-    assert "database is unavailable" in ran.stderr
-    assert "Traceback" not in ran.stderr
-    assert password not in ran.stderr + ran.stdout
+    result = run_failing_gateway(stopped_cluster, database_wait_at_start=False, **settings)
+    assert result.returncode == Exit.UNAVAILABLE
+    assert "database is unavailable" in result.stderr
+    assert "Traceback" not in result.stderr
+    assert password not in result.stderr + result.stdout
 
 
-def test_a_second_gateway_on_one_data_folder_is_refused_and_the_first_goes_on(idle: Cluster) -> None:
-    idle.start_gateway()
-    ran = gateway(idle, "--port", str(free_port()))
-    assert_refusal(ran, Exit.NOT_NOW, "in use by another process", str(idle.data))
-    assert idle.send_code("alice@example.org")
+def test_second_gateway_on_same_data_folder_fails_and_first_keeps_running(stopped_cluster: LocalCluster) -> None:
+    stopped_cluster.start_gateway()
+    result = run_failing_gateway(stopped_cluster, "--port", str(free_port()))
+    assert_fails(result, Exit.NOT_NOW, "in use by another process", str(stopped_cluster.data))
+    assert stopped_cluster.send_code("alice@example.org")
 
 
-def test_a_database_of_a_newer_version_is_refused_untouched(idle: Cluster) -> None:
-    idle.start_gateway()
-    idle.stop_gateway()
-    path = idle.data / "metadata.sqlite3"
+def test_database_from_newer_version_is_rejected_and_left_unchanged(stopped_cluster: LocalCluster) -> None:
+    stopped_cluster.start_gateway()
+    stopped_cluster.stop_gateway()
+    path = stopped_cluster.data / "metadata.sqlite3"
     with closing(sqlite3.connect(path)) as connection, connection:
         columns = [row[1] for row in connection.execute("PRAGMA table_info(schema_step)") if row[5] == 0]
         values = ["9999_future" if column == "name" else "2099-01-01" for column in columns]
-        marks = ", ".join("?" * len(values))
-        connection.execute(f"INSERT INTO schema_step ({', '.join(columns)}) VALUES ({marks})", values)
-    before = idle.rows("SELECT name, sql FROM sqlite_master ORDER BY name"), idle.rows("SELECT * FROM schema_step")
-    assert_refusal(gateway(idle), Exit.NOT_NOW, "newer version", "9999_future")
-    after = idle.rows("SELECT name, sql FROM sqlite_master ORDER BY name"), idle.rows("SELECT * FROM schema_step")
+        placeholders = ", ".join("?" * len(values))
+        connection.execute(f"INSERT INTO schema_step ({', '.join(columns)}) VALUES ({placeholders})", values)
+    before = (
+        stopped_cluster.rows("SELECT name, sql FROM sqlite_master ORDER BY name"),
+        stopped_cluster.rows("SELECT * FROM schema_step"),
+    )
+    assert_fails(run_failing_gateway(stopped_cluster), Exit.NOT_NOW, "newer version", "9999_future")
+    after = (
+        stopped_cluster.rows("SELECT name, sql FROM sqlite_master ORDER BY name"),
+        stopped_cluster.rows("SELECT * FROM schema_step"),
+    )
     assert after == before
 
 
 # Start and stop
 
 
-def test_a_gateway_prints_its_addresses_and_settings_but_no_key_at_its_start(
-    make_cluster: Callable[..., Cluster],
+def test_gateway_startup_prints_addresses_and_settings_but_not_admin_key(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
     idle = make_cluster(nodes=0, start=False, as_deployed=True)
     program = idle.start_gateway()
-    told = program.out.read_text().splitlines()
-    assert told[0] == f"CloudGrpc {__version__} gateway"
-    lines = {line[2:13].strip(): line[14:] for line in told[1:]}
+    output = program.out.read_text().splitlines()
+    assert output[0] == f"CloudGrpc {__version__} gateway"
+    lines = {line[2:13].strip(): line[14:] for line in output[1:]}
     assert lines["listens on"] == idle.address
     assert lines["database"] == f"SQLite in {idle.data / 'metadata.sqlite3'}"
     assert lines["pool"] == "0 GB, will grow as nodes join"
@@ -296,7 +308,9 @@ def test_a_gateway_prints_its_addresses_and_settings_but_no_key_at_its_start(
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_told_to_stop_gateway_and_node_end_well(make_cluster: Callable[..., Cluster], number: signal.Signals) -> None:
+def test_gateway_and_node_exit_cleanly_on_signal(
+    make_cluster: Callable[..., LocalCluster], number: signal.Signals
+) -> None:
     cluster = make_cluster(nodes=1)
     for name in ("node1", "gateway"):
         program = cluster.programs[name]
@@ -305,16 +319,16 @@ def test_told_to_stop_gateway_and_node_end_well(make_cluster: Callable[..., Clus
         assert "Traceback" not in program.err.read_text()
 
 
-def test_a_node_that_comes_first_makes_the_data_folder_for_its_owner_only(idle: Cluster) -> None:
-    idle.data.rmdir()
-    idle.start_node("node1", ready=False, cluster_secret="one of the settings, not a file")
-    idle.wait(lambda: idle.node_folder("node1").is_dir(), what="its folder")
-    assert idle.data.stat().st_mode & 0o077 == 0
+def test_node_started_first_creates_owner_only_data_folder(stopped_cluster: LocalCluster) -> None:
+    stopped_cluster.data.rmdir()
+    stopped_cluster.start_node("node1", ready=False, cluster_secret="one of the settings, not a file")
+    stopped_cluster.wait(lambda: stopped_cluster.node_folder("node1").is_dir(), what="its folder")
+    assert stopped_cluster.data.stat().st_mode & 0o077 == 0
 
 
-def test_what_the_data_folder_holds_is_for_its_owner_only(idle: Cluster) -> None:
-    idle.data.rmdir()
-    idle.start_gateway()
-    assert idle.data.stat().st_mode & 0o077 == 0
-    for path in (idle.data / "secrets").iterdir():
+def test_data_folder_and_secrets_have_owner_only_permissions(stopped_cluster: LocalCluster) -> None:
+    stopped_cluster.data.rmdir()
+    stopped_cluster.start_gateway()
+    assert stopped_cluster.data.stat().st_mode & 0o077 == 0
+    for path in (stopped_cluster.data / "secrets").iterdir():
         assert path.stat().st_mode & 0o777 == 0o600

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import Word, tree
+from cloudgrpc.about.command_tree import CommandNode, build_tree
 from cloudgrpc.about.completion import bash, fish, zsh
-from support.clients.shell_user import Terminal
-from support.executable import AT_HOME
-from support.installed import installed
+from support.clients.shell_user import ShellTerminal
+from support.executable import CLAIM_TTY_SCRIPT
+from support.installed_programs import installed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,15 +24,15 @@ pytestmark = pytest.mark.slow
 
 SCRIPTS = {"bash": bash.script, "zsh": zsh.script, "fish": fish.script}
 # A shell function that stands in for the program. It prints each argument of the completed command in angle brackets.
-SHOW = "cloudgrpc() { printf '<%s>' \"$@\"; echo ' shown'; }\n"
+PRINT_ARGS_STUB = "cloudgrpc() { printf '<%s>' \"$@\"; echo ' shown'; }\n"
 PROMPT = "ready> "
 # The value assigned to PS1. The quotes make it differ from `PROMPT`, so the echoed command isn't mistaken for a prompt.
-SPELT = "re''ady> "
-INTERACTIVE = {
+QUOTED_PROMPT = "re''ady> "
+INTERACTIVE_FLAGS = {
     "bash": ["--norc", "--noprofile", "-i"],
     "zsh": ["-f", "-i"],
 }
-LINES = {
+COMPLETIONS = {
     "demo": "demo-cluster",
     "gateway --log-level=d": "--log-level=debug",
     "gateway --log-level w": "warning",
@@ -55,42 +55,44 @@ LINES = {
     "gateway --data-dir fold": "folder",
 }
 # Inputs with no completions, because only a gateway knows the values or the option isn't meant for users.
-NOTHING = ["node ", "shell ls ti", "gateway --exit-with-p", "gateway --port fo"]
+NO_COMPLETIONS = ["node ", "shell ls ti", "gateway --exit-with-p", "gateway --port fo"]
 
 
 @pytest.fixture(scope="module")
-def words() -> Word:
+def command_tree() -> CommandNode:
     args = cli.parsed(["completion", "bash"])
-    return tree(args.parser, args.further)
+    return build_tree(args.parser, args.further)
 
 
 @pytest.fixture
-def folder(tmp_path: Path, words: Word) -> Path:
+def folder(tmp_path: Path, command_tree: CommandNode) -> Path:
     """Create a folder with two entries to complete, and write the completion scripts next to it."""
     here = tmp_path / "here"
     (here / "folder").mkdir(parents=True)
     (here / "ticket.code").touch()
     for shell, script in SCRIPTS.items():
-        (tmp_path / f"script.{shell}").write_text(script(words), encoding="utf-8")
+        (tmp_path / f"script.{shell}").write_text(script(command_tree), encoding="utf-8")
     return here
 
 
-@pytest.fixture(params=INTERACTIVE)
-def terminal(request: pytest.FixtureRequest, folder: Path) -> Iterator[Terminal]:
+@pytest.fixture(params=INTERACTIVE_FLAGS)
+def terminal(request: pytest.FixtureRequest, folder: Path) -> Iterator[ShellTerminal]:
     """Start a shell and load its completion script."""
     shell = request.param
     path = installed(shell)
     environment = {"PATH": "/usr/bin:/bin", "TERM": "dumb", "HOME": str(folder), "LANG": "C.UTF-8"}
-    child = Terminal([sys.executable, "-c", AT_HOME, path, *INTERACTIVE[shell]], folder, environment)
+    child = ShellTerminal(
+        [sys.executable, "-c", CLAIM_TTY_SCRIPT, path, *INTERACTIVE_FLAGS[shell]], folder, environment
+    )
     prepare = ["bind 'set enable-bracketed-paste off'"] if shell == "bash" else ["autoload -U compinit; compinit -u -D"]
     source = f"source {folder.parent}/script.{shell}"
-    child.send("\n".join([*prepare, source, SHOW, f"PS1='{SPELT}'", ""]))
+    child.send("\n".join([*prepare, source, PRINT_ARGS_STUB, f"PS1='{QUOTED_PROMPT}'", ""]))
     yield child
     child._process.kill()
-    child.left()
+    child.wait_for_exit()
 
 
-def typed_and_entered(terminal: Terminal, keys: str) -> str:
+def type_and_enter(terminal: ShellTerminal, keys: str) -> str:
     """Run `cloudgrpc` followed by `keys`, and return the arguments the shell passed, each in angle brackets."""
     terminal.expect_exact(PROMPT)
     terminal.send(f"cloudgrpc {keys}\n")
@@ -99,37 +101,39 @@ def typed_and_entered(terminal: Terminal, keys: str) -> str:
     return str(terminal.match.group(1))
 
 
-def test_tab_goes_on_with_what_a_person_types(terminal: Terminal) -> None:
-    assert typed_and_entered(terminal, "dem\t--sel\t") == "<demo-cluster><--self-test>"
-    assert typed_and_entered(terminal, "admin user dis\tbob --y\t") == "<admin><user><disable><bob><--yes>"
-    for typed, expected in LINES.items():
+def test_tab_completes_typed_command(terminal: ShellTerminal) -> None:
+    assert type_and_enter(terminal, "dem\t--sel\t") == "<demo-cluster><--self-test>"
+    assert type_and_enter(terminal, "admin user dis\tbob --y\t") == "<admin><user><disable><bob><--yes>"
+    for typed, expected in COMPLETIONS.items():
         # bash keeps the trailing slash after a folder name, but zsh removes it.
-        assert typed_and_entered(terminal, f"{typed}\t").replace("/>", ">").endswith(f"{expected}>"), typed
-    for typed in NOTHING:
-        assert typed_and_entered(terminal, f"{typed}\t") == "".join(f"<{word}>" for word in typed.split()), typed
+        assert type_and_enter(terminal, f"{typed}\t").replace("/>", ">").endswith(f"{expected}>"), typed
+    for typed in NO_COMPLETIONS:
+        assert type_and_enter(terminal, f"{typed}\t") == "".join(f"<{word}>" for word in typed.split()), typed
 
 
-def in_fish(folder: Path, typed: str) -> list[str]:
-    told = f"source {folder.parent}/script.fish; complete -C 'cloudgrpc {typed}'"
-    ran = subprocess.run([installed("fish"), "-N", "-c", told], cwd=folder, capture_output=True, text=True, check=False)
-    assert ran.stderr == ""
-    return [each.partition("\t")[0] for each in ran.stdout.splitlines()]
+def fish_completions(folder: Path, typed: str) -> list[str]:
+    script = f"source {folder.parent}/script.fish; complete -C 'cloudgrpc {typed}'"
+    result = subprocess.run(
+        [installed("fish"), "-N", "-c", script], cwd=folder, capture_output=True, text=True, check=False
+    )
+    assert result.stderr == ""
+    return [item.partition("\t")[0] for item in result.stdout.splitlines()]
 
 
-def test_fish_offers_what_can_follow(folder: Path) -> None:
-    for typed, expected in LINES.items():
-        assert expected in [each.rstrip("/") for each in in_fish(folder, typed)], typed
-    for typed in NOTHING:
-        assert [each for each in in_fish(folder, typed) if not each.startswith("-h")] == [], typed
+def test_fish_offers_expected_completions(folder: Path) -> None:
+    for typed, expected in COMPLETIONS.items():
+        assert expected in [item.rstrip("/") for item in fish_completions(folder, typed)], typed
+    for typed in NO_COMPLETIONS:
+        assert [item for item in fish_completions(folder, typed) if not item.startswith("-h")] == [], typed
 
 
 @pytest.mark.parametrize("shell", SCRIPTS)
-def test_a_script_holds_all_words_and_options_but_those_that_are_hidden(words: Word, shell: str) -> None:
-    script = SCRIPTS[shell](words)
-    for word in words.all():
-        assert all(re.search(rf"(?<![\w-]){re.escape(each.name)}(?![\w-])", script) for each in word.words), word.path
+def test_script_includes_all_commands_and_options_except_hidden_ones(command_tree: CommandNode, shell: str) -> None:
+    script = SCRIPTS[shell](command_tree)
+    for word in command_tree.walk():
+        assert all(re.search(rf"(?<![\w-]){re.escape(item.name)}(?![\w-])", script) for item in word.words), word.path
         names = [name for option in word.options for name in option.names]
         assert [name for name in names if name not in script] == [], word.path
     assert "--exit-with-parent" not in script
-    assert {"gateway", "doctor", "completion", "man"} <= {word.name for word in words.words}
-    assert ("admin", "migrate-database") in {word.path for word in words.all()}
+    assert {"gateway", "doctor", "completion", "man"} <= {word.name for word in command_tree.words}
+    assert ("admin", "migrate-database") in {word.path for word in command_tree.walk()}

@@ -16,33 +16,33 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.clients.admin_cli import admin_words
-from support.clients.shell_user import Person, Terminal
-from support.clients.terminal_screen import Screen
+from support.clients.admin_cli import admin_args
+from support.clients.shell_user import ShellTerminal, ShellUser
+from support.clients.terminal_screen import TerminalScreen
 from support.program import HOST, PATIENCE_S, ROOT, free_port, free_ports
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 PROBE = ROOT / "tests" / "cli" / "imports_probe"
-TRIES = 3
-BARE: list[Told] = []  # `import grpc` runs: the fastest is used, but each retry measures again
-NO_PACKAGES = ("_cython_", "_sysconfigdata_")  # depend on how Python and packages were compiled
-SPEAKS = {"google", "msgspec"}  # in addition to the packages that gRPC imports
-SEALS = {"_cffi_backend", "_openssl", "cryptography"}
-SERVES = {"prometheus_client", "uvloop", "xxhash"}
+MAX_ATTEMPTS = 3
+BASELINES: list[ProcessImportReport] = []  # `import grpc` runs: the fastest is used, but each retry measures again
+IGNORED_PREFIXES = ("_cython_", "_sysconfigdata_")  # depend on how Python and packages were compiled
+PROTOCOL = {"google", "msgspec"}  # in addition to the packages that gRPC imports
+CRYPTO = {"_cffi_backend", "_openssl", "cryptography"}
+SERVER = {"prometheus_client", "uvloop", "xxhash"}
 ZSTD = {"backports"} if sys.version_info < (3, 14) else set()
-KEEPS = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
-PROMPT = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
+DATABASE = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
+INTERACTIVE_SHELL = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
 
 
 @dataclass(frozen=True)
-class Told:
+class ProcessImportReport:
     """The report that a process wrote at exit."""
 
     words: str
@@ -50,13 +50,13 @@ class Told:
     cpu_s: float
 
 
-class Start:
+class StartupProfiler:
     """Runs commands and collects the packages they imported and the CPU time they used."""
 
-    def __init__(self, cluster: Cluster, folder: Path) -> None:
+    def __init__(self, cluster: LocalCluster, folder: Path) -> None:
         self.cluster = cluster
         self.folder = folder
-        self.person = Person(cluster, folder)
+        self.person = ShellUser(cluster, folder)
         self.told = folder / "told"
         self.told.mkdir()
         self.person.environment |= {
@@ -69,7 +69,7 @@ class Start:
 
     def run(self, *words: str, exit_code: int = Exit.OK) -> None:
         """Run Python with these arguments and check its exit code."""
-        ran = subprocess.run(
+        result = subprocess.run(
             [sys.executable, *words],
             cwd=self.folder,
             env=self.environment,
@@ -79,13 +79,13 @@ class Start:
             timeout=PATIENCE_S,
             check=False,
         )
-        assert ran.returncode == exit_code, ran.stdout + ran.stderr
+        assert result.returncode == exit_code, result.stdout + result.stderr
 
     def role(self, *words: str) -> None:
         self.run("-m", "cloudgrpc", *words)
 
-    def until(self, said: str, *words: str) -> None:
-        """Run a command until it prints `said`, then stop it with SIGINT as an admin would."""
+    def run_until(self, expected: str, *words: str) -> None:
+        """Run a command until it prints `expected`, then stop it with SIGINT as an admin would."""
         with subprocess.Popen(
             [sys.executable, "-m", "cloudgrpc", *words],
             cwd=self.folder,
@@ -97,171 +97,171 @@ class Start:
         ) as process:
             try:
                 assert process.stdout
-                assert any(said in line for line in process.stdout), f"it never said {said}"
+                assert any(expected in line for line in process.stdout), f"it never said {expected}"
                 process.send_signal(signal.SIGINT)
                 process.stdout.read()
                 assert process.wait(PATIENCE_S) == Exit.OK
             finally:
                 process.kill()
 
-    def told_of(self, words: str) -> Told:
+    def pop_report(self, words: str) -> ProcessImportReport:
         """Return and delete the report of the process whose command line contains `words`."""
         for path in self.told.glob("*.json"):
-            one = json.loads(path.read_text(encoding="utf-8"))
-            line = " ".join(one["words"])
-            if words in line:
+            report = json.loads(path.read_text(encoding="utf-8"))
+            command_line = " ".join(report["words"])
+            if words in command_line:
                 path.unlink()
-                packages = frozenset(name for name in one["packages"] if not name.startswith(NO_PACKAGES))
-                return Told(line, packages, one["cpu_s"])
+                packages = frozenset(name for name in report["packages"] if not name.startswith(IGNORED_PREFIXES))
+                return ProcessImportReport(command_line, packages, report["cpu_s"])
         raise AssertionError(f"no process told of {words}")
 
 
 @pytest.fixture
-def start(calm: Cluster, tmp_path: Path) -> Start:
-    start = Start(calm, tmp_path)
-    start.person.is_signed_in_as(calm.enroll(f"imports{free_port()}@example.org"))
+def runner(idle_cluster: LocalCluster, tmp_path: Path) -> StartupProfiler:
+    start = StartupProfiler(idle_cluster, tmp_path)
+    start.person.use_session(idle_cluster.enroll(f"imports{free_port()}@example.org"))
     return start
 
 
-def help_(start: Start) -> None:
+def help_(start: StartupProfiler) -> None:
     start.role("--help")
 
 
-def version_flag(start: Start) -> None:
+def version_flag(start: StartupProfiler) -> None:
     start.role("--version")
 
 
-def version(start: Start) -> None:
+def version(start: StartupProfiler) -> None:
     start.role("version")
 
 
-def completion(start: Start) -> None:
+def completion(start: StartupProfiler) -> None:
     start.role("completion", "bash")
 
 
-def man(start: Start) -> None:
+def man(start: StartupProfiler) -> None:
     start.role("man")
 
 
-def shell_command(start: Start) -> None:
+def shell_command(start: StartupProfiler) -> None:
     start.role("shell", "--gateway", start.cluster.address, "ls")
 
 
-def shell_prompt(start: Start) -> None:
+def shell_prompt(start: StartupProfiler) -> None:
     terminal = start.person.terminal()
     try:
         terminal.expect_exact("/>")
         terminal.sendline("exit")
-        assert terminal.left() == Exit.OK
+        assert terminal.wait_for_exit() == Exit.OK
     finally:
         terminal._process.kill()
 
 
-def pay(start: Start) -> None:
+def pay(start: StartupProfiler) -> None:
     start.role("pay", "--gateway", start.cluster.address, "tiers")
 
 
-def admin_status(start: Start) -> None:
-    start.role(*admin_words(start.cluster, "--status"))
+def admin_status(start: StartupProfiler) -> None:
+    start.role(*admin_args(start.cluster, "--status"))
 
 
-def admin_dashboard(start: Start) -> None:
-    words = [sys.executable, "-m", "cloudgrpc", *admin_words(start.cluster)]
-    terminal = Terminal(words, start.folder, {**start.environment, "TERM": "xterm-256color"})
+def admin_dashboard(start: StartupProfiler) -> None:
+    command = [sys.executable, "-m", "cloudgrpc", *admin_args(start.cluster)]
+    terminal = ShellTerminal(command, start.folder, {**start.environment, "TERM": "xterm-256color"})
     try:
-        Screen(terminal).wait("q Exit")
+        TerminalScreen(terminal).wait("q Exit")
         terminal.send("q")
-        assert terminal.left() == Exit.OK
+        assert terminal.wait_for_exit() == Exit.OK
     finally:
         terminal._process.kill()
 
 
-def gateway(start: Start) -> None:
-    where = ["--host", HOST, "--port", str(free_port()), "--data-dir", str(start.folder / f"data{free_port()}")]
-    start.until("admin key", "gateway", *where)
+def gateway(start: StartupProfiler) -> None:
+    options = ["--host", HOST, "--port", str(free_port()), "--data-dir", str(start.folder / f"data{free_port()}")]
+    start.run_until("admin key", "gateway", *options)
 
 
-def node(start: Start) -> None:
+def node(start: StartupProfiler) -> None:
     name = f"n{free_port()}"
-    where = ["--host", HOST, "--data-dir", str(start.folder / name), "--gateway", f"{HOST}:{free_port()}"]
-    start.until("joining the gateway", "node", name, str(free_port()), "1", *where)
+    options = ["--host", HOST, "--data-dir", str(start.folder / name), "--gateway", f"{HOST}:{free_port()}"]
+    start.run_until("joining the gateway", "node", name, str(free_port()), "1", *options)
 
 
-def demo_cluster(start: Start) -> None:
+def demo_cluster(start: StartupProfiler) -> None:
     # Reserve three ports, because HTTP and the sandbox use the two after the gateway's.
     ports = ["--gateway-port", str(free_ports(3)), "--node-port", str(free_port())]
     data = ["--data-dir", str(start.folder / f"demo{free_port()}")]
-    start.until("Press Ctrl-C to stop", "demo-cluster", "--nodes", "1", *ports, *data)
+    start.run_until("Press Ctrl-C to stop", "demo-cluster", "--nodes", "1", *ports, *data)
 
 
-def certs(start: Start) -> None:
+def certs(start: StartupProfiler) -> None:
     data = ["--data-dir", str(start.folder / f"certs{free_port()}")]
     start.role("certs", *data, "init", "--name", "drive.example.org", "--yes")
 
 
-def secrets(start: Start) -> None:
+def secrets(start: StartupProfiler) -> None:
     start.role("secrets", "--data-dir", str(start.cluster.data), "list")
 
 
 # For each command: the function that runs it, text that identifies its command line, the packages it may import, and
 # its maximum CPU time as a multiple of `import grpc`. The packages exclude the standard library and anything gRPC
 # imports. The maximum is about twice the usual time.
-ROLES: list[tuple[Callable[[Start], None], str, set[str], float]] = [
+ROLES: list[tuple[Callable[[StartupProfiler], None], str, set[str], float]] = [
     (help_, "--help", set(), 1.5),
     (version_flag, "--version", set(), 1.5),
     # This command reports the OpenSSL, SQLite and schema versions.
-    (version, "version", {"msgspec", "peewee", "psycopg2"} | SEALS, 5),
-    (completion, "completion", SPEAKS | {"blake3"}, 6),  # needs all the shell's commands
-    (man, "man", SPEAKS | {"blake3"}, 6),
-    (shell_command, "ls", SPEAKS, 4),
-    (shell_prompt, "shell", SPEAKS | PROMPT, 10),
-    (pay, "tiers", SPEAKS | {"rich"}, 4),
-    (admin_status, "--status", SPEAKS, 4),
-    (admin_dashboard, "admin", SPEAKS | {"platformdirs", "rich", "textual"}, 10),
+    (version, "version", {"msgspec", "peewee", "psycopg2"} | CRYPTO, 5),
+    (completion, "completion", PROTOCOL | {"blake3"}, 6),  # needs all the shell's commands
+    (man, "man", PROTOCOL | {"blake3"}, 6),
+    (shell_command, "ls", PROTOCOL, 4),
+    (shell_prompt, "shell", PROTOCOL | INTERACTIVE_SHELL, 10),
+    (pay, "tiers", PROTOCOL | {"rich"}, 4),
+    (admin_status, "--status", PROTOCOL, 4),
+    (admin_dashboard, "admin", PROTOCOL | {"platformdirs", "rich", "textual"}, 10),
     # Babel loads the translations of the note for heirs.
-    (node, "node", SPEAKS | SERVES | {"babel"}, 7),
-    (gateway, "gateway", SPEAKS | SERVES | SEALS | KEEPS | ZSTD | {"blake3", "fido2", "pyotp"}, 22),
-    (demo_cluster, "demo-cluster", SPEAKS, 4),
-    (certs, "certs", SEALS | {"msgspec"}, 5),
-    (secrets, "secrets", SEALS | {"msgspec", "rich"}, 5),
+    (node, "node", PROTOCOL | SERVER | {"babel"}, 7),
+    (gateway, "gateway", PROTOCOL | SERVER | CRYPTO | DATABASE | ZSTD | {"blake3", "fido2", "pyotp"}, 22),
+    (demo_cluster, "demo-cluster", PROTOCOL, 4),
+    (certs, "certs", CRYPTO | {"msgspec"}, 5),
+    (secrets, "secrets", CRYPTO | {"msgspec", "rich"}, 5),
 ]
 
 
 @pytest.mark.parametrize(
     ("begin", "words", "wanted", "maximum"), ROLES, ids=[one[0].__name__.strip("_") for one in ROLES]
 )
-def test_a_role_imports_what_it_needs_and_starts_quickly(
-    start: Start, begin: Callable[[Start], None], words: str, wanted: set[str], maximum: float
+def test_command_imports_only_what_it_needs_and_starts_quickly(
+    runner: StartupProfiler, begin: Callable[[StartupProfiler], None], words: str, wanted: set[str], maximum: float
 ) -> None:
-    for number in range(TRIES):
-        if number or not BARE:
-            start.run("-c", "import grpc")
-            BARE.append(start.told_of("import grpc"))
-        bare = BARE[-1] if number else min(BARE, key=lambda told: told.cpu_s)
-        begin(start)
-        told = start.told_of(f" {words}")
-        print(begin.__name__, told.cpu_s / bare.cpu_s, sorted(told.packages - bare.packages))
-        if told.cpu_s <= maximum * bare.cpu_s:
+    for number in range(MAX_ATTEMPTS):
+        if number or not BASELINES:
+            runner.run("-c", "import grpc")
+            BASELINES.append(runner.pop_report("import grpc"))
+        baseline = BASELINES[-1] if number else min(BASELINES, key=lambda report: report.cpu_s)
+        begin(runner)
+        report = runner.pop_report(f" {words}")
+        print(begin.__name__, report.cpu_s / baseline.cpu_s, sorted(report.packages - baseline.packages))
+        if report.cpu_s <= maximum * baseline.cpu_s:
             break
     else:
-        pytest.fail(f"{told.words} took {told.cpu_s:.2f} s of CPU, import grpc {bare.cpu_s:.2f} s")
-    assert told.packages - bare.packages - {"cloudgrpc"} == wanted
+        pytest.fail(f"{report.words} took {report.cpu_s:.2f} s of CPU, import grpc {baseline.cpu_s:.2f} s")
+    assert report.packages - baseline.packages - {"cloudgrpc"} == wanted
 
 
-def test_what_the_shell_leaves_out_of_grpc_loads_when_it_is_used(start: Start) -> None:
+def test_grpc_modules_skipped_by_shell_load_on_first_use(runner: StartupProfiler) -> None:
     lines = [
         "import sys, cloudgrpc.system.late_imports as late; late.import_grpc()",
         "assert not sys.modules.keys() & late.UNUSED",
         "import grpc; assert grpc.aio.Channel",
         "import asyncio; asyncio.run(asyncio.sleep(0))",
     ]
-    start.run("-c", "\n".join(lines))
+    runner.run("-c", "\n".join(lines))
 
 
-def test_the_library_replaces_no_module_of_its_program(start: Start) -> None:
+def test_library_does_not_replace_modules_of_host_program(runner: StartupProfiler) -> None:
     program = """
 from cloudgrpc import Drive
 import grpc, types
 assert type(grpc.aio) is types.ModuleType
 """
-    start.run("-c", program)
+    runner.run("-c", program)

@@ -17,7 +17,7 @@ import pytest
 
 from cloudgrpc import cli, languages
 from cloudgrpc.core.database import database_url
-from cloudgrpc.core.monitoring.concerns import NodeOffline
+from cloudgrpc.core.monitoring.admin_warnings import NodeOfflineWarning
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.doctor import findings, role
 from cloudgrpc.errors import CloudError
@@ -40,7 +40,7 @@ TRANSLATED_FILES = sorted(
         *PACKAGE.glob("setup/**/*.py"),
         *PACKAGE.glob("doctor/**/*.py"),
         *PACKAGE.glob("export/*.py"),
-        *PACKAGE.glob("admin/importing/*.py"),
+        *PACKAGE.glob("admin/folder_import/*.py"),
     ]
 )
 
@@ -51,7 +51,7 @@ TRANSLATED_FILES.remove(PACKAGE / "setup/node_service.py")
 PROSE = re.compile(r"(?<![-\w])[A-Za-z][a-z]+,? [a-z]{2,}\b|^[A-Za-z][a-z]+ \{\}|\{\} [a-z]{2,}$")
 
 # Commands and lines in machine-readable files are the same in every language.
-FOR_PROGRAMS = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit\]|\[Service\])")
+MACHINE_READABLE = re.compile(r"\s*(sudo |cloudgrpc |import |CREATE |GRANT |#|\[Unit\]|\[Service\])")
 UNTRANSLATED = {
     # Check names. Their labels are translated instead.
     *findings.LABELS,
@@ -73,12 +73,12 @@ UNTRANSLATED = {
 
 
 @pytest.fixture(autouse=True)
-def _english_afterwards() -> Iterator[None]:
+def _reset_language() -> Iterator[None]:
     yield
     language.select("en")
 
 
-def is_translated(node: ast.AST) -> bool:
+def is_translation_call(node: ast.AST) -> bool:
     return isinstance(node, ast.Call) and ast.unparse(node.func) in {"tr", "trn"}
 
 
@@ -87,7 +87,7 @@ def unmarked_texts(node: ast.AST) -> Iterator[str]:
     is_docstring = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
     if is_docstring or (isinstance(node, ast.keyword) and node.arg == "context"):
         return
-    if isinstance(node, ast.Call) and is_translated(node):
+    if isinstance(node, ast.Call) and is_translation_call(node):
         # Only string literals are extracted to the catalogue; f-strings and placeholder values aren't.
         for part in [*node.args, *node.keywords]:
             if not isinstance(part, ast.Constant):
@@ -102,23 +102,23 @@ def unmarked_texts(node: ast.AST) -> Iterator[str]:
 
 
 def translations_at_import(node: ast.AST) -> Iterator[ast.AST]:
-    if is_translated(node):
+    if is_translation_call(node):
         yield node
     elif not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda):
         for child in ast.iter_child_nodes(node):
             yield from translations_at_import(child)
 
 
-def texts_of(code: str) -> Iterator[tuple[str, str]]:
+def translation_pairs(code: str) -> Iterator[tuple[str, str]]:
     """Yield (English, translation) pairs for every translated message in these commands."""
     for path in TRANSLATED_FILES:
         for node in ast.walk(parsed(path)):
-            if isinstance(node, ast.Call) and is_translated(node) and isinstance(node.args[0], ast.Constant):
+            if isinstance(node, ast.Call) and is_translation_call(node) and isinstance(node.args[0], ast.Constant):
                 english = str(node.args[0].value)
                 yield from ((english, form) for form in languages.load(code).forms(english))
 
 
-def options(text: str) -> set[str]:
+def find_options(text: str) -> set[str]:
     return set(re.findall(r"--[a-z][a-z-]+", text))
 
 
@@ -132,9 +132,9 @@ def file_name(path: Path) -> str:
 
 
 @pytest.mark.parametrize("path", TRANSLATED_FILES, ids=file_name)
-def test_every_text_for_the_operator_is_marked_for_translation(path: Path) -> None:
+def test_all_admin_facing_text_is_marked_for_translation(path: Path) -> None:
     texts = set(unmarked_texts(parsed(path))) - UNTRANSLATED
-    assert sorted(text for text in texts if PROSE.search(text) and not FOR_PROGRAMS.match(text)) == []
+    assert sorted(text for text in texts if PROSE.search(text) and not MACHINE_READABLE.match(text)) == []
 
 
 def test_no_text_is_translated_before_the_language_is_selected() -> None:
@@ -142,14 +142,18 @@ def test_no_text_is_translated_before_the_language_is_selected() -> None:
     assert [ast.unparse(call) for path in paths for call in translations_at_import(parsed(path))] == []
 
 
-@pytest.mark.parametrize("code", languages.available()[1:])
-def test_a_translation_names_the_same_options_as_its_english(code: str) -> None:
-    assert [translated for english, translated in texts_of(code) if options(english) != options(translated)] == []
+@pytest.mark.parametrize("code", languages.list_available()[1:])
+def test_translations_mention_same_options_as_english(code: str) -> None:
+    assert [
+        translated
+        for english, translated in translation_pairs(code)
+        if find_options(english) != find_options(translated)
+    ] == []
 
 
-@pytest.mark.parametrize("code", languages.available())
+@pytest.mark.parametrize("code", languages.list_available())
 @pytest.mark.parametrize("command", sorted(language.TRANSLATED_ROLES))
-def test_the_help_can_be_shown_in_every_language(command: str, code: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_renders_in_every_language(command: str, code: str, capsys: pytest.CaptureFixture[str]) -> None:
     # An unescaped percent sign in a translation would make argparse fail.
     with pytest.raises(SystemExit, match="0"):
         cli.run([command, "--language", code, "--help"])
@@ -171,13 +175,13 @@ def test_the_help_can_be_shown_in_every_language(command: str, code: str, capsys
         ({}, "", "en"),
     ],
 )
-def test_the_environment_decides_before_the_machines_default(
+def test_language_from_environment_overrides_machine_default(
     tmp_path: Path, environment: dict[str, str], machine_default: str, expected: str
 ) -> None:
     default_file = tmp_path / "locale"
     if machine_default:
         default_file.write_text(machine_default)
-    assert language.of_system(environment, default_file) == expected
+    assert language.detect_system_language(environment, default_file) == expected
 
 
 @pytest.mark.parametrize(
@@ -192,20 +196,20 @@ def test_the_environment_decides_before_the_machines_default(
         ("fr", "", "en"),
     ],
 )
-def test_the_flag_decides_before_the_system_and_other_commands_stay_english(
+def test_language_flag_overrides_system_and_other_commands_stay_english(
     monkeypatch: pytest.MonkeyPatch, system: str, command: str, expected: str
 ) -> None:
     monkeypatch.setenv("LANGUAGE", system)
     assert language.of_command(command.split()) == expected
 
 
-def test_a_command_of_the_services_user_keeps_the_language() -> None:
+def test_command_run_as_service_user_keeps_language() -> None:
     language.select("fr")
-    assert language.of_system(service_user.process_options()["env"]) == "fr"
+    assert language.detect_system_language(service_user.process_options()["env"]) == "fr"
 
 
 @pytest.mark.parametrize(("answer", "is_yes"), [("oui", True), ("O", True), ("y", True), ("non", False), ("", False)])
-def test_a_question_in_french_takes_a_french_answer(
+def test_french_prompt_accepts_french_answer(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], answer: str, is_yes: bool
 ) -> None:
     language.select("fr")
@@ -214,25 +218,25 @@ def test_a_question_in_french_takes_a_french_answer(
     assert capsys.readouterr().err == "Continuer ? [o/N] "
 
 
-def test_an_error_has_french_words_and_advice_and_keeps_its_exit_code(capsys: pytest.CaptureFixture[str]) -> None:
+def test_french_error_has_translated_message_and_hint_and_same_exit_code(capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.run(["setup", "--folder", "/mnt/disk", "--language", "fr"]) == 2
     lines = capsys.readouterr().err.splitlines()
     assert lines == ["--folder est une option de : cloudgrpc setup node.", "Voyez le mode d’emploi avec --help."]
 
 
-def refusal(action: Callable[..., object], *arguments: object) -> str:
+def error_message(action: Callable[..., object], *arguments: object) -> str:
     with pytest.raises(CloudError) as raised:
         action(*arguments)
-    return language.say(raised.value)
+    return language.translate(raised.value)
 
 
-def load_with(assignment: str) -> None:
+def load_with_setting(assignment: str) -> None:
     settings = SettingsFile("[site]\n")
-    settings.put_typed([assignment])
+    settings.put_assignments([assignment])
     settings.load()
 
 
-def test_the_lower_layers_refuse_a_mistyped_answer_in_french() -> None:
+def test_validation_errors_from_lower_layers_are_in_french() -> None:
     language.select("fr")
     assignments = [
         'alerts.emails=["marie"]',
@@ -244,38 +248,38 @@ def test_the_lower_layers_refuse_a_mistyped_answer_in_french() -> None:
         "mail.user=marie",
         "campay.username=app",
     ]
-    refusals = [refusal(load_with, assignment) for assignment in assignments]
-    refusals += [refusal(join_code.decoded, code) for code in ("", "marie", "join1-marie")]
-    refusals += [refusal(database_url.parse, "oui", "--postgres")]
-    assert [line for line in refusals if not re.search(" : (il |obligatoire|une partie)", line)] == []
-    assert "must" not in "".join(refusals)
+    messages = [error_message(load_with_setting, assignment) for assignment in assignments]
+    messages += [error_message(join_code.decode, code) for code in ("", "marie", "join1-marie")]
+    messages += [error_message(database_url.parse, "oui", "--postgres")]
+    assert [line for line in messages if not re.search(" : (il |obligatoire|une partie)", line)] == []
+    assert "must" not in "".join(messages)
 
 
-def test_the_systems_reason_is_translated_but_a_path_with_the_same_words_is_not(tmp_path: Path) -> None:
+def test_os_error_is_translated_but_same_text_in_path_is_not(tmp_path: Path) -> None:
     language.select("fr")
     path = tmp_path / "a: Permission denied." / "key"
-    assert refusal(private_files.write, path, b"") == f"{path} : ce fichier ou dossier n’existe pas."
+    assert error_message(private_files.write, path, b"") == f"{path} : ce fichier ou dossier n’existe pas."
 
 
-def test_the_french_page_names_only_questions_that_setup_asks() -> None:
+def test_french_guide_lists_only_questions_that_setup_asks() -> None:
     page = (ROOT / "docs/running/demarrer.md").read_text(encoding="utf-8")
     tables = re.findall(r"\| question \|.*\n.*\n((?: *\|.*\n)+)", page)
     questions = re.findall(r"(?m)^ *\| (.+?) \|", "".join(tables))
-    source = "".join(f'"{translated}' for _, translated in texts_of("fr"))
+    source = "".join(f'"{translated}' for _, translated in translation_pairs("fr"))
     assert len(tables) == 2
     assert [question for question in questions if f'"{question}' not in source] == []
 
 
-def test_a_gateways_warning_is_worded_from_its_facts() -> None:
-    concern = NodeOffline(node_id="kribi")
-    warning = pb.Concern(title=str(concern), coded=pb.Coded(**concern.coded()))
-    assert findings.words_of_warning(warning)[0] == "kribi is offline."
+def test_gateway_warning_is_translated_from_its_code_and_values() -> None:
+    node_offline = NodeOfflineWarning(node_id="kribi")
+    warning = pb.Concern(title=str(node_offline), coded=pb.Coded(**node_offline.coded()))
+    assert findings.describe_warning(warning)[0] == "kribi is offline."
     language.select("fr")
-    assert findings.words_of_warning(warning)[0] == "kribi est hors ligne."
+    assert findings.describe_warning(warning)[0] == "kribi est hors ligne."
 
 
 @pytest.mark.lengthy
-def test_doctor_advises_in_french_and_its_json_keeps_the_keys_and_statuses(
+def test_doctor_in_french_keeps_json_keys_and_statuses(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -292,9 +296,9 @@ def test_doctor_advises_in_french_and_its_json_keeps_the_keys_and_statuses(
     for before, after in zip(english, french, strict=True):
         assert (after["check"], after["standing"]) == (before["check"], before["standing"])
         assert after["words"] != before["words"]
-    shown = doctor()
-    assert "note   messagerie    non configurée" in shown
-    assert "Aucun problème trouvé" in shown
+    output = doctor()
+    assert "note   messagerie    non configurée" in output
+    assert "Aucun problème trouvé" in output
 
 
 @pytest.fixture
@@ -305,7 +309,7 @@ def program(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def output_of(program: Path, script: str) -> str:
+def run_script(program: Path, script: str) -> str:
     return subprocess.check_output([sys.executable, "-X", "utf8", "-c", script], cwd=program, encoding="utf-8")
 
 
@@ -313,9 +317,7 @@ def output_of(program: Path, script: str) -> str:
 @pytest.mark.parametrize(
     ("no", "expected"), [("hapana", "[n/H] True False True True"), ("", "[y/N] False None True True")]
 )
-def test_a_new_folder_gives_the_flag_a_language_whose_answers_mean_what_the_prompt_says(
-    program: Path, no: str, expected: str
-) -> None:
+def test_new_language_folder_is_selectable_and_answers_match_its_prompt(program: Path, no: str, expected: str) -> None:
     folder = program / "cloudgrpc/languages/sw"
     folder.mkdir()
     entry = 'msgctxt "typed answer"\nmsgid "{}"\nmsgstr "{}"\n\n'
@@ -325,12 +327,12 @@ from cloudgrpc.terminal import language, yes_no
 language.select(language.of_command(["setup", "--language", "sw"]))
 print(yes_no.choices(default=False), *map(yes_no.read, ["n", "h", "yes", "oui"]))
 """
-    assert output_of(program, script).strip() == expected
+    assert run_script(program, script).strip() == expected
 
 
 @pytest.mark.lengthy
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change its user")
-def test_setup_stays_french_as_a_user_who_cannot_read_the_program(program: Path) -> None:
+def test_setup_stays_french_as_user_who_cannot_read_program_files(program: Path) -> None:
     (program / "home").mkdir()
     os.chown(program / "home", 65534, 65534)
     script = """
@@ -342,4 +344,4 @@ language.select("fr")
 with service_user.as_user():
     print(language.tr("Continue?"), language.size_words(3 << 29))
 """
-    assert output_of(program, script).split() == ["Continuer", "?", "1,5", "Go"]
+    assert run_script(program, script).split() == ["Continuer", "?", "1,5", "Go"]

@@ -8,7 +8,7 @@ import time
 import pytest
 
 import system_libraries
-from cloudgrpc.doctor.checks_build import judge_build
+from cloudgrpc.doctor.checks_build import check_build
 
 pytestmark = pytest.mark.quick
 
@@ -28,7 +28,7 @@ def install(library, content, age_days):
         (400, b"first", 400, "outdated: the bundled libraries are over a year old"),
     ],
 )
-def test_a_changed_library_needs_a_build_and_doctor_names_an_old_one(
+def test_changed_library_needs_rebuild_and_doctor_reports_outdated_build(
     tmp_path, built_age_days, content, age_days, words
 ):
     library = tmp_path / "libssl.so.3"
@@ -36,6 +36,6 @@ def test_a_changed_library_needs_a_build_and_doctor_names_an_old_one(
     install(library, b"first", built_age_days)
     system_libraries.write([str(library)], record)
     install(library, content, age_days)
-    is_fresh = system_libraries.present_digest(record) == system_libraries.recorded_digest(record)
+    is_fresh = system_libraries.current_digest(record) == system_libraries.recorded_digest(record)
     assert is_fresh == (content == b"first")
-    assert [finding.words for finding in judge_build(record)] == [words]
+    assert [finding.words for finding in check_build(record)] == [words]

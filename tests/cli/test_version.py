@@ -47,102 +47,105 @@ LIBRARIES = {
 }
 
 
-def version(capsys: pytest.CaptureFixture[str], *words: str) -> str:
+def run_version(capsys: pytest.CaptureFixture[str], *words: str) -> str:
     assert cli.run(["version", *words]) == 0
     return capsys.readouterr().out
 
 
-def needed() -> set[str]:
+def required_packages() -> set[str]:
     """Return all of the program's dependencies, including transitive ones."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
-    wanted, found = [Requirement(each) for each in project["dependencies"]], set()
-    while wanted:
-        package = wanted.pop()
+    pending, seen = [Requirement(entry) for entry in project["dependencies"]], set()
+    while pending:
+        package = pending.pop()
         key = re.sub(r"[-_.]+", "-", package.name).lower()
-        is_for_us = package.marker is None or package.marker.evaluate({"extra": ""})
-        if key not in found and is_for_us:
-            found.add(key)
-            wanted += [Requirement(each) for each in metadata.requires(package.name) or []]
-    return found
+        is_required = package.marker is None or package.marker.evaluate({"extra": ""})
+        if key not in seen and is_required:
+            seen.add(key)
+            pending += [Requirement(entry) for entry in metadata.requires(package.name) or []]
+    return seen
 
 
-def test_every_package_has_its_licence_with_a_text() -> None:
-    told = {re.sub(r"[-_.]+", "-", each.name).lower(): each for each in licences.gather()}
-    assert needed() - told.keys() == set()
-    assert len(needed()) > 30
-    assert {"cloudgrpc", "python", "openssl", "libpq"} <= told.keys()
-    for each in told.values():
-        assert len(each.text) > 300, each.name
-        assert each.licence, each.name
-    assert "Permission is hereby granted" in told["cloudgrpc"].text
-    assert "GNU LESSER GENERAL PUBLIC LICENSE" in told["lgpl-3 (full text)"].text
-    assert " GPL-2.0" in told["pillow-heif"].licence  # its wheel contains x265
+def test_every_package_has_licence_text() -> None:
+    report = {re.sub(r"[-_.]+", "-", entry.name).lower(): entry for entry in licences.gather()}
+    assert required_packages() - report.keys() == set()
+    assert len(required_packages()) > 30
+    assert {"cloudgrpc", "python", "openssl", "libpq"} <= report.keys()
+    for entry in report.values():
+        assert len(entry.text) > 300, entry.name
+        assert entry.licence, entry.name
+    assert "Permission is hereby granted" in report["cloudgrpc"].text
+    assert "GNU LESSER GENERAL PUBLIC LICENSE" in report["lgpl-3 (full text)"].text
+    assert " GPL-2.0" in report["pillow-heif"].licence  # its wheel contains x265
 
 
-def test_every_library_that_a_package_brings_has_its_licence() -> None:
-    told = {each.name for each in licences.gather()}
-    brought = [file.name for package in licences.packages() for file in package.files or [] if ".libs/" in str(file)]
-    unknown = {name for name in brought if LIBRARIES.get(re.split(r"[-.]", name)[0]) not in told}
+def test_every_bundled_shared_library_has_licence() -> None:
+    report = {entry.name for entry in licences.gather()}
+    bundled = [file.name for package in licences.packages() for file in package.files or [] if ".libs/" in str(file)]
+    unknown = {name for name in bundled if LIBRARIES.get(re.split(r"[-.]", name)[0]) not in report}
     assert unknown == set()
-    assert brought
+    assert bundled
 
 
-def test_licences_are_shown_as_a_list_and_whole(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    told = version(capsys, "--licences")
-    assert re.search(r"^  grpcio [\d.]+ +Apache-2.0$", told, re.MULTILINE)
-    assert "Python Software Foundation" in told
-    listed = json.loads(version(capsys, "--licences", "--json"))
+def test_licences_flag_shows_list_and_full_texts(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    report = run_version(capsys, "--licences")
+    assert re.search(r"^  grpcio [\d.]+ +Apache-2.0$", report, re.MULTILINE)
+    assert "Python Software Foundation" in report
+    listed = json.loads(run_version(capsys, "--licences", "--json"))
     assert {"name", "version", "licence", "text"} == listed[0].keys()
 
 
-def test_an_executable_tells_what_was_written_at_its_build(
+def test_executable_reports_details_recorded_at_build_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The executable has neither git nor package metadata, so it reads a file that the build wrote."""
-    made = bundle.Bundle("0123456789ab", [licences.Licence("grpcio", "9.9.9", "Apache-2.0", "its text")])
-    (tmp_path / "bundle.json").write_bytes(msgspec.json.encode(made))
+    build_info = bundle.BuildInfo("0123456789ab", [licences.Licence("grpcio", "9.9.9", "Apache-2.0", "its text")])
+    (tmp_path / "bundle.json").write_bytes(msgspec.json.encode(build_info))
     monkeypatch.setattr(bundle, "FILE", tmp_path / "bundle.json")
     monkeypatch.setattr("sys.frozen", True, raising=False)
-    told = json.loads(version(capsys, "--json"))
-    assert (told["commit"], told["form"], told["packages"]) == ("0123456789ab", "executable", {"grpcio": "9.9.9"})
-    assert "its text" in version(capsys, "--licences")
+    report = json.loads(run_version(capsys, "--json"))
+    assert (report["commit"], report["form"], report["packages"]) == ("0123456789ab", "executable", {"grpcio": "9.9.9"})
+    assert "its text" in run_version(capsys, "--licences")
 
 
-def test_it_tells_the_newest_step_and_the_one_that_the_database_has(
+def test_version_reports_latest_and_applied_schema_steps(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    told = json.loads(version(capsys, "--json", "--data-dir", "data"))
-    assert told["version"] == __version__
-    assert re.fullmatch(r"\d{4}_\w+", told["schema"]["known"])
-    assert told["schema"]["here"] is None
+    report = json.loads(run_version(capsys, "--json", "--data-dir", "data"))
+    assert report["version"] == __version__
+    assert re.fullmatch(r"\d{4}_\w+", report["schema"]["known"])
+    assert report["schema"]["here"] is None
     assert not (tmp_path / "data").exists()
     (tmp_path / "data").mkdir()
-    with closing(sqlite3.connect(tmp_path / "data" / "metadata.sqlite3")) as line:
-        line.execute("CREATE TABLE schema_step (name TEXT)")
-        line.execute("INSERT INTO schema_step VALUES ('0001_first'), ('0002_accounts')")
-        line.commit()
-    told = json.loads(version(capsys, "--json", "--data-dir", "data"))
-    assert told["schema"]["here"] == "0002_accounts"
-    words = version(capsys, "--data-dir", "data")
-    assert words.startswith(f"cloudgrpc {__version__}")
-    assert "schema 0002_accounts" in words
+    with closing(sqlite3.connect(tmp_path / "data" / "metadata.sqlite3")) as connection:
+        connection.execute("CREATE TABLE schema_step (name TEXT)")
+        connection.execute("INSERT INTO schema_step VALUES ('0001_first'), ('0002_accounts')")
+        connection.commit()
+    report = json.loads(run_version(capsys, "--json", "--data-dir", "data"))
+    assert report["schema"]["here"] == "0002_accounts"
+    output = run_version(capsys, "--data-dir", "data")
+    assert output.startswith(f"cloudgrpc {__version__}")
+    assert "schema 0002_accounts" in output
 
 
-def test_it_asks_postgres_and_does_not_need_it(
+def test_version_queries_postgresql_but_works_without_it(
     postgres_database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
     for name, value in postgres_database.environment.items():
         monkeypatch.setenv(name, str(value))
-    assert re.match(r"\d+", json.loads(version(capsys, "--json"))["schema"]["server"])
+    assert re.match(r"\d+", json.loads(run_version(capsys, "--json"))["schema"]["server"])
     monkeypatch.setenv("DB_PORT", str(free_port()))
     assert (
-        f"PostgreSQL {postgres_database.name} on {HOST}" in json.loads(version(capsys, "--json"))["schema"]["database"]
+        f"PostgreSQL {postgres_database.name} on {HOST}"
+        in json.loads(run_version(capsys, "--json"))["schema"]["database"]
     )
-    assert "refused" in version(capsys)
+    assert "refused" in run_version(capsys)
 
 
-def test_wrong_settings_do_not_stop_it(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_version_works_with_invalid_settings(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setenv("CLOUDGRPC_NODE_ZONE", "a b")
-    assert "CLOUDGRPC_NODE_ZONE" in version(capsys)
+    assert "CLOUDGRPC_NODE_ZONE" in run_version(capsys)

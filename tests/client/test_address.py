@@ -41,22 +41,22 @@ addresses = st.builds(Address, st.lists(names, max_size=5).map(tuple), st.just(v
         ("/", "./shared:x", "/shared:x"),
     ],
 )
-def test_a_word_is_read_from_the_current_folder(current: str, word: str, meant: str) -> None:
+def test_path_is_resolved_relative_to_current_folder(current: str, word: str, meant: str) -> None:
     assert str(address_of(word, address_of(current))) == meant
 
 
 @given(addresses, addresses)
-def test_what_an_address_is_written_as_means_it_wherever_one_is(address: Address, current: Address) -> None:
+def test_address_string_round_trips_from_any_current_folder(address: Address, current: Address) -> None:
     assert address_of(str(address), current) == address
 
 
 @given(addresses, names)
-def test_the_parent_of_what_is_in_a_folder_is_the_folder(folder: Address, name: str) -> None:
+def test_parent_of_child_is_original_folder(folder: Address, name: str) -> None:
     assert folder.child(name).parent == folder
     assert folder.child(name).name == name
 
 
-def test_lists_of_shares_are_told_from_what_is_in_them() -> None:
+def test_share_lists_are_distinguished_from_their_contents() -> None:
     assert SHARED_LIST.is_shared_list
     assert address_of("shared:alice@example.org").is_shared_list
     assert not address_of("shared:alice@example.org/trip").is_shared_list
@@ -74,20 +74,20 @@ def test_lists_of_shares_are_told_from_what_is_in_them() -> None:
         ("a.b", ["a.b"], ["aXb"]),
     ],
 )
-def test_a_pattern_fits_whole_names_and_case_counts(pattern: str, fitting: list[str], others: list[str]) -> None:
-    fits = matcher(pattern)
-    assert [name for name in [*fitting, *others] if fits(name)] == fitting
+def test_pattern_matches_whole_name_case_sensitively(pattern: str, fitting: list[str], others: list[str]) -> None:
+    matches = matcher(pattern)
+    assert [name for name in [*fitting, *others] if matches(name)] == fitting
 
 
 @given(names)
-def test_names_are_matched_in_whatever_form_they_are_composed(name: str) -> None:
+def test_pattern_matching_ignores_unicode_normalisation_form(name: str) -> None:
     typed = "".join(f"[{letter}]" if letter in "*?[" else letter for letter in name)
     for form in ("NFC", "NFD"):
         assert matcher(unicodedata.normalize(form, typed))(name)
 
 
 @given(names)
-def test_every_name_that_fits_begins_with_the_literal_start_of_the_pattern(name: str) -> None:
+def test_literal_start_is_prefix_of_pattern(name: str) -> None:
     start = literal_start(name)
     assert name.startswith(start)
     assert is_pattern(name) == (start != name)

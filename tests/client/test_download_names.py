@@ -19,20 +19,33 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-HOSTILE = ["", ".", "..", "../x", "/etc/passwd", "a/b", "a\0b", "..\n", "\u202egpj.exe", "x" * 256, "é" * 128, "\ud800"]
+MALICIOUS_NAMES = [
+    "",
+    ".",
+    "..",
+    "../x",
+    "/etc/passwd",
+    "a/b",
+    "a\0b",
+    "..\n",
+    "\u202egpj.exe",
+    "x" * 256,
+    "é" * 128,
+    "\ud800",
+]
 PIECES = st.sampled_from(["..", ".", "/", "\\", "\0", "etc", "~", " ", "\n", "é", "\u202e", "\udcff"])
 
 
 @pytest.fixture(scope="module")
 def folder() -> Iterator[Path]:
-    with TemporaryDirectory() as made:
-        yield Path(made).resolve()
+    with TemporaryDirectory() as temp_dir:
+        yield Path(temp_dir).resolve()
 
 
 @given(name=st.text() | st.lists(PIECES, max_size=6).map("".join))
 @example(name="../../etc/passwd")
 @example(name="..")
-def test_no_name_of_a_server_leads_outside_the_folder(folder: Path, name: str) -> None:
+def test_name_from_server_never_escapes_folder(folder: Path, name: str) -> None:
     try:
         path = destination(folder, name)
     except InvalidField:
@@ -42,28 +55,28 @@ def test_no_name_of_a_server_leads_outside_the_folder(folder: Path, name: str) -
     assert os.fsencode(path.name)
 
 
-@pytest.mark.parametrize("name", HOSTILE)
-def test_a_hostile_name_is_refused_with_what_to_do(folder: Path, name: str) -> None:
+@pytest.mark.parametrize("name", MALICIOUS_NAMES)
+def test_malicious_name_is_rejected_with_hint(folder: Path, name: str) -> None:
     with pytest.raises(InvalidField, match="specify an output name"):
         destination(folder, name)
 
 
 @pytest.mark.parametrize("name", ["a.txt", ".hidden", "-rf", "a b", "..a", "é", "👩\u200d🚀", "x" * 255])
-def test_an_ordinary_name_is_kept(folder: Path, name: str) -> None:
+def test_ordinary_name_is_kept(folder: Path, name: str) -> None:
     assert destination(folder, name) == folder / name
 
 
-def test_a_name_of_the_servers_does_not_matter_when_the_person_names_the_output(folder: Path) -> None:
+def test_name_from_server_is_ignored_if_user_names_output(folder: Path) -> None:
     assert destination(folder / "mine", "../../x") == folder / "mine"
 
 
-def test_a_link_in_the_folder_is_replaced_itself(folder: Path, tmp_path: Path) -> None:
+def test_symlink_at_destination_is_replaced_not_followed(folder: Path, tmp_path: Path) -> None:
     link = folder / "link"
     link.symlink_to(tmp_path / "elsewhere")
     assert destination(folder, "link") == link
 
 
-def test_what_is_not_a_regular_file_is_never_replaced(folder: Path) -> None:
+def test_non_regular_file_is_never_replaced(folder: Path) -> None:
     os.mkfifo(folder / "pipe")
     (folder / "inner").mkdir()
     for name in ("pipe", "inner"):
@@ -74,16 +87,16 @@ def test_what_is_not_a_regular_file_is_never_replaced(folder: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["a\nb", os.fsdecode(b"\xff")])
-def test_a_local_name_that_the_drive_cannot_hold_is_told_with_its_path(name: str) -> None:
-    with pytest.raises(LocalFile, match=r"^/home/") as told:
+def test_unsupported_local_name_is_reported_with_its_path(name: str) -> None:
+    with pytest.raises(LocalFile, match=r"^/home/") as raised:
         check_local_name(Path("/home") / name, name)
-    fault = "isn't valid UTF-8" if name == "\udcff" else "must not contain control characters"
-    assert str(told.value).endswith(f": can't be uploaded; its name {fault}.")
+    reason = "isn't valid UTF-8" if name == "\udcff" else "must not contain control characters"
+    assert str(raised.value).endswith(f": can't be uploaded; its name {reason}.")
 
 
 @pytest.mark.parametrize(
     ("name", "kind"),
     [("a.jpg", "image/jpeg"), ("a", "application/octet-stream"), ("a.svgz", "application/octet-stream")],
 )
-def test_the_mime_type_is_that_of_the_bytes(name: str, kind: str) -> None:
+def test_mime_type_describes_stored_bytes(name: str, kind: str) -> None:
     assert mime_type(name) == kind

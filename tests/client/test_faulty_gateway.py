@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.actions.transfers.budget import CHUNKS_OF_ONE
+from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers import file_source as source_module
 from cloudgrpc.client.transfers import retries
-from cloudgrpc.client.transfers.attributes import keeps_attributes
+from cloudgrpc.client.transfers.attributes import supports_attributes
 from cloudgrpc.client.transfers.file_source import SLOW_S, Pieces, source_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree, plan
@@ -39,7 +39,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.network.rpc import PIECE_BYTES, SMALL_FILE_BYTES
 from cloudgrpc.network.wire import split_data
-from support.servers.fake_gateway import DATA, FILE_ID, FakeGateway, Progress, checksum_of, serving
+from support.servers.fake_gateway import DATA, FILE_ID, FakeGateway, RecordingProgressMeter, checksum_of, serving
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -84,21 +84,21 @@ def output(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("size", [0, 1, 1 << 20, (1 << 20) + 1, 4 << 20, (4 << 20) + 1])
-def test_a_file_of_any_size_arrives_whole(fake: FakeGateway, transfers: Transfers, tmp_path: Path, size: int) -> None:
+def test_upload_of_any_size_arrives_intact(fake: FakeGateway, transfers: Transfers, tmp_path: Path, size: int) -> None:
     (tmp_path / "a").write_bytes(DATA[:size])
-    progress = Progress()
+    progress = RecordingProgressMeter()
     uploaded = transfers.upload_file(tmp_path / "a", meter=progress)
     assert fake.kept["a"] == DATA[:size]
     assert (uploaded.size, uploaded.checksum, progress.total) == (size, checksum_of(DATA[:size]), size)
 
 
 @pytest.mark.parametrize("size", [100, len(DATA)])
-def test_a_lost_connection_is_tried_again_under_the_same_request_id(
+def test_upload_retries_lost_connection_with_same_request_id(
     fake: FakeGateway, transfers: Transfers, tmp_path: Path, size: int
 ) -> None:
     (tmp_path / "a").write_bytes(DATA[:size])
     fake.lost_connections = 2
-    progress = Progress()
+    progress = RecordingProgressMeter()
     transfers.upload_file(tmp_path / "a", meter=progress)
     assert fake.kept["a"] == DATA[:size]
     assert len(fake.request_ids) == 3
@@ -108,23 +108,23 @@ def test_a_lost_connection_is_tried_again_under_the_same_request_id(
     assert len(set(fake.request_ids)) == 2
 
 
-def test_a_gateway_that_stays_away_is_told_in_the_end(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
+def test_upload_fails_if_gateway_stays_unreachable(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
     fake.lost_connections = 100
-    progress = Progress()
+    progress = RecordingProgressMeter()
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(movie, meter=progress)
     assert len(fake.request_ids) == 4
     assert progress.total == 0
 
 
-def test_what_the_gateway_refuses_is_not_asked_twice(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
+def test_rejected_upload_is_not_retried(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
     fake.refusal = QuotaExceeded(name="movie.bin", needed="3 MB", left="1 MB", quota="1 MB")
     with pytest.raises(QuotaExceeded, match="only 1 MB"):
         transfers.upload_file(movie)
     assert len(fake.request_ids) == 1
 
 
-def test_nodes_that_come_back_are_waited_for(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
+def test_upload_retries_until_nodes_are_back(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
     fake.refusal, fake.refusals = NodesTooFew(online=1, quorum=2), 2
     transfers.upload_file(movie)
     assert fake.kept["movie.bin"] == DATA
@@ -132,7 +132,7 @@ def test_nodes_that_come_back_are_waited_for(fake: FakeGateway, transfers: Trans
 
 
 @pytest.mark.parametrize("change", [1, -1, -len(DATA)])
-def test_a_file_that_changes_its_size_meanwhile_is_not_kept(
+def test_upload_is_discarded_if_file_size_changes(
     fake: FakeGateway, transfers: Transfers, movie: Path, change: int
 ) -> None:
     fake.while_receiving = lambda: os.truncate(movie, len(DATA) + change)
@@ -142,7 +142,7 @@ def test_a_file_that_changes_its_size_meanwhile_is_not_kept(
 
 
 @pytest.mark.parametrize("is_rewritten", [False, True])
-def test_a_growing_file_is_kept_only_if_its_beginning_stays(
+def test_growing_file_is_stored_only_if_existing_bytes_are_unchanged(
     fake: FakeGateway, session: Session, movie: Path, is_rewritten: bool
 ) -> None:
     class Growing(Unwatched):
@@ -162,18 +162,18 @@ def test_a_growing_file_is_kept_only_if_its_beginning_stays(
         assert (fake.kept["movie.bin"], grown) == (DATA, {movie: len(DATA)})
 
 
-def test_an_older_gateway_is_known_to_keep_no_attributes(session: Session) -> None:
-    assert not keeps_attributes(session)
+def test_older_gateway_without_attribute_support_is_detected(session: Session) -> None:
+    assert not supports_attributes(session)
 
 
-def test_content_that_reached_the_gateway_damaged_is_told(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
+def test_upload_checksum_mismatch_is_reported(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:
     fake.checksum = checksum_of(b"something else")
     with pytest.raises(UploadDiffers):
         transfers.upload_file(movie)
 
 
-def test_a_download_is_verified_and_takes_the_name_it_is_sent(transfers: Transfers, output: Path) -> None:
-    progress = Progress()
+def test_download_is_verified_and_uses_name_from_gateway(transfers: Transfers, output: Path) -> None:
+    progress = RecordingProgressMeter()
     downloaded = transfers.download_file(FILE_ID, output, progress)
     assert downloaded.path == output / "movie.bin"
     assert downloaded.path.read_bytes() == DATA
@@ -181,9 +181,9 @@ def test_a_download_is_verified_and_takes_the_name_it_is_sent(transfers: Transfe
     assert [path.name for path in output.iterdir()] == ["movie.bin"]
 
 
-def test_a_download_that_breaks_off_goes_on_where_it_was(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
+def test_interrupted_download_resumes_from_last_offset(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
     fake.lost_connections = 2
-    progress = Progress()
+    progress = RecordingProgressMeter()
     transfers.download_file(FILE_ID, output / "mine", progress)
     assert (output / "mine").read_bytes() == DATA
     assert fake.asked == [(0, 0), (1 << 20, 3), (2 << 20, 3)], "of the version that it began with"
@@ -191,7 +191,7 @@ def test_a_download_that_breaks_off_goes_on_where_it_was(fake: FakeGateway, tran
     assert progress.total == len(DATA)
 
 
-def _other_checksum(fake: FakeGateway) -> None:
+def _wrong_checksum(fake: FakeGateway) -> None:
     fake.checksum = checksum_of(b"something else")
 
 
@@ -207,29 +207,29 @@ def _too_long(fake: FakeGateway) -> None:
     fake.sent_size -= 1
 
 
-def _hostile_name(fake: FakeGateway) -> None:
+def _malicious_name(fake: FakeGateway) -> None:
     fake.sent_name = "../movie.bin"
 
 
-def _gone(fake: FakeGateway) -> None:
+def _unreachable(fake: FakeGateway) -> None:
     fake.lost_connections = 100
 
 
-def _refused(fake: FakeGateway) -> None:
+def _session_expired(fake: FakeGateway) -> None:
     fake.refusal = SessionEnded()
 
 
 @pytest.mark.parametrize(
     ("fault", "error"),
     [
-        (_other_checksum, ContentDiffers),
+        (_wrong_checksum, ContentDiffers),
         (_no_checksum, ContentDiffers),
         (_too_short, ContentDiffers),
         (_too_long, ContentDiffers),
-        (_hostile_name, InvalidField),
+        (_malicious_name, InvalidField),
     ],
 )
-def test_a_download_of_what_it_should_not_be_leaves_nothing_and_the_older_file_alone(
+def test_invalid_download_leaves_no_partial_file_and_keeps_existing_file(
     fake: FakeGateway,
     transfers: Transfers,
     output: Path,
@@ -238,7 +238,7 @@ def test_a_download_of_what_it_should_not_be_leaves_nothing_and_the_older_file_a
 ) -> None:
     (output / "movie.bin").write_bytes(b"older")
     fault(fake)
-    progress = Progress()
+    progress = RecordingProgressMeter()
     with pytest.raises(error):
         transfers.download_file(FILE_ID, output, progress)
     assert {path.name: path.read_bytes() for path in output.iterdir()} == {"movie.bin": b"older"}
@@ -248,8 +248,8 @@ def test_a_download_of_what_it_should_not_be_leaves_nothing_and_the_older_file_a
     assert all(moved <= fake.sent_size for moved in accumulate(progress.steps))
 
 
-@pytest.mark.parametrize(("fault", "error"), [(_gone, GatewayUnreachable), (_refused, SessionEnded)])
-def test_a_download_that_breaks_off_keeps_what_it_has_beside_the_older_file(
+@pytest.mark.parametrize(("fault", "error"), [(_unreachable, GatewayUnreachable), (_session_expired, SessionEnded)])
+def test_interrupted_download_keeps_partial_file_and_existing_file(
     fake: FakeGateway,
     transfers: Transfers,
     output: Path,
@@ -269,58 +269,58 @@ def test_a_download_that_breaks_off_keeps_what_it_has_beside_the_older_file(
     assert transfers.kept_parts() == len(kept)
 
 
-def test_the_longest_name_can_be_downloaded(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
+def test_download_supports_maximum_name_length(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
     fake.sent_name = "é" * 127 + "x"
     assert transfers.download_file(FILE_ID, output).path.read_bytes() == DATA
 
 
-def test_a_folder_that_is_not_there_is_told_by_its_path(transfers: Transfers, output: Path) -> None:
+def test_download_to_missing_folder_reports_its_path(transfers: Transfers, output: Path) -> None:
     with pytest.raises(LocalFile, match="missing"):
         transfers.download_file(FILE_ID, output / "missing" / "movie.bin")
 
 
-def test_what_is_no_regular_file_is_not_uploaded(transfers: Transfers, output: Path) -> None:
+def test_upload_rejects_non_regular_file(transfers: Transfers, output: Path) -> None:
     os.mkfifo(output / "pipe")
     with pytest.raises(LocalFile, match="isn't a regular file"):
         transfers.upload_file(output / "pipe")
 
 
-def test_many_files_go_on_after_a_failure_but_not_after_the_session_ended(
+def test_tree_upload_continues_after_file_error_but_stops_if_session_expires(
     fake: FakeGateway, session: Session, output: Path
 ) -> None:
     for number in range(100):
         (output / f"{number}").write_bytes(b"x")
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
     (output / "7").unlink()
-    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(found)
+    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(tree)
     assert (outcome.files, len(fake.kept), [str(output / "7") in str(error) for error in outcome.failures]) == (
         99,
         99,
         [True],
     )
     fake.refusal = SessionEnded()
-    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(found)
+    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(tree)
     assert [type(error) for error in outcome.failures] == [SessionEnded]
     assert len(fake.batches) < 2 + 2 * BATCHES
 
 
 @pytest.fixture
-def small(output: Path) -> LocalTree:
+def small_files(output: Path) -> LocalTree:
     """Create a hundred small files, and return the plan to upload them."""
     for number in range(100):
         (output / f"{number}").write_bytes(b"x" * number)
     return plan(sorted(output.iterdir()), "", "", is_recursive=False)
 
 
-def test_small_files_go_together_and_large_ones_by_themselves(
-    fake: FakeGateway, session: Session, output: Path, small: LocalTree
+def test_small_files_are_batched_and_large_files_are_sent_individually(
+    fake: FakeGateway, session: Session, output: Path, small_files: LocalTree
 ) -> None:
     (output / "large").write_bytes(DATA[: SMALL_FILE_BYTES + 1])
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
-    meter = Progress()
-    outcome = TreeUpload(session, Transfers(session), meter).run(found)
-    assert (outcome.files, outcome.size, outcome.failures) == (101, found.size, [])
-    assert meter.total == found.size
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
+    meter = RecordingProgressMeter()
+    outcome = TreeUpload(session, Transfers(session), meter).run(tree)
+    assert (outcome.files, outcome.size, outcome.failures) == (101, tree.size, [])
+    assert meter.total == tree.size
     assert fake.kept == {path.name: path.read_bytes() for path in output.iterdir()}
     assert (sorted(map(len, fake.batches)), len(fake.request_ids)) == ([36, 64], 1)
     ids = [*itertools.chain.from_iterable(fake.batches), *fake.request_ids]
@@ -328,135 +328,137 @@ def test_small_files_go_together_and_large_ones_by_themselves(
     assert all(ids)
 
 
-def test_no_message_holds_more_bytes_than_it_should(fake: FakeGateway, session: Session, output: Path) -> None:
+def test_batches_respect_size_limit(fake: FakeGateway, session: Session, output: Path) -> None:
     for number in range(9):
         (output / f"{number}").write_bytes(DATA[:SMALL_FILE_BYTES])
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
-    assert TreeUpload(session, Transfers(session), Unwatched()).run(found).files == 9
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
+    assert TreeUpload(session, Transfers(session), Unwatched()).run(tree).files == 9
     assert sorted(map(len, fake.batches)) == [1, 4, 4]
 
 
-def test_a_slow_line_has_the_time_to_bring_what_goes_side_by_side(
+def test_timeouts_allow_for_concurrent_uploads_on_slow_connection(
     fake: FakeGateway, session: Session, output: Path
 ) -> None:
     sizes = {"batch": SMALL_FILE_BYTES, "photo": SMALL_FILE_BYTES + 1, "larger photo": PIECE_BYTES}
     for name, size in sizes.items():
         for number in range(4):
             (output / f"{name} {number}").write_bytes(DATA[:size])
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
-    assert TreeUpload(session, Transfers(session), Unwatched()).run(found).files == 12
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
+    assert TreeUpload(session, Transfers(session), Unwatched()).run(tree).files == 12
     for name, size in sizes.items():
-        with_it = 4 if name == "batch" else 1
-        assert fake.patience_s[f"{name} 0"] > size * with_it / (5 << 10), f"{name}: at 5 KiB/s, the share of one"
+        files_per_request = 4 if name == "batch" else 1
+        assert fake.patience_s[f"{name} 0"] > size * files_per_request / (5 << 10), (
+            f"{name}: at 5 KiB/s, the share of one"
+        )
 
 
-def test_of_files_that_are_not_small_no_more_are_under_way_than_a_gateway_takes_of_one_account(
+def test_concurrent_large_uploads_stay_within_gateway_limit_per_account(
     fake: FakeGateway, session: Session, output: Path
 ) -> None:
     """The gateway accepts only a few concurrent chunks per account, and rejects any that wait too long."""
     for number in range(12):
         (output / f"photo {number}").write_bytes(DATA[: SMALL_FILE_BYTES + 1])
-    under_way, maximum, changed = 0, 0, threading.Condition()
+    in_flight, maximum, changed = 0, 0, threading.Condition()
 
     def receive() -> None:
-        nonlocal under_way, maximum
+        nonlocal in_flight, maximum
         with changed:
-            under_way += 1
-            maximum = max(maximum, under_way)
+            in_flight += 1
+            maximum = max(maximum, in_flight)
             changed.notify_all()
             changed.wait_for(lambda: maximum > 1, 5)
         time.sleep(0.05)  # lets more uploads start if the limit doesn't work
         with changed:
-            under_way -= 1
+            in_flight -= 1
 
     fake.while_receiving = receive
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
-    assert TreeUpload(session, Transfers(session), Unwatched()).run(found).files == 12
-    assert 2 <= maximum <= CHUNKS_OF_ONE
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
+    assert TreeUpload(session, Transfers(session), Unwatched()).run(tree).files == 12
+    assert 2 <= maximum <= MAX_CHUNKS_PER_ACCOUNT
 
 
-def test_a_lone_small_file_goes_by_itself(fake: FakeGateway, session: Session, output: Path) -> None:
+def test_single_small_file_is_not_batched(fake: FakeGateway, session: Session, output: Path) -> None:
     (output / "a").write_bytes(b"x")
     (output / "large").write_bytes(DATA)
-    found = plan(list(output.iterdir()), "", "", is_recursive=False)
-    assert TreeUpload(session, Transfers(session), Unwatched()).run(found).files == 2
+    tree = plan(list(output.iterdir()), "", "", is_recursive=False)
+    assert TreeUpload(session, Transfers(session), Unwatched()).run(tree).files == 2
     assert (fake.batches, len(fake.request_ids)) == ([], 2)
 
 
-def test_a_gateway_that_takes_no_batches_gets_each_file_by_itself(
-    fake: FakeGateway, session: Session, small: LocalTree
+def test_files_are_sent_individually_if_gateway_does_not_support_batches(
+    fake: FakeGateway, session: Session, small_files: LocalTree
 ) -> None:
     fake.takes_batches = False
-    meter = Progress()
-    outcome = TreeUpload(session, Transfers(session), meter).run(small)
+    meter = RecordingProgressMeter()
+    outcome = TreeUpload(session, Transfers(session), meter).run(small_files)
     assert (outcome.files, len(fake.kept), len(fake.request_ids), outcome.failures) == (100, 100, 100, [])
-    assert meter.total == small.size
+    assert meter.total == small_files.size
 
 
-def test_what_is_wrong_with_one_file_of_a_batch_is_told_of_that_file(
-    fake: FakeGateway, session: Session, output: Path, small: LocalTree
+def test_errors_in_batch_are_reported_per_file(
+    fake: FakeGateway, session: Session, output: Path, small_files: LocalTree
 ) -> None:
     (output / "7").unlink()
     (output / "8").write_bytes(DATA)  # the file has grown since the upload was planned
     fake.refused_names = {"9": [QuotaExceeded(name="9", needed="9 bytes", left="none", quota="1 GB")]}
-    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small)
+    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small_files)
     assert (outcome.files, len(fake.kept)) == (98, 98)
     assert fake.kept["8"] == DATA
-    told = {type(error): str(error) for error in outcome.failures}
-    assert told.keys() == {LocalFile, QuotaExceeded}
-    assert str(output / "7") in told[LocalFile]
-    assert str(output / "9") in told[QuotaExceeded]
+    messages = {type(error): str(error) for error in outcome.failures}
+    assert messages.keys() == {LocalFile, QuotaExceeded}
+    assert str(output / "7") in messages[LocalFile]
+    assert str(output / "9") in messages[QuotaExceeded]
 
 
-def test_after_a_lost_answer_the_same_batch_is_sent_again(
-    fake: FakeGateway, session: Session, small: LocalTree
-) -> None:
+def test_same_batch_is_resent_after_lost_response(fake: FakeGateway, session: Session, small_files: LocalTree) -> None:
     fake.lost_connections = 1
-    meter = Progress()
-    outcome = TreeUpload(session, Transfers(session), meter).run(small)
+    meter = RecordingProgressMeter()
+    outcome = TreeUpload(session, Transfers(session), meter).run(small_files)
     assert (outcome.files, outcome.failures) == (100, [])
     assert len(fake.batches) == 3
     assert len({tuple(batch) for batch in fake.batches}) == 2
-    assert meter.total == small.size
+    assert meter.total == small_files.size
 
 
-def test_only_the_files_that_found_no_nodes_are_sent_again(
-    fake: FakeGateway, session: Session, small: LocalTree
+def test_batch_retry_resends_only_files_that_missed_quorum(
+    fake: FakeGateway, session: Session, small_files: LocalTree
 ) -> None:
     fake.refused_names = {"7": [QuorumMissed(stored=1, quorum=2)] * 2, "8": [QuorumMissed(stored=1, quorum=2)] * 10}
-    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small)
+    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small_files)
     assert (outcome.files, [type(error) for error in outcome.failures]) == (99, [QuorumMissed])
     assert sorted(map(len, fake.batches))[-2:] == [36, 64]
     assert sum(map(len, fake.batches)) == 100 + 2 + 5  # the retry count for "8" resets when "7" succeeds
 
 
-def test_a_content_that_a_gateway_has_otherwise_is_told(fake: FakeGateway, session: Session, small: LocalTree) -> None:
+def test_batch_checksum_mismatch_is_reported(fake: FakeGateway, session: Session, small_files: LocalTree) -> None:
     fake.checksum = checksum_of(b"other")
-    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small)
+    outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small_files)
     assert outcome.files == 0
     assert [type(error) for error in outcome.failures] == [UploadDiffers] * 100
 
 
-def test_a_cancelled_upload_ends_before_the_gateway_answers_its_batch(
-    fake: FakeGateway, session: Session, small: LocalTree
+def test_cancelled_upload_does_not_wait_for_batch_response(
+    fake: FakeGateway, session: Session, small_files: LocalTree
 ) -> None:
-    waiting, going_on, answered = threading.Event(), threading.Event(), threading.Event()
+    waiting, proceed, responded = threading.Event(), threading.Event(), threading.Event()
 
     def receive() -> None:
         waiting.set()
-        going_on.wait(60)
-        answered.set()
+        proceed.wait(60)
+        responded.set()
 
     fake.while_receiving = receive
     transfers = Transfers(session)
     threading.Thread(target=lambda: waiting.wait(60) and transfers.cancel(), daemon=True).start()
     with pytest.raises((Stopped, grpc.FutureCancelledError)):
-        TreeUpload(session, transfers, Unwatched()).run(small)
-    assert not answered.is_set()
-    going_on.set()
+        TreeUpload(session, transfers, Unwatched()).run(small_files)
+    assert not responded.is_set()
+    proceed.set()
 
 
-def test_messages_grow_with_the_line_and_end_where_chunks_end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_message_size_adapts_to_connection_speed_and_aligns_with_chunks(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     clock = 0.0
     monkeypatch.setattr(source_module, "time", SimpleNamespace(monotonic=lambda: clock))
     path = tmp_path / "film"

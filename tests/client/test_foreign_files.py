@@ -12,50 +12,50 @@ import pytest
 
 from cloudgrpc.errors import Exit, LocalFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.cookie_client import Browser
-from support.clients.file_transfers import someone
-from support.clients.shell_user import Person
+from support.clients.cookie_client import CookieClient
+from support.clients.file_transfers import new_user
+from support.clients.shell_user import ShellUser
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(autouse=True)
-def _private(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+def _private_umask(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     monkeypatch.chdir(tmp_path)
     before = os.umask(0o077)
     yield
     os.umask(before)
 
 
-class Party:
+class UserWithShell:
     """A user with a shell."""
 
-    def __init__(self, cluster: Cluster, folder: Path) -> None:
+    def __init__(self, cluster: LocalCluster, folder: Path) -> None:
         folder.mkdir()
-        self.user: User = someone(cluster)
-        person = Person(cluster, folder)
-        person.is_signed_in_as(self.user)
-        self.run = person.here
+        self.user: GrpcUser = new_user(cluster)
+        person = ShellUser(cluster, folder)
+        person.use_session(self.user)
+        self.run = person.run_in_process
 
 
 @pytest.fixture
-def alice(calm: Cluster, tmp_path: Path) -> Party:
-    return Party(calm, tmp_path / "alice")
+def alice(idle_cluster: LocalCluster, tmp_path: Path) -> UserWithShell:
+    return UserWithShell(idle_cluster, tmp_path / "alice")
 
 
 @pytest.fixture
-def bob(calm: Cluster, tmp_path: Path) -> Party:
-    return Party(calm, tmp_path / "bob")
+def bob(idle_cluster: LocalCluster, tmp_path: Path) -> UserWithShell:
+    return UserWithShell(idle_cluster, tmp_path / "bob")
 
 
 @pytest.fixture
-def shared(alice: Party, bob: Party) -> str:
+def shared(alice: UserWithShell, bob: UserWithShell) -> str:
     """Have Bob share a folder with world-writable files and symlinks, and return its path as Alice sees it."""
     Path("gift/sub").mkdir(parents=True)
     Path("gift/sub/tool").write_text("tool")
@@ -79,14 +79,16 @@ def links(folder: str) -> set[str]:
     return {path.name for path in Path(folder).iterdir() if path.is_symlink()}
 
 
-def test_a_share_arrives_under_the_umask_and_without_its_stray_link(alice: Party, bob: Party, shared: str) -> None:
+def test_share_download_applies_umask_and_skips_symlink_to_outside_file(
+    alice: UserWithShell, bob: UserWithShell, shared: str
+) -> None:
     assert "notes.txt is someone else's symlink and was skipped" in alice.run("download", "-r", shared, "got")
     assert (modes("got/gift"), links("got/gift")) == ({0o700}, {"a-chain", "good", "folder"})
     bob.run("download", "-r", "/gift", "own")
     assert (modes("own/gift"), links("own/gift")) == ({0o777}, {"notes.txt", "a-chain", "good", "folder"})
 
 
-def test_a_copy_of_a_share_stays_foreign(alice: Party, shared: str) -> None:
+def test_copy_of_share_is_still_treated_as_foreign(alice: UserWithShell, shared: str) -> None:
     alice.run("cp", "-r", shared, "/first")
     alice.run("cp", "-r", "/first", "/second")
     alice.run("cp", f"{shared}/Été", "/second/alone")
@@ -94,25 +96,27 @@ def test_a_copy_of_a_share_stays_foreign(alice: Party, shared: str) -> None:
     assert (modes("got/second"), links("got/second")) == ({0o700}, {"a-chain", "good", "folder"})
 
 
-def test_what_a_guest_puts_into_my_drive_is_foreign(alice: Party, bob: Party, shared: str) -> None:
+def test_files_that_guest_adds_or_changes_are_treated_as_foreign(
+    alice: UserWithShell, bob: UserWithShell, shared: str
+) -> None:
     Path("mine").mkdir()
     Path("mine/private").write_text("mine")
     alice.run("upload", "-r", "mine")
     alice.run("share", bob.user.email, "/mine", "--write")
     bob.run("upload", "-r", "gift", "--to", f"shared:{alice.user.email}/mine")
     private = alice.user.resolve("/mine/private").file.file_id
-    opened = pb.SetAttributesRequest(session_token=bob.user.token, file_id=private, attributes={"mode": 0o777})
-    bob.user.cluster.files.SetAttributes(opened)
+    request = pb.SetAttributesRequest(session_token=bob.user.token, file_id=private, attributes={"mode": 0o777})
+    bob.user.cluster.files.SetAttributes(request)
     alice.run("download", "-r", "/mine", "got")
     assert (modes("got/mine"), links("got/mine/gift")) == ({0o700}, {"a-chain", "good", "folder"})
 
 
-def test_a_link_alone_is_refused(alice: Party, shared: str) -> None:
+def test_download_of_single_foreign_symlink_is_rejected(alice: UserWithShell, shared: str) -> None:
     assert "is a symlink to .ssh/id_rsa" in alice.run("download", f"{shared}/notes.txt", exit_code=Exit.USAGE)
     assert not os.path.lexists("notes.txt")
 
 
-def test_a_link_never_leads_to_what_was_here_before(alice: Party, shared: str) -> None:
+def test_foreign_symlink_never_points_to_existing_local_files(alice: UserWithShell, shared: str) -> None:
     Path("desk/sub").mkdir(parents=True)
     Path("desk/sub/secret").write_text("secret")
     assert "desk/folder" in alice.run("sync", f"drive:{shared}", "desk", exit_code=LocalFile.exit_code)
@@ -124,7 +128,9 @@ def test_a_link_never_leads_to_what_was_here_before(alice: Party, shared: str) -
     assert links("kept/gift") == set()
 
 
-def test_the_umask_is_no_change_for_a_sync_in_either_direction(alice: Party, bob: Party, shared: str) -> None:
+def test_sync_does_not_treat_umask_as_change_in_either_direction(
+    alice: UserWithShell, bob: UserWithShell, shared: str
+) -> None:
     alice.run("sync", f"drive:{shared}", "desk")
     unchanged = alice.run("sync", "--dry-run", f"drive:{shared}", "desk")
     assert "tool" not in unchanged
@@ -134,9 +140,9 @@ def test_the_umask_is_no_change_for_a_sync_in_either_direction(alice: Party, bob
     assert "tool" not in alice.run("sync", "--dry-run", "gift", f"drive:{shared}")
 
 
-def test_an_archive_of_a_share_has_no_modes_and_no_links(alice: Party, bob: Party, shared: str) -> None:
-    answer = Browser(alice.user).get("/zip", params={"id": bob.user.resolve("/gift").folder.folder_id})
-    Path("gift.zip").write_bytes(answer.content)
+def test_zip_of_share_has_no_modes_or_symlinks(alice: UserWithShell, bob: UserWithShell, shared: str) -> None:
+    response = CookieClient(alice.user).get("/zip", params={"id": bob.user.resolve("/gift").folder.folder_id})
+    Path("gift.zip").write_bytes(response.content)
     subprocess.run(["unzip", "-q", "gift.zip", "-d", "got"], check=True, env={**os.environ, "LC_ALL": "C.UTF-8"})
     assert (modes("got/gift"), links("got/gift")) == ({0o700, 0o600}, set())
     assert Path("got/gift/Été").read_bytes() == Path("gift/Été").read_bytes()

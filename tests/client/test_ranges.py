@@ -17,7 +17,7 @@ DATA = bytes(range(100))
 
 
 @given(st.integers(0, 99), st.integers(0, 200), st.integers(0, 100))
-def test_a_range_is_what_its_ends_say(first: int, more: int, size: int) -> None:
+def test_range_selects_expected_bytes(first: int, more: int, size: int) -> None:
     data = DATA[:size]
     last = first + more
     if first < size:
@@ -31,11 +31,11 @@ def test_a_range_is_what_its_ends_say(first: int, more: int, size: int) -> None:
 
 
 @pytest.mark.parametrize("word", ["", "-", "5", "a-b", "5-3", "1-2-3", "--1", "\u0661-\u0662", "1- 2", "9" * 19 + "-"])
-def test_what_is_no_range_is_refused(word: str) -> None:
+def test_malformed_range_is_rejected(word: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError):
         read_range(word)
 
 
-def test_a_range_behind_the_end_is_refused() -> None:
+def test_range_past_end_of_file_is_rejected() -> None:
     with pytest.raises(InvalidField, match="is only 10 bytes"):
         read_range("10-20").within(10)

@@ -34,7 +34,7 @@ def folder(name: str, entry_id: str = "") -> RemotePlace:
     return RemotePlace(entry_id, name, f"/{name}", folder=pb.FolderEntry(folder_name=name))
 
 
-def listing(children: dict[str, list[RemotePlace]]) -> Places:
+def fake_listing(children: dict[str, list[RemotePlace]]) -> Places:
     """Return a stub for `Places` that lists the given entries, keyed by folder ID."""
 
     def listed(place: RemotePlace, **_: object) -> Iterator[RemotePlace]:
@@ -44,8 +44,8 @@ def listing(children: dict[str, list[RemotePlace]]) -> Places:
 
 
 @given(names=st.lists(NAMES, max_size=4), inner=st.lists(NAMES, max_size=4))
-def test_no_name_of_a_gateway_leads_out_of_the_target(names: list[str], inner: list[str]) -> None:
-    places = listing({"top": [*map(file, names), folder("in", "in")], "in": [folder(name) for name in inner]})
+def test_names_from_gateway_never_escape_target(names: list[str], inner: list[str]) -> None:
+    places = fake_listing({"top": [*map(file, names), folder("in", "in")], "in": [folder(name) for name in inner]})
     tree = tree_into(places, [folder("top", "top")], TARGET)
     for entry in [*tree.folders, *tree.files]:
         normal = Path(os.path.normpath(entry.path))
@@ -54,22 +54,22 @@ def test_no_name_of_a_gateway_leads_out_of_the_target(names: list[str], inner: l
     assert len(tree.folders) + len(tree.files) + len(tree.failures) == 2 + len(names) + len(inner)
 
 
-def test_a_name_that_cannot_be_here_is_told_and_the_rest_goes_on() -> None:
-    tree = tree_into(listing({"top": [file("../x"), file("good")]}), [folder("top", "top")], TARGET)
+def test_invalid_name_is_reported_and_other_files_are_kept() -> None:
+    tree = tree_into(fake_listing({"top": [file("../x"), file("good")]}), [folder("top", "top")], TARGET)
     assert [entry.path for entry in tree.files] == [TARGET / "top" / "good"]
     assert [type(failure) for failure in tree.failures] == [InvalidField]
     with pytest.raises(InvalidField):
-        tree_into(listing({}), [file("../x")], TARGET)
+        tree_into(fake_listing({}), [file("../x")], TARGET)
 
 
-def test_of_two_files_of_one_name_one_comes() -> None:
-    tree = tree_into(listing({"top": [file("e\u0301"), file("\u00e9")]}), [folder("top", "top")], TARGET)
+def test_only_one_of_two_files_with_same_name_is_downloaded() -> None:
+    tree = tree_into(fake_listing({"top": [file("e\u0301"), file("\u00e9")]}), [folder("top", "top")], TARGET)
     assert len(tree.files) == 1
     assert [type(failure) for failure in tree.failures] == [LocalFile]
     with pytest.raises(UsageWrong, match="one would overwrite the other"):
-        tree_into(listing({}), [file("a"), file("a")], TARGET)
+        tree_into(fake_listing({}), [file("a"), file("a")], TARGET)
 
 
-def test_the_root_folder_becomes_the_target_itself() -> None:
-    tree = tree_into(listing({"": [file("a")]}), [folder("")], TARGET)
+def test_root_folder_maps_to_target_itself() -> None:
+    tree = tree_into(fake_listing({"": [file("a")]}), [folder("")], TARGET)
     assert [entry.path for entry in (*tree.folders, *tree.files)] == [TARGET, TARGET / "a"]

@@ -17,7 +17,15 @@ from cloudgrpc.client.transfers.partial_file import is_part
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import ContentDiffers, FileChanged, GatewayUnreachable, UploadDiffers, UploadEnded
-from support.servers.fake_gateway import DATA, FILE_ID, FakeGateway, FakeUploads, Progress, checksum_of, serving
+from support.servers.fake_gateway import (
+    DATA,
+    FILE_ID,
+    FakeGateway,
+    FakeUploads,
+    RecordingProgressMeter,
+    checksum_of,
+    serving,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -26,7 +34,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 FILM = os.urandom(5 * CHUNK_BYTES + 5)
-LAST = 5  # zero-based index of the last chunk
+LAST_CHUNK = 5  # zero-based index of the last chunk
 MIB = 1 << 20
 
 
@@ -73,11 +81,11 @@ def output(tmp_path: Path) -> Path:
 # Uploads
 
 
-def test_a_large_upload_survives_more_lost_connections_than_its_patience_has_tries_while_it_gets_on(
+def test_large_upload_outlasts_retry_limit_while_making_progress(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     uploads.lost_connections = 5
-    progress = Progress()
+    progress = RecordingProgressMeter()
     uploaded = transfers.upload_file(film, meter=progress)
     assert uploads.puts == [(first, 6 - first) for first in range(6)], "each goes on where the one before broke off"
     assert uploads.content("0" * 32) == FILM
@@ -85,41 +93,41 @@ def test_a_large_upload_survives_more_lost_connections_than_its_patience_has_tri
     assert transfers.kept_uploads() == []
 
 
-def test_a_gateway_that_stays_away_is_told_in_the_end_and_what_arrived_goes_on_later(
+def test_upload_fails_if_gateway_stays_unreachable_and_resumes_later(
     uploads: FakeUploads, session: Session, film: Path
 ) -> None:
-    broken = Transfers(session)
+    interrupted = Transfers(session)
     uploads.while_receiving = lambda: setattr(uploads, "is_away", len(uploads.chunks["0" * 32]) == 2)
     with pytest.raises(GatewayUnreachable):
-        broken.upload_file(film)
+        interrupted.upload_file(film)
     uploads.while_receiving = lambda: None
     uploads.is_away = False
-    (kept,) = broken.kept_uploads()
+    (kept,) = interrupted.kept_uploads()
     assert (kept.path, kept.stored_bytes, kept.size) == (film, 2 * CHUNK_BYTES, len(FILM))
 
-    again, progress = Transfers(session), Progress()
-    uploaded = again.upload_file(film, meter=progress, unfinished=again.unfinished())
+    resumed, progress = Transfers(session), RecordingProgressMeter()
+    uploaded = resumed.upload_file(film, meter=progress, unfinished=resumed.unfinished())
     assert uploads.puts[-1] == (2, 4)
     assert uploads.content("0" * 32) == FILM
     assert len(uploads.begin_requests) == 1
     assert (uploaded.kept_bytes, progress.kept_bytes, progress.total) == (8 * MIB, 8 * MIB, len(FILM) - 8 * MIB)
 
 
-def test_only_the_gaps_are_sent_and_all_of_the_file_is_hashed(
+def test_resumed_upload_sends_only_missing_chunks_but_hashes_whole_file(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     uploads.is_away = True
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)
     uploads.is_away = False
-    for position in (0, 2, 3, LAST):
+    for position in (0, 2, 3, LAST_CHUNK):
         uploads.chunks["0" * 32][position] = FILM[position * CHUNK_BYTES : (position + 1) * CHUNK_BYTES]
     transfers.upload_file(film, unfinished=transfers.unfinished())
     assert uploads.puts == [(1, 1), (4, 1)]
     assert uploads.answers["0" * 32].checksum == checksum_of(FILM)
 
 
-def test_without_being_told_to_go_on_a_fresh_upload_begins(
+def test_upload_starts_from_scratch_unless_asked_to_resume(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     transfers.upload_file(film)
@@ -127,7 +135,9 @@ def test_without_being_told_to_go_on_a_fresh_upload_begins(
     assert len(uploads.answers) == 2
 
 
-def test_of_another_file_nothing_is_gone_on_with(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
+def test_upload_is_not_resumed_if_mtime_folder_or_name_differs(
+    uploads: FakeUploads, transfers: Transfers, film: Path
+) -> None:
     uploads.is_away = True
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)
@@ -141,7 +151,7 @@ def test_of_another_file_nothing_is_gone_on_with(uploads: FakeUploads, transfers
     assert sorted(uploads.answers) == [f"{number:032x}" for number in (1, 2, 3)]
 
 
-def test_a_lost_answer_makes_no_second_version(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
+def test_lost_response_does_not_create_second_version(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
     uploads.lost_answers = 2
     assert transfers.upload_file(film).file_id == FILE_ID
     assert len(uploads.begin_requests) == len(uploads.puts) == 1
@@ -157,7 +167,7 @@ def _touch(film: Path) -> None:
 
 
 @pytest.mark.parametrize("change", [_grow, _touch])
-def test_a_file_that_changes_meanwhile_is_dropped(
+def test_upload_is_aborted_if_file_changes(
     uploads: FakeUploads, transfers: Transfers, film: Path, change: Callable[[Path], None]
 ) -> None:
     uploads.while_receiving = lambda: change(film)
@@ -168,7 +178,9 @@ def test_a_file_that_changes_meanwhile_is_dropped(
     assert transfers.kept_uploads() == []
 
 
-def test_other_bytes_under_an_old_date_are_noticed(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
+def test_resumed_upload_detects_changed_content_with_same_mtime(
+    uploads: FakeUploads, transfers: Transfers, film: Path
+) -> None:
     """The file's content changes after the interruption, but its size and modification time don't."""
     uploads.while_receiving = lambda: setattr(uploads, "is_away", True)
     with pytest.raises(GatewayUnreachable):
@@ -183,7 +195,7 @@ def test_other_bytes_under_an_old_date_are_noticed(uploads: FakeUploads, transfe
     assert not uploads.answers
 
 
-def test_an_upload_that_somebody_dropped_is_not_begun_again_by_itself(
+def test_upload_aborted_by_someone_else_is_not_restarted(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     uploads.while_receiving = lambda: uploads.dropped.append("0" * 32)
@@ -193,7 +205,7 @@ def test_an_upload_that_somebody_dropped_is_not_begun_again_by_itself(
     assert len(uploads.begin_requests) == 1
 
 
-def test_an_upload_that_another_process_took_over_is_left_to_it(
+def test_upload_taken_over_by_another_process_is_not_aborted(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     uploads.refusal = UploadEnded()
@@ -202,7 +214,7 @@ def test_an_upload_that_another_process_took_over_is_left_to_it(
     assert uploads.dropped == []
 
 
-def test_an_upload_of_which_nothing_arrived_is_dropped_when_it_is_interrupted(
+def test_interrupted_upload_with_no_stored_chunks_is_aborted(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     """Otherwise the upload would reserve quota for days."""
@@ -214,7 +226,7 @@ def test_an_upload_of_which_nothing_arrived_is_dropped_when_it_is_interrupted(
     assert uploads.dropped == ["0" * 32]
 
 
-def test_an_upload_whose_beginning_was_never_answered_is_dropped_when_it_is_interrupted(
+def test_interrupted_upload_is_aborted_if_begin_request_got_no_response(
     uploads: FakeUploads, transfers: Transfers, film: Path
 ) -> None:
     uploads.lost_begins = 4
@@ -228,7 +240,7 @@ def test_an_upload_whose_beginning_was_never_answered_is_dropped_when_it_is_inte
 # Downloads
 
 
-def part_of(output: Path, data: bytes, version: int = 3) -> Path:
+def write_partial_file(output: Path, data: bytes, version: int = 3) -> Path:
     """Create a partial file, as left by an earlier download."""
     part = output / f".movie.bin.{FILE_ID[:8]}v{version}.part"
     part.write_bytes(data)
@@ -236,11 +248,11 @@ def part_of(output: Path, data: bytes, version: int = 3) -> Path:
 
 
 @pytest.mark.parametrize("size", [1, MIB, 2 * MIB + 7, len(DATA)])
-def test_a_download_goes_on_from_what_an_earlier_process_left(
+def test_download_resumes_from_partial_file_of_earlier_process(
     fake: FakeGateway, transfers: Transfers, output: Path, size: int
 ) -> None:
-    part_of(output, DATA[:size])
-    progress = Progress()
+    write_partial_file(output, DATA[:size])
+    progress = RecordingProgressMeter()
     downloaded = transfers.download_file(FILE_ID, output, progress)
     assert downloaded.path.read_bytes() == DATA
     assert fake.asked == [(0, 0), (size, 3)]
@@ -249,19 +261,21 @@ def test_a_download_goes_on_from_what_an_earlier_process_left(
 
 
 @pytest.mark.parametrize("left", [b"other", DATA + b"x", b"\0" * len(DATA)])
-def test_what_was_left_and_is_not_the_file_is_thrown_away_and_fetched_once_more(
+def test_corrupt_partial_file_is_discarded_and_download_restarts(
     fake: FakeGateway, transfers: Transfers, output: Path, left: bytes
 ) -> None:
-    part_of(output, left)
-    progress = Progress()
+    write_partial_file(output, left)
+    progress = RecordingProgressMeter()
     assert transfers.download_file(FILE_ID, output, progress).path.read_bytes() == DATA
     assert [path.name for path in output.iterdir()] == ["movie.bin"]
     assert fake.asked[-1] == (0, 3 if len(fake.asked) > 1 else 0)
     assert progress.total + progress.kept_bytes == len(DATA)
 
 
-def test_content_that_is_wrong_once_more_is_told(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
-    part_of(output, DATA[:5])
+def test_download_fails_if_content_is_still_wrong_after_restart(
+    fake: FakeGateway, transfers: Transfers, output: Path
+) -> None:
+    write_partial_file(output, DATA[:5])
     fake.checksum = checksum_of(b"something else")
     with pytest.raises(ContentDiffers):
         transfers.download_file(FILE_ID, output)
@@ -269,22 +283,22 @@ def test_content_that_is_wrong_once_more_is_told(fake: FakeGateway, transfers: T
     assert list(output.iterdir()) == []
 
 
-def test_another_version_does_not_go_on_from_it_and_clears_it_away_when_that_is_worth_it(
+def test_large_download_discards_partial_files_of_other_versions(
     fake: FakeGateway, transfers: Transfers, output: Path
 ) -> None:
     fake.sent, fake.sent_size = FILM, len(FILM)
-    part_of(output, b"older", version=2)
-    part_of(output, b"newer", version=4)
+    write_partial_file(output, b"older", version=2)
+    write_partial_file(output, b"newer", version=4)
     transfers.download_file(FILE_ID, output)
     assert [path.name for path in output.iterdir()] == ["movie.bin"]
 
 
-def test_two_that_download_the_same_do_not_get_in_each_others_way(
+def test_concurrent_downloads_of_same_file_do_not_interfere(
     fake: FakeGateway, transfers: Transfers, output: Path
 ) -> None:
-    part = part_of(output, DATA[:100])
-    with part.open("r+b") as held:
-        fcntl.flock(held, fcntl.LOCK_EX)
+    part = write_partial_file(output, DATA[:100])
+    with part.open("r+b") as locked:
+        fcntl.flock(locked, fcntl.LOCK_EX)
         assert transfers.download_file(FILE_ID, output).path.read_bytes() == DATA
         assert fake.asked == [(0, 0)]
         assert part.read_bytes() == DATA[:100]
@@ -295,19 +309,19 @@ def test_two_that_download_the_same_do_not_get_in_each_others_way(
     assert [path.name for path in output.iterdir()] == ["movie.bin"]
 
 
-def test_a_part_that_becomes_the_file_while_it_is_being_locked_is_not_written_to(
+def test_partial_file_completed_just_before_locking_is_not_written_to(
     fake: FakeGateway, transfers: Transfers, output: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Another process finishes the download just before this one locks the partial file."""
-    part = part_of(output, DATA)
+    part = write_partial_file(output, DATA)
     lock = fcntl.flock
 
-    def become_first(handle: int, operation: int) -> None:
+    def finish_then_lock(handle: int, operation: int) -> None:
         if part.exists() and not (output / "movie.bin").exists():
             part.rename(output / "movie.bin")
         lock(handle, operation)
 
-    monkeypatch.setattr(fcntl, "flock", become_first)
+    monkeypatch.setattr(fcntl, "flock", finish_then_lock)
     transfers.download_file(FILE_ID, output)
     assert fake.asked == [(0, 0)], "nothing of it was taken for the beginning of a download"
     assert (output / "movie.bin").read_bytes() == DATA
@@ -315,7 +329,7 @@ def test_a_part_that_becomes_the_file_while_it_is_being_locked_is_not_written_to
 
 
 @pytest.mark.parametrize("kind", ["link", "folder", "fifo"])
-def test_what_stands_in_the_place_of_the_part_is_left_alone(
+def test_non_regular_file_at_partial_path_is_left_alone(
     transfers: Transfers, output: Path, tmp_path: Path, kind: str
 ) -> None:
     elsewhere = tmp_path / "elsewhere"
@@ -332,22 +346,22 @@ def test_what_stands_in_the_place_of_the_part_is_left_alone(
     assert {path.name for path in output.iterdir()} == {"movie.bin", part.name}
 
 
-def test_of_a_download_beside_another_of_the_same_nothing_is_left_when_it_breaks_off(
+def test_interrupted_concurrent_download_leaves_no_second_partial_file(
     fake: FakeGateway, transfers: Transfers, output: Path
 ) -> None:
     """Another process has locked the usual partial file, so this download uses one that can't be found later."""
     fake.lost_connections = 100
-    part = part_of(output, DATA[:100])
-    with part.open("r+b") as held:
-        fcntl.flock(held, fcntl.LOCK_EX)
+    part = write_partial_file(output, DATA[:100])
+    with part.open("r+b") as locked:
+        fcntl.flock(locked, fcntl.LOCK_EX)
         with pytest.raises(GatewayUnreachable):
             transfers.download_file(FILE_ID, output)
     assert list(output.iterdir()) == [part]
     assert transfers.kept_parts() == 0
 
 
-def test_ctrl_c_keeps_what_came(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
-    class Interrupting(Progress):
+def test_ctrl_c_keeps_partial_file(fake: FakeGateway, transfers: Transfers, output: Path) -> None:
+    class Interrupting(RecordingProgressMeter):
         def moved(self, count: int) -> None:
             raise KeyboardInterrupt
 
@@ -358,7 +372,7 @@ def test_ctrl_c_keeps_what_came(fake: FakeGateway, transfers: Transfers, output:
     assert fake.asked[-1] == (MIB, 3)
 
 
-def test_a_piece_of_a_file_goes_on_after_a_lost_connection(fake: FakeGateway, transfers: Transfers) -> None:
+def test_range_download_resumes_after_lost_connection(fake: FakeGateway, transfers: Transfers) -> None:
     fake.lost_connections = 2
     out = BytesIO()
     transfers.copy_out(transfers.reader(FILE_ID), out, Extent(10))
@@ -366,28 +380,28 @@ def test_a_piece_of_a_file_goes_on_after_a_lost_connection(fake: FakeGateway, tr
     assert [offset for offset, _ in fake.asked] == [10, 10 + MIB, 10 + 2 * MIB]
 
 
-def test_a_whole_file_that_is_written_out_is_verified(fake: FakeGateway, transfers: Transfers) -> None:
+def test_streamed_download_of_whole_file_is_verified(fake: FakeGateway, transfers: Transfers) -> None:
     fake.checksum = checksum_of(b"something else")
     with pytest.raises(ContentDiffers):
         transfers.copy_out(transfers.reader(FILE_ID), BytesIO(), Extent())
 
 
-def test_ended_transfers_end_in_every_thread(
+def test_cancel_stops_transfers_in_all_threads(
     fake: FakeGateway, uploads: FakeUploads, transfers: Transfers, film: Path, output: Path
 ) -> None:
     """This lets Ctrl-C stop a multi-file transfer without waiting for each file."""
-    is_there, goes_on = threading.Event(), threading.Event()
+    started, proceed = threading.Event(), threading.Event()
 
     def wait() -> None:
-        is_there.set()
-        goes_on.wait(20)
+        started.set()
+        proceed.wait(20)
 
     uploads.while_receiving = wait
     with ThreadPoolExecutor(1) as threads:
         upload = threads.submit(transfers.upload_file, film)
-        is_there.wait(20)
+        started.wait(20)
         transfers.cancel()
         assert upload.exception(10) is not None
-        goes_on.set()
+        proceed.set()
     with pytest.raises(retries.Stopped):
         transfers.download_file(FILE_ID, output)

@@ -15,16 +15,16 @@ import pytest
 from cloudgrpc.errors import Exit, QuotaExceeded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.clients.shell_user import Person
+from support.clients.shell_user import ShellUser
 
 if TYPE_CHECKING:
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 MIB = 1 << 20
-MOMENT_NS = 1_234_567_890_123_456_789
+MODIFIED_NS = 1_234_567_890_123_456_789
 ON_LINUX = pytest.mark.skipif(not Path("/proc/self/io").exists(), reason="needs Linux")
 
 
@@ -34,13 +34,13 @@ def _in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def alice(calm: Cluster, user: User, tmp_path: Path) -> Person:
-    person = Person(calm, tmp_path)
-    person.is_signed_in_as(user)
+def alice(idle_cluster: LocalCluster, user: GrpcUser, tmp_path: Path) -> ShellUser:
+    person = ShellUser(idle_cluster, tmp_path)
+    person.use_session(user)
     return person
 
 
-def write(name: str, data: bytes = b"x", mode: int = 0o644, modified_ns: int = MOMENT_NS) -> Path:
+def write(name: str, data: bytes = b"x", mode: int = 0o644, modified_ns: int = MODIFIED_NS) -> Path:
     path = Path(name)
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(data)
@@ -49,7 +49,7 @@ def write(name: str, data: bytes = b"x", mode: int = 0o644, modified_ns: int = M
     return path
 
 
-def facts(folder: str) -> dict[str, tuple[object, str, int]]:
+def snapshot(folder: str) -> dict[str, tuple[object, str, int]]:
     """Return the content or link target, mode and modification time of a folder and everything in it."""
     return {
         str(path.relative_to(folder)): (
@@ -65,18 +65,18 @@ def contents(folder: str) -> dict[str, bytes]:
     return {str(path.relative_to(folder)): path.read_bytes() for path in Path(folder).rglob("*") if path.is_file()}
 
 
-def names(user: User, path: str) -> set[str]:
+def remote_names(user: GrpcUser, path: str) -> set[str]:
     listed = user.ls(user.resolve(path).folder.folder_id)
     return {file.filename for file in listed.files} | {folder.folder_name for folder in listed.folders}
 
 
-def stored(user: User, path: str) -> bytes:
+def remote_content(user: GrpcUser, path: str) -> bytes:
     return user.download(user.resolve(path).file.file_id)
 
 
-def test_every_kind_of_entry_comes_back_equal(calm_on_either: Cluster, tmp_path: Path) -> None:
-    alice = Person(calm_on_either, tmp_path)
-    alice.is_signed_in_as(calm_on_either.enroll(f"{uuid.uuid4().hex}@example.org"))
+def test_round_trip_preserves_every_kind_of_entry(any_db_cluster: LocalCluster, tmp_path: Path) -> None:
+    alice = ShellUser(any_db_cluster, tmp_path)
+    alice.use_session(any_db_cluster.enroll(f"{uuid.uuid4().hex}@example.org"))
     for name in ("~$budget.docx", "[2026]/a*", "\u200f\u05d0\u202a", "9\u202fAM", "9 AM", "a\u00a0b", "e\u0301", "-"):
         write(f"all/{name}", name.encode())
     write("all/.ssh/key", mode=0o600).parent.chmod(0o700)
@@ -87,11 +87,11 @@ def test_every_kind_of_entry_comes_back_equal(calm_on_either: Cluster, tmp_path:
     Path("all/empty").mkdir()
     for name, target in {"link": "run.sh", ".ssh/up": "../moon", "folder": "./.ssh/", "dangling": "gone"}.items():
         Path("all", name).symlink_to(target)
-    alice.script_here("upload -r all", "download -r /all back")
-    assert facts("back/all") == facts("all")
-    both_ways = ("sync --delete all drive:/synced", "sync --delete drive:/synced synced")
-    alice.script_here(*both_ways)
-    assert facts("synced") == facts("all")
+    alice.script_in_process("upload -r all", "download -r /all back")
+    assert snapshot("back/all") == snapshot("all")
+    sync_commands = ("sync --delete all drive:/synced", "sync --delete drive:/synced synced")
+    alice.script_in_process(*sync_commands)
+    assert snapshot("synced") == snapshot("all")
 
     Path("all/streamed").chmod(0o600)
     Path("all/empty").chmod(0o750)
@@ -101,36 +101,36 @@ def test_every_kind_of_entry_comes_back_equal(calm_on_either: Cluster, tmp_path:
     write("all/link", b"run.sh")
     write("all/folder/key", b"not through the link")
     Path("all/moon").symlink_to("link")
-    assert alice.script_here(*both_ways).count("updated 2 files") == 2
-    assert facts("synced") == facts("all")
+    assert alice.script_in_process(*sync_commands).count("updated 2 files") == 2
+    assert snapshot("synced") == snapshot("all")
     for sides in (("all", "drive:/synced"), ("drive:/synced", "synced")):
-        assert json.loads(alice.here("sync", "--json", "--delete", *sides))["steps"] == []
+        assert json.loads(alice.run_in_process("sync", "--json", "--delete", *sides))["steps"] == []
 
 
-def test_a_single_file_or_link_keeps_its_attributes(alice: Person) -> None:
+def test_single_file_or_symlink_keeps_its_attributes(alice: ShellUser) -> None:
     write("one/key", mode=0o600)
     Path("one/link").symlink_to("key")
     Path("back").mkdir()
-    alice.script_here("upload one/key", "upload -r one", "download /key back", "download /one/link back")
-    assert facts("back") | {".": None} == facts("one") | {".": None}
+    alice.script_in_process("upload one/key", "upload -r one", "download /key back", "download /one/link back")
+    assert snapshot("back") | {".": None} == snapshot("one") | {".": None}
 
 
-def test_a_private_file_stays_private_if_the_drive_knows_no_mode(alice: Person, user: User) -> None:
+def test_download_keeps_private_local_mode_if_remote_file_has_no_mode(alice: ShellUser, user: GrpcUser) -> None:
     user.upload("key", b"new")
     key = write("key", b"old", 0o600)
-    alice.here("download", "key")
+    alice.run_in_process("download", "key")
     assert (key.read_bytes(), key.stat().st_mode & 0o777) == (b"new", 0o600)
 
 
-def test_sync_leaves_local_links_alone_where_the_uploader_could_not_send_any(alice: Person, user: User) -> None:
+def test_sync_keeps_local_symlinks_if_uploader_could_not_send_symlinks(alice: ShellUser, user: GrpcUser) -> None:
     user.upload("a", b"a", folder=user.mkdir("older"))
     write("here/a", b"a")
     Path("here/link").symlink_to("a")
-    alice.here("sync", "--delete", "drive:/older", "here")
+    alice.run_in_process("sync", "--delete", "drive:/older", "here")
     assert Path("here/link").is_symlink()
 
 
-def test_links_that_lead_out_are_not_created(alice: Person, user: User, tmp_path: Path) -> None:
+def test_symlinks_pointing_outside_folder_are_not_created(alice: ShellUser, user: GrpcUser, tmp_path: Path) -> None:
     top = user.mkdir("top")
     for name, target in {"self": ".", "chain": "self/..", "up": "../x", "absolute": str(tmp_path)}.items():
         link = pb.FileAttributes(link_target=target)
@@ -138,57 +138,57 @@ def test_links_that_lead_out_are_not_created(alice: Person, user: User, tmp_path
         file = pb.SmallFile(metadata=metadata, content=target.encode())
         user.cluster.files.UploadFiles(pb.UploadFilesRequest(session_token=user.token, files=[file]))
     for command, folder in (("download -r /top", "top"), ("sync drive:/top synced", "synced")):
-        assert alice.script_here(command).count("is a symlink and was skipped") == 3
-        assert set(facts(folder)) == {".", "self"}
-    assert "is a symlink to ../x" in alice.here("download", "/top/up", exit_code=Exit.USAGE)
+        assert alice.script_in_process(command).count("is a symlink and was skipped") == 3
+        assert set(snapshot(folder)) == {".", "self"}
+    assert "is a symlink to ../x" in alice.run_in_process("download", "/top/up", exit_code=Exit.USAGE)
 
 
-def test_a_download_changes_no_mode_behind_a_link_or_of_the_chosen_folder(alice: Person) -> None:
+def test_download_does_not_change_modes_behind_symlink_or_of_target_folder(alice: ShellUser) -> None:
     write("top/inner/key", mode=0o666)
     write("elsewhere/key", mode=0o600)
     Path("back/top").mkdir(0o700, parents=True)
     Path("back/top/inner").symlink_to("../../elsewhere")
-    before = facts("elsewhere")
-    alice.here("upload", "-r", "top")
-    alice.here("download", "-r", "/top", "back", exit_code=Exit.NOT_NOW)
-    alice.here("sync", "drive:/top", "back/top", exit_code=Exit.NOT_NOW)
-    assert facts("elsewhere") == before
-    assert facts("back/top")["."][1] == "0o40700"
+    before = snapshot("elsewhere")
+    alice.run_in_process("upload", "-r", "top")
+    alice.run_in_process("download", "-r", "/top", "back", exit_code=Exit.NOT_NOW)
+    alice.run_in_process("sync", "drive:/top", "back/top", exit_code=Exit.NOT_NOW)
+    assert snapshot("elsewhere") == before
+    assert snapshot("back/top")["."][1] == "0o40700"
 
 
-def test_the_same_content_makes_no_new_version(alice: Person, user: User) -> None:
+def test_uploading_same_content_creates_no_new_version(alice: ShellUser, user: GrpcUser) -> None:
     write("docs/a"), write("docs/b")
-    alice.here("upload", "-r", "docs")
+    alice.run_in_process("upload", "-r", "docs")
     write("docs/a", mode=0o600)
-    assert "2 files were already there" in alice.here("upload", "-r", "docs")
+    assert "2 files were already there" in alice.run_in_process("upload", "-r", "docs")
     assert user.resolve("/docs/a").file.attributes.mode == 0o600
-    assert "2 files were already there" in alice.here("upload", "docs/a", "docs/b", "--to", "/docs")
-    assert "nothing was uploaded" in alice.here("upload", "docs/a", "/docs")
-    alice.here("upload", "docs/a", "/docs", "--if-version", "0", exit_code=Exit.CONFLICT)
+    assert "2 files were already there" in alice.run_in_process("upload", "docs/a", "docs/b", "--to", "/docs")
+    assert "nothing was uploaded" in alice.run_in_process("upload", "docs/a", "/docs")
+    alice.run_in_process("upload", "docs/a", "/docs", "--if-version", "0", exit_code=Exit.CONFLICT)
     write("docs/a", b"y")
-    assert ", version 2, ID" in alice.here("upload", "docs/a", "/docs")
-    assert ", version 3, ID" in alice.here("upload", "--force", "docs/a", "/docs")
+    assert ", version 2, ID" in alice.run_in_process("upload", "docs/a", "/docs")
+    assert ", version 3, ID" in alice.run_in_process("upload", "--force", "docs/a", "/docs")
 
 
 @pytest.mark.parametrize("command", ["download /docs/a.txt docs", "download -r /docs"])
-def test_a_script_is_told_what_a_download_replaces_and_can_keep_it(alice: Person, command: str) -> None:
+def test_scripted_download_reports_replaced_files_and_can_keep_them(alice: ShellUser, command: str) -> None:
     write("docs/a.txt", b"drive")
-    assert "Replacing" not in alice.script_here("upload -r docs", command)
+    assert "Replacing" not in alice.script_in_process("upload -r docs", command)
     write("docs/a.txt", b"local")
-    assert "Skipped docs/a.txt because it already exists" in alice.script_here(f"{command} --skip-existing")
-    alice.script_here(f"{command} --keep-both", f"{command} --keep-both")
+    assert "Skipped docs/a.txt because it already exists" in alice.script_in_process(f"{command} --skip-existing")
+    alice.script_in_process(f"{command} --keep-both", f"{command} --keep-both")
     assert contents("docs") == {"a.txt": b"local", "a (2).txt": b"drive"}
-    assert "Replacing docs/a.txt" in alice.script_here(command)
+    assert "Replacing docs/a.txt" in alice.script_in_process(command)
     assert contents("docs")["a.txt"] == b"drive"
 
 
-def test_keeping_both_takes_no_name_that_the_download_needs(alice: Person) -> None:
+def test_keep_both_avoids_names_used_by_other_downloaded_files(alice: ShellUser) -> None:
     write("docs/a", b"first"), write("docs/a (2)", b"second"), write("back/docs/a", b"local")
-    alice.script_here("upload -r docs", "download -r --keep-both /docs back")
+    alice.script_in_process("upload -r docs", "download -r --keep-both /docs back")
     assert contents("back/docs") == {"a": b"local", "a (2)": b"second", "a (3)": b"first"}
 
 
-def test_a_terminal_asks_before_it_replaces_or_guesses(alice: Person, user: User) -> None:
+def test_terminal_prompts_before_replacing_file_or_guessing_target(alice: ShellUser, user: GrpcUser) -> None:
     docs = user.mkdir("docs")
     for name in "abcd":
         user.upload(name, b"drive", folder=docs)
@@ -211,12 +211,12 @@ def test_a_terminal_asks_before_it_replaces_or_guesses(alice: Person, user: User
             terminal.sendline(answer)
         terminal.expect_exact(end)
     terminal.give("exit")
-    assert terminal.left() == Exit.OK
+    assert terminal.wait_for_exit() == Exit.OK
     assert contents("docs") == {"a": b"local", "b": b"local", "b (2)": b"drive", "c": b"drive", "d": b"drive"}
     assert Path("a.txt").read_bytes() + Path("b.txt").read_bytes() == b"ab"
 
 
-def test_files_that_swapped_names_are_synced(alice: Person) -> None:
+def test_sync_detects_files_that_swapped_names(alice: ShellUser) -> None:
     def swap(folder: str) -> None:
         times = {path: path.stat().st_mtime_ns for path in Path(folder).iterdir()}
         for old, new in ("ac", "ba", "cb"):
@@ -225,134 +225,141 @@ def test_files_that_swapped_names_are_synced(alice: Person) -> None:
             os.utime(path, ns=(0, modified_ns))
 
     write("docs/a", b"1"), write("docs/b", b"2")
-    both_ways = ("sync docs drive:/docs", "sync drive:/docs copy")
-    alice.script_here(*both_ways, *both_ways)
+    sync_commands = ("sync docs drive:/docs", "sync drive:/docs copy")
+    alice.script_in_process(*sync_commands, *sync_commands)
     for folder in ("docs", "copy"):
         swap(folder)
-        alice.script_here(*both_ways)
+        alice.script_in_process(*sync_commands)
         assert contents("copy") == {"a": b"2", "b": b"1"}
 
 
 @ON_LINUX
-def test_a_later_sync_does_not_read_unchanged_files(alice: Person) -> None:
-    def read_by(*lines: str) -> int:
+def test_repeated_sync_does_not_read_unchanged_files(alice: ShellUser) -> None:
+    def bytes_read_by(*lines: str) -> int:
         before = int(Path("/proc/thread-self/io").read_text().split()[1])
-        alice.script_here(*lines)
+        alice.script_in_process(*lines)
         return int(Path("/proc/thread-self/io").read_text().split()[1]) - before
 
     film = write("docs/film", os.urandom(MIB))
     alice.cluster.wait(lambda: time.time() - film.stat().st_ctime > 0.05, what="the next tick of the clock")
-    both_ways = ("sync docs drive:/docs", "sync drive:/docs copy")
-    alice.script_here(*both_ways)
+    sync_commands = ("sync docs drive:/docs", "sync drive:/docs copy")
+    alice.script_in_process(*sync_commands)
     alice.cluster.wait(lambda: time.time() - Path("copy/film").stat().st_ctime > 0.05, what="the next tick")
-    assert read_by(*both_ways) < MIB <= read_by("sync --checksum docs drive:/docs")
+    assert bytes_read_by(*sync_commands) < MIB <= bytes_read_by("sync --checksum docs drive:/docs")
 
 
 @ON_LINUX
-def test_names_that_cannot_be_kept_do_not_block_a_sync(alice: Person, user: User) -> None:
+def test_unsupported_names_do_not_block_sync(alice: ShellUser, user: GrpcUser) -> None:
     old = write("docs/old", b"old")
-    alice.here("sync", "docs", "drive:/docs")
+    alice.run_in_process("sync", "docs", "drive:/docs")
     old.unlink()
     for name in ("Icon\r", "caf\udce9", "\udce9t\udce9/inner", "e\u0301", "\u00e9"):
         write(f"docs/{name}")
-    told = alice.here("sync", "--delete", "docs", "drive:/docs")
-    assert (told.count("was skipped"), told.count("isn't valid UTF-8")) == (4, 2)
-    assert names(user, "/docs") == {"e\u0301"}
-    assert len(json.loads(alice.here("sync", "--json", "--dry-run", "docs", "drive:/docs").encode())["steps"]) == 4
-    alice.here("sync", "--delete", "drive:/docs", "docs")
+    output = alice.run_in_process("sync", "--delete", "docs", "drive:/docs")
+    assert (output.count("was skipped"), output.count("isn't valid UTF-8")) == (4, 2)
+    assert remote_names(user, "/docs") == {"e\u0301"}
+    assert (
+        len(json.loads(alice.run_in_process("sync", "--json", "--dry-run", "docs", "drive:/docs").encode())["steps"])
+        == 4
+    )
+    alice.run_in_process("sync", "--delete", "drive:/docs", "docs")
     assert len(contents("docs")) == 5
-    assert "isn't valid UTF-8" in alice.here("upload", "docs/caf\udce9", exit_code=Exit.NOT_NOW)
+    assert "isn't valid UTF-8" in alice.run_in_process("upload", "docs/caf\udce9", exit_code=Exit.NOT_NOW)
 
 
-def test_what_is_excluded_is_neither_transferred_nor_deleted(alice: Person, user: User) -> None:
+def test_excluded_files_are_neither_transferred_nor_deleted(alice: ShellUser, user: GrpcUser) -> None:
     for name in ("a.tmp", "keep.tmp", "build/x", "src/build", "src/b.log"):
         write(f"app/{name}")
     write("app/.cloudgrpcignore", "*.tmp\r\n!keep.tmp\r\nbuild/\r\n".encode("utf-16"))
     write("patterns", b"*.log\n")
-    assert "3 excluded" in alice.here("upload", "-r", "app", "--exclude-from", "patterns")
+    assert "3 excluded" in alice.run_in_process("upload", "-r", "app", "--exclude-from", "patterns")
     user.upload("theirs.tmp", b"x", folder=user.resolve("/app").folder.folder_id)
     before = contents("app")
-    alice.script_here("sync --delete --exclude *.log app drive:/app", "sync --delete --exclude *.log drive:/app app")
+    alice.script_in_process(
+        "sync --delete --exclude *.log app drive:/app", "sync --delete --exclude *.log drive:/app app"
+    )
     assert contents("app") == before
-    alice.here("download", "-r", "/app", "back", "--exclude", ".*")
+    alice.run_in_process("download", "-r", "/app", "back", "--exclude", ".*")
     assert set(contents("back/app")) == {"keep.tmp", "theirs.tmp", "src/build"}
     for pattern in ("!", "[z-a]"):
-        alice.here("sync", "app", "drive:/app", "--exclude", pattern, exit_code=Exit.USAGE)
+        alice.run_in_process("sync", "app", "drive:/app", "--exclude", pattern, exit_code=Exit.USAGE)
     write("unmounted/Icon\r"), write("unmounted/b.log")
-    assert "is empty" in alice.here(
+    assert "is empty" in alice.run_in_process(
         "sync", "--delete", "--exclude=*.log", "unmounted", "drive:/app", exit_code=Exit.USAGE
     )
 
 
-def test_a_renamed_folder_is_moved_and_needs_no_storage(alice: Person, user: User) -> None:
+def test_sync_moves_renamed_folder_without_using_extra_storage(alice: ShellUser, user: GrpcUser) -> None:
     cluster = user.cluster
     cluster.admin.SetQuota(pb.SetQuotaRequest(admin_key=admin_key(cluster), user=user.email, quota_bytes=5 * MIB))
     write("docs/old/film", os.urandom(3 * MIB))
-    alice.here("sync", "docs", "drive:/docs")
+    alice.run_in_process("sync", "docs", "drive:/docs")
     file_id = user.resolve("/docs/old/film").file.file_id
     Path("docs/old").rename("docs/new")
-    assert "With --delete" in alice.here("sync", "docs", "drive:/docs", exit_code=QuotaExceeded.exit_code)
-    assert "/docs/old/film to /docs/new/film" in alice.here("sync", "--delete", "--dry-run", "docs", "drive:/docs")
-    assert "Uploaded 0 files, moved 1 file" in alice.here("sync", "--delete", "docs", "drive:/docs")
-    assert names(user, "/docs") == {"new"}
+    assert "With --delete" in alice.run_in_process("sync", "docs", "drive:/docs", exit_code=QuotaExceeded.exit_code)
+    assert "/docs/old/film to /docs/new/film" in alice.run_in_process(
+        "sync", "--delete", "--dry-run", "docs", "drive:/docs"
+    )
+    assert "Uploaded 0 files, moved 1 file" in alice.run_in_process("sync", "--delete", "docs", "drive:/docs")
+    assert remote_names(user, "/docs") == {"new"}
     assert user.resolve("/docs/new/film").file.file_id == file_id
 
 
-def test_a_copy_is_made_in_the_drive(alice: Person) -> None:
+def test_sync_copies_duplicate_on_server_instead_of_uploading(alice: ShellUser) -> None:
     film = write("docs/film", os.urandom(300_000))
-    alice.here("sync", "docs", "drive:/docs")
+    alice.run_in_process("sync", "docs", "drive:/docs")
     write("docs/inner/copy", film.read_bytes(), 0o600, 5)
-    done = json.loads(alice.here("sync", "--json", "docs", "drive:/docs"))["done"]
+    done = json.loads(alice.run_in_process("sync", "--json", "docs", "drive:/docs"))["done"]
     assert (done["bytes"], done["copied"]) == (0, 1)
-    alice.here("sync", "drive:/docs", "back")
-    assert facts("back") == facts("docs")
+    alice.run_in_process("sync", "drive:/docs", "back")
+    assert snapshot("back") == snapshot("docs")
 
 
-def test_a_tilde_in_an_argument_is_a_letter(alice: Person) -> None:
+def test_tilde_in_argument_is_not_expanded(alice: ShellUser) -> None:
     write("~$budget.docx"), write("~$folder/a")
-    alice.here("upload", "~$budget.docx")
-    alice.here("sync", "./~$folder", "drive:/docs")
-    alice.here("sync", "drive:/docs", "./~$back")
-    alice.here("download", "/~$budget.docx", "~$back")
+    alice.run_in_process("upload", "~$budget.docx")
+    alice.run_in_process("sync", "./~$folder", "drive:/docs")
+    alice.run_in_process("sync", "drive:/docs", "./~$back")
+    alice.run_in_process("download", "/~$budget.docx", "~$back")
     assert set(contents("~$back")) == {"a", "~$budget.docx"}
 
 
-def test_typed_patterns_match_local_files_and_arguments_do_not(alice: Person, user: User) -> None:
+def test_globs_are_expanded_in_typed_commands_but_not_in_arguments(alice: ShellUser, user: GrpcUser) -> None:
     for name in ("python3", "python3.11", "[b]in/a[1]", "[b]in/a1", "[b]in/x.txt", "[b]in/.hidden.txt"):
         write(name)
-    alice.here("upload", "python3*", exit_code=Exit.NOT_NOW)
-    alice.script_here("upload python3*", "upload [b]in/a[1] [b]in/*.txt")
-    assert names(user, "/") == {"python3", "python3.11", "a[1]", "x.txt"}
+    alice.run_in_process("upload", "python3*", exit_code=Exit.NOT_NOW)
+    alice.script_in_process("upload python3*", "upload [b]in/a[1] [b]in/*.txt")
+    assert remote_names(user, "/") == {"python3", "python3.11", "a[1]", "x.txt"}
 
 
-def test_the_last_word_is_the_target_only_if_that_is_clear(alice: Person, user: User, tmp_path: Path) -> None:
+def test_last_upload_argument_is_target_only_if_unambiguous(alice: ShellUser, user: GrpcUser, tmp_path: Path) -> None:
     write("srv/a"), write("media/b")
     media = str(tmp_path / "media")
-    alice.here("mkdir", "-p", media)
-    assert f"--to {media}" in alice.here("upload", "-r", "srv", media, exit_code=Exit.USAGE)
-    alice.here("upload", "srv/a", "media/b", media)
-    assert names(user, media) == {"a", "b"}
-    alice.script_here("upload -r srv media", "upload -r srv media")
-    assert names(user, "/media") == {"b"}
+    alice.run_in_process("mkdir", "-p", media)
+    assert f"--to {media}" in alice.run_in_process("upload", "-r", "srv", media, exit_code=Exit.USAGE)
+    alice.run_in_process("upload", "srv/a", "media/b", media)
+    assert remote_names(user, media) == {"a", "b"}
+    alice.script_in_process("upload -r srv media", "upload -r srv media")
+    assert remote_names(user, "/media") == {"b"}
     os.chdir("srv")
-    assert "uploaded as /media/srv" in alice.here("upload", "-r", ".", "--to", "/media")
+    assert "uploaded as /media/srv" in alice.run_in_process("upload", "-r", ".", "--to", "/media")
 
 
 @ON_LINUX
-def test_a_file_is_read_to_its_end_whatever_its_size_says(alice: Person, user: User) -> None:
-    alice.script_here("upload /proc/version", "upload /proc/filesystems /sys/devices/system/cpu/possible")
+def test_upload_reads_to_end_of_file_regardless_of_reported_size(alice: ShellUser, user: GrpcUser) -> None:
+    alice.script_in_process("upload /proc/version", "upload /proc/filesystems /sys/devices/system/cpu/possible")
     for path in map(Path, ("/proc/version", "/proc/filesystems", "/sys/devices/system/cpu/possible")):
-        assert stored(user, f"/{path.name}") == path.read_bytes()
+        assert remote_content(user, f"/{path.name}") == path.read_bytes()
 
 
-def test_a_pipe_is_uploaded(alice: Person, user: User) -> None:
+def test_upload_from_pipe(alice: ShellUser, user: GrpcUser) -> None:
     user.mkdir("docs")
     alice.shell("upload", "-", "--to", "/docs", "--name", "dump.sql", said="row\n" * 100_000)
-    assert stored(user, "/docs/dump.sql") == b"row\n" * 100_000
-    assert "requires piped input" in alice.here(said="upload -\nls", exit_code=Exit.USAGE)
+    assert remote_content(user, "/docs/dump.sql") == b"row\n" * 100_000
+    assert "requires piped input" in alice.run_in_process(said="upload -\nls", exit_code=Exit.USAGE)
 
 
-def test_a_growing_log_is_kept_as_it_was_at_one_moment(alice: Person, user: User) -> None:
+def test_upload_of_growing_log_stores_consistent_snapshot(alice: ShellUser, user: GrpcUser) -> None:
     log, is_done = write("log", b"line\n" * 2 * MIB), threading.Event()
 
     def append() -> None:
@@ -363,21 +370,21 @@ def test_a_growing_log_is_kept_as_it_was_at_one_moment(alice: Person, user: User
     writer = threading.Thread(target=append)
     writer.start()
     try:
-        assert "log grew during the upload" in alice.here("upload", "log")
+        assert "log grew during the upload" in alice.run_in_process("upload", "log")
     finally:
         is_done.set()
         writer.join()
-    kept = stored(user, "/log")
+    kept = remote_content(user, "/log")
     assert len(kept) >= 10 * MIB
     assert log.read_bytes().startswith(kept)
 
 
-def test_all_files_together_keep_to_the_rate(alice: Person) -> None:
+def test_rate_limit_applies_across_all_files(alice: ShellUser) -> None:
     for number, size in enumerate((1100, 200, 200, 0)):
         write(f"docs/{number}", os.urandom(size << 10))
     for command in ("upload -r docs", "sync drive:/docs back"):
         started = time.monotonic()
-        alice.script_here(f"{command} --limit-rate 1000k")
+        alice.script_in_process(f"{command} --limit-rate 1000k")
         assert time.monotonic() - started >= 1.5
     assert contents("back") == contents("docs")
-    alice.here("download", "/docs/0", "--limit-rate", "5", exit_code=Exit.USAGE)
+    alice.run_in_process("download", "/docs/0", "--limit-rate", "5", exit_code=Exit.USAGE)

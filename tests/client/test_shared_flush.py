@@ -18,7 +18,7 @@ def handles(tmp_path):
 
 
 @pytest.fixture
-def flushes(tmp_path, monkeypatch):
+def flush_files(tmp_path, monkeypatch):
     """Return a function that flushes files on a simulated machine and returns the handles that were fsynced."""
 
     def flush(handles, kind="ext4", dirty_kib=300):
@@ -34,22 +34,22 @@ def flushes(tmp_path, monkeypatch):
     return flush
 
 
-def test_many_files_share_one_flush(handles, flushes):
-    assert flushes(handles) == handles[:1]
+def test_many_files_share_one_flush(handles, flush_files):
+    assert flush_files(handles) == handles[:1]
 
 
 @pytest.mark.parametrize("machine", [{"kind": "fuseblk"}, {"kind": "cifs"}, {"dirty_kib": 500_000}])
-def test_each_file_is_flushed_where_one_flush_would_be_unsafe_or_slow(handles, flushes, machine):
-    assert flushes(handles, **machine) == handles
+def test_files_are_flushed_individually_if_shared_flush_is_unsafe_or_slow(handles, flush_files, machine):
+    assert flush_files(handles, **machine) == handles
 
 
-def test_files_of_two_file_systems_are_each_flushed(handles, flushes):
+def test_files_on_different_file_systems_are_flushed_individually(handles, flush_files):
     with Path(os.devnull).open("rb") as other:
-        assert flushes([*handles, other.fileno()]) == [*handles, other.fileno()]
+        assert flush_files([*handles, other.fileno()]) == [*handles, other.fileno()]
 
 
-def test_a_failure_of_the_shared_flush_is_raised(handles, flushes, tmp_path):
-    refused = os.open(tmp_path, os.O_PATH)
+def test_shared_flush_error_is_raised(handles, flush_files, tmp_path):
+    unflushable = os.open(tmp_path, os.O_PATH)
     with pytest.raises(OSError, match="Bad file descriptor"):
-        flushes([refused, *handles])
-    os.close(refused)
+        flush_files([unflushable, *handles])
+    os.close(unflushable)

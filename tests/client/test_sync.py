@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.clients.shell_user import Person
-from support.settings import CALM
+from support.clients.shell_user import ShellUser
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -35,24 +35,24 @@ PHOTOS: Tree = {
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=2, **CALM)
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
+    return make_shared_cluster(nodes=2, **IDLE)
 
 
 @pytest.fixture(scope="module")
-def user(cluster: Cluster) -> User:
+def user(cluster: LocalCluster) -> GrpcUser:
     return cluster.enroll("alice@example.org")
 
 
 @pytest.fixture(scope="module")
-def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory) -> Person:
-    person = Person(cluster, tmp_path_factory.mktemp("alice"))
-    person.is_signed_in_as(user)
+def alice(cluster: LocalCluster, user: GrpcUser, tmp_path_factory: pytest.TempPathFactory) -> ShellUser:
+    person = ShellUser(cluster, tmp_path_factory.mktemp("alice"))
+    person.use_session(user)
     return person
 
 
 @pytest.fixture
-def top(request: pytest.FixtureRequest) -> str:
+def remote_root(request: pytest.FixtureRequest) -> str:
     """A remote path that is unique to this test. The folder doesn't exist yet."""
     return f"/{request.node.name[:100]}"
 
@@ -73,7 +73,7 @@ def write(folder: Path, tree: Tree) -> None:
             (folder / path).write_bytes(content)
 
 
-def here(folder: Path) -> Tree:
+def read_local_tree(folder: Path) -> Tree:
     return {
         str(path.relative_to(folder)): None if path.is_dir() else path.read_bytes()
         for path in folder.rglob("*")
@@ -81,150 +81,156 @@ def here(folder: Path) -> Tree:
     }
 
 
-def there(user: User, top: str) -> Tree:
-    found: Tree = {}
-    waiting = [("", user.resolve(top).folder.folder_id)]
-    while waiting:
-        path, folder_id = waiting.pop()
-        listed = user.ls(folder_id)
-        found |= {f"{path}{file.filename}": user.download(file.file_id) for file in listed.files}
-        for folder in listed.folders:
-            found[f"{path}{folder.folder_name}"] = None
-            waiting.append((f"{path}{folder.folder_name}/", folder.folder_id))
-    return found
+def read_remote_tree(user: GrpcUser, top: str) -> Tree:
+    tree: Tree = {}
+    pending = [("", user.resolve(top).folder.folder_id)]
+    while pending:
+        path, folder_id = pending.pop()
+        listing = user.ls(folder_id)
+        tree |= {f"{path}{file.filename}": user.download(file.file_id) for file in listing.files}
+        for folder in listing.folders:
+            tree[f"{path}{folder.folder_name}"] = None
+            pending.append((f"{path}{folder.folder_name}/", folder.folder_id))
+    return tree
 
 
-def steps(alice: Person, *words: str) -> list[tuple[str, str]]:
+def plan_sync(alice: ShellUser, *words: str) -> list[tuple[str, str]]:
     """Return the steps that a sync would take, using a dry run."""
-    document: dict[str, Any] = json.loads(alice.here("sync", "--dry-run", "--json", *words))
+    document: dict[str, Any] = json.loads(alice.run_in_process("sync", "--dry-run", "--json", *words))
     assert document["done"] is None
     return [(step["action"], step["path"]) for step in document["steps"]]
 
 
-def test_what_differs_travels_up_and_nothing_else(alice: Person, user: User, photos: Path, top: str) -> None:
-    told = alice.here("sync", str(photos), f"drive:{top}")
-    assert "Uploaded 4 files" in told
-    assert there(user, top) == PHOTOS
-    assert "Uploaded 0 files" in alice.here("sync", str(photos), f"drive:{top}")
+def test_sync_uploads_only_changed_files(alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str) -> None:
+    output = alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    assert "Uploaded 4 files" in output
+    assert read_remote_tree(user, remote_root) == PHOTOS
+    assert "Uploaded 0 files" in alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
 
     (photos / "a.jpg").write_bytes(b"A" * 2000)  # same size, different content
     (photos / "b.jpg").write_bytes(b"longer" * 1000)
     (photos / "inner" / "new.jpg").write_bytes(b"new")
-    expected = [("upload", f"{top}/{name}") for name in ("a.jpg", "b.jpg", "inner/new.jpg")]
-    assert steps(alice, str(photos), f"drive:{top}") == expected
-    told = alice.here("sync", str(photos), f"drive:{top}")
-    assert "Uploaded 3 files" in told
-    assert "2 files unchanged" in told
-    assert there(user, top) == here(photos)
-    assert user.resolve(f"{top}/inner/c.jpg").file.version == 1
-    assert user.resolve(f"{top}/a.jpg").file.version == 2, "what was there is not lost"
+    expected = [("upload", f"{remote_root}/{name}") for name in ("a.jpg", "b.jpg", "inner/new.jpg")]
+    assert plan_sync(alice, str(photos), f"drive:{remote_root}") == expected
+    output = alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    assert "Uploaded 3 files" in output
+    assert "2 files unchanged" in output
+    assert read_remote_tree(user, remote_root) == read_local_tree(photos)
+    assert user.resolve(f"{remote_root}/inner/c.jpg").file.version == 1
+    assert user.resolve(f"{remote_root}/a.jpg").file.version == 2, "what was there is not lost"
 
 
-def test_what_differs_travels_down_and_nothing_else(
-    alice: Person, user: User, photos: Path, top: str, tmp_path: Path
+def test_sync_downloads_only_changed_files(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str, tmp_path: Path
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     copy = tmp_path / "copy"
-    assert "Downloaded 4 files" in alice.here("sync", f"drive:{top}", str(copy))
-    assert here(copy) == PHOTOS
-    assert steps(alice, f"drive:{top}", str(copy)) == []
-    user.upload("a.jpg", b"A" * 2000, folder=user.resolve(top).folder.folder_id)
+    assert "Downloaded 4 files" in alice.run_in_process("sync", f"drive:{remote_root}", str(copy))
+    assert read_local_tree(copy) == PHOTOS
+    assert plan_sync(alice, f"drive:{remote_root}", str(copy)) == []
+    user.upload("a.jpg", b"A" * 2000, folder=user.resolve(remote_root).folder.folder_id)
     (copy / "inner" / "c.jpg").write_bytes(b"x" * 4000)
-    assert steps(alice, f"drive:{top}", str(copy)) == [
+    assert plan_sync(alice, f"drive:{remote_root}", str(copy)) == [
         ("download", str(copy / "a.jpg")),
         ("download", str(copy / "inner" / "c.jpg")),
     ]
-    alice.here("sync", f"drive:{top}", str(copy))
-    assert here(copy) == {**PHOTOS, "a.jpg": b"A" * 2000}
+    alice.run_in_process("sync", f"drive:{remote_root}", str(copy))
+    assert read_local_tree(copy) == {**PHOTOS, "a.jpg": b"A" * 2000}
 
 
-def test_a_change_is_seen_although_size_and_time_are_as_before(
-    alice: Person, photos: Path, top: str, tmp_path: Path
+def test_sync_detects_change_with_same_size_and_mtime(
+    alice: ShellUser, photos: Path, remote_root: str, tmp_path: Path
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     copy = tmp_path / "copy"
-    alice.here("sync", f"drive:{top}", str(copy))
+    alice.run_in_process("sync", f"drive:{remote_root}", str(copy))
     state = (copy / "a.jpg").stat()
     (copy / "a.jpg").write_bytes(b"?" * 2000)
     os.utime(copy / "a.jpg", ns=(state.st_atime_ns, state.st_mtime_ns))
-    assert steps(alice, f"drive:{top}", str(copy)) == [("download", str(copy / "a.jpg"))]
-    assert steps(alice, "--checksum", f"drive:{top}", str(copy)) == [("download", str(copy / "a.jpg"))]
+    assert plan_sync(alice, f"drive:{remote_root}", str(copy)) == [("download", str(copy / "a.jpg"))]
+    assert plan_sync(alice, "--checksum", f"drive:{remote_root}", str(copy)) == [("download", str(copy / "a.jpg"))]
 
 
-def test_what_only_the_target_has_stays_unless_it_is_to_be_deleted(
-    alice: Person, user: User, photos: Path, top: str, tmp_path: Path
+def test_sync_removes_extra_target_files_only_with_delete(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str, tmp_path: Path
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     copy = tmp_path / "copy"
-    alice.here("sync", f"drive:{top}", str(copy))
+    alice.run_in_process("sync", f"drive:{remote_root}", str(copy))
     for path in ("inner/deep/é.txt", "b.jpg"):
         (photos / path).unlink()
     (photos / "inner" / "deep").rmdir()
-    assert "3 only in the target" in alice.here("sync", str(photos), f"drive:{top}")
-    assert there(user, top) == PHOTOS
-    expected = [("delete", f"{top}/inner/deep"), ("delete", f"{top}/b.jpg")]
-    assert sorted(steps(alice, "--delete", str(photos), f"drive:{top}")) == sorted(expected)
-    assert "moved to the trash: 2" in alice.here("sync", "--delete", str(photos), f"drive:{top}")
-    assert there(user, top) == here(photos)
-    assert "b.jpg" in alice.here("trash")
+    assert "3 only in the target" in alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    assert read_remote_tree(user, remote_root) == PHOTOS
+    expected = [("delete", f"{remote_root}/inner/deep"), ("delete", f"{remote_root}/b.jpg")]
+    assert sorted(plan_sync(alice, "--delete", str(photos), f"drive:{remote_root}")) == sorted(expected)
+    assert "moved to the trash: 2" in alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}")
+    assert read_remote_tree(user, remote_root) == read_local_tree(photos)
+    assert "b.jpg" in alice.run_in_process("trash")
 
-    assert here(copy) == PHOTOS
-    assert "deleted 2" in alice.here("sync", "--delete", f"drive:{top}", str(copy))
-    assert here(copy) == here(photos)
+    assert read_local_tree(copy) == PHOTOS
+    assert "deleted 2" in alice.run_in_process("sync", "--delete", f"drive:{remote_root}", str(copy))
+    assert read_local_tree(copy) == read_local_tree(photos)
 
 
-def test_a_dry_run_does_nothing(alice: Person, user: User, photos: Path, top: str) -> None:
-    told = alice.here("sync", "--dry-run", str(photos), f"drive:{top}")
-    assert f"create    {top}/inner/deep/\n" in told
-    assert f"upload    {top}/b.jpg (2.9 KB)\n" in told
-    assert "Would upload 4 files (8.8 KB), create 4 folders; 0 files unchanged" in told
-    alice.here("ls", top, exit_code=Exit.NOT_FOUND)
+def test_sync_dry_run_changes_nothing(alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str) -> None:
+    output = alice.run_in_process("sync", "--dry-run", str(photos), f"drive:{remote_root}")
+    assert f"create    {remote_root}/inner/deep/\n" in output
+    assert f"upload    {remote_root}/b.jpg (2.9 KB)\n" in output
+    assert "Would upload 4 files (8.8 KB), create 4 folders; 0 files unchanged" in output
+    alice.run_in_process("ls", remote_root, exit_code=Exit.NOT_FOUND)
 
 
 @pytest.mark.parametrize("options", [[], ["--yes"]])
-def test_an_empty_source_deletes_all_only_when_one_is_sure(
-    alice: Person, user: User, photos: Path, top: str, tmp_path: Path, options: list[str]
+def test_sync_delete_from_empty_source_requires_confirmation(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str, tmp_path: Path, options: list[str]
 ) -> None:
-    top = top.translate({ord("["): "-", ord("]"): "-"})
-    alice.here("sync", str(photos), f"drive:{top}")
+    remote_root = remote_root.translate({ord("["): "-", ord("]"): "-"})
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     empty = tmp_path / "mount"
     empty.mkdir()
     code = Exit.OK if options else Exit.USAGE
-    told = alice.here("sync", "--delete", *options, str(empty), f"drive:{top}", exit_code=code)
-    assert there(user, top) == ({} if options else PHOTOS)
-    assert options or "--yes" in told
+    output = alice.run_in_process("sync", "--delete", *options, str(empty), f"drive:{remote_root}", exit_code=code)
+    assert read_remote_tree(user, remote_root) == ({} if options else PHOTOS)
+    assert options or "--yes" in output
 
 
-def test_a_source_that_is_not_there_deletes_nothing(alice: Person, user: User, photos: Path, top: str) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
-    alice.here("sync", "--delete", "--yes", str(photos / "gone"), f"drive:{top}", exit_code=Exit.NOT_NOW)
-    alice.here("sync", "--delete", "--yes", f"drive:{top}/gone", str(photos), exit_code=Exit.NOT_FOUND)
-    assert there(user, top) == here(photos) == PHOTOS
-
-
-def test_a_source_that_cannot_be_read_whole_deletes_nothing(
-    alice: Person, user: User, photos: Path, top: str, monkeypatch: pytest.MonkeyPatch
+def test_sync_from_missing_source_deletes_nothing(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    alice.run_in_process(
+        "sync", "--delete", "--yes", str(photos / "gone"), f"drive:{remote_root}", exit_code=Exit.NOT_NOW
+    )
+    alice.run_in_process(
+        "sync", "--delete", "--yes", f"drive:{remote_root}/gone", str(photos), exit_code=Exit.NOT_FOUND
+    )
+    assert read_remote_tree(user, remote_root) == read_local_tree(photos) == PHOTOS
+
+
+def test_sync_from_partly_unreadable_source_deletes_nothing(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     (photos / "b.jpg").unlink()
     scan = os.scandir
 
-    def failing(path: Path) -> Any:
+    def failing_scandir(path: Path) -> Any:
         if str(path).endswith("deep"):
             raise PermissionError(13, "Permission denied")
         return scan(path)
 
-    monkeypatch.setattr(os, "scandir", failing)  # simulates a permission error, since root can read everything
-    told = alice.here("sync", "--delete", str(photos), f"drive:{top}", exit_code=Exit.NOT_NOW)
-    assert "deep: Permission denied" in told
-    assert "The sync is incomplete, and nothing was deleted." in told
-    assert there(user, top) == PHOTOS
+    monkeypatch.setattr(os, "scandir", failing_scandir)  # simulates a permission error, since root can read everything
+    output = alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}", exit_code=Exit.NOT_NOW)
+    assert "deep: Permission denied" in output
+    assert "The sync is incomplete, and nothing was deleted." in output
+    assert read_remote_tree(user, remote_root) == PHOTOS
 
 
-def test_a_file_in_the_place_of_a_folder_is_told_and_left_alone_unless_deleting(
-    alice: Person, user: User, photos: Path, top: str
+def test_sync_reports_and_skips_file_folder_conflict_unless_deleting(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     (photos / "inner" / "deep" / "é.txt").unlink()
     (photos / "inner" / "deep").rmdir()
     (photos / "inner" / "deep").write_bytes(b"a file now")
@@ -232,19 +238,19 @@ def test_a_file_in_the_place_of_a_folder_is_told_and_left_alone_unless_deleting(
     (photos / "a.jpg").mkdir()
     (photos / "a.jpg" / "in.txt").write_bytes(b"in a folder now")
     (photos / "b.jpg").write_bytes(b"changed")
-    told = alice.here("sync", str(photos), f"drive:{top}", exit_code=Exit.NOT_NOW)
-    assert f"conflict  {top}/a.jpg is a file in the target but not in the source" in told
-    assert f"conflict  {top}/inner/deep/ is a folder in the target but not in the source" in told
-    assert "1 file unchanged, 2 skipped due to conflicts\n" in told
-    assert there(user, top) == {**PHOTOS, "b.jpg": b"changed"}
-    alice.here("sync", "--delete", str(photos), f"drive:{top}")
-    assert there(user, top) == here(photos)
+    output = alice.run_in_process("sync", str(photos), f"drive:{remote_root}", exit_code=Exit.NOT_NOW)
+    assert f"conflict  {remote_root}/a.jpg is a file in the target but not in the source" in output
+    assert f"conflict  {remote_root}/inner/deep/ is a folder in the target but not in the source" in output
+    assert "1 file unchanged, 2 skipped due to conflicts\n" in output
+    assert read_remote_tree(user, remote_root) == {**PHOTOS, "b.jpg": b"changed"}
+    alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}")
+    assert read_remote_tree(user, remote_root) == read_local_tree(photos)
 
 
-def test_links_that_lead_out_neither_travel_nor_are_replaced(
-    alice: Person, user: User, photos: Path, top: str, tmp_path: Path
+def test_sync_neither_uploads_nor_replaces_symlinks_to_outside_paths(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str, tmp_path: Path
 ) -> None:
-    alice.here("sync", str(photos), f"drive:{top}")
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
     elsewhere = tmp_path / "elsewhere"
     write(elsewhere, {"precious": b"precious"})
     (photos / "b.jpg").unlink()
@@ -252,49 +258,51 @@ def test_links_that_lead_out_neither_travel_nor_are_replaced(
     (photos / "inner" / "deep" / "é.txt").unlink()
     (photos / "inner" / "deep").rmdir()
     (photos / "inner" / "deep").symlink_to(elsewhere)
-    told = alice.here("sync", "--delete", str(photos), f"drive:{top}")
-    assert "b.jpg is a symlink and was skipped" in told
-    assert there(user, top) == PHOTOS
-    told = alice.here("sync", "--delete", f"drive:{top}", str(photos), exit_code=Exit.NOT_NOW)
-    assert f"conflict  {photos}/b.jpg is a symlink or special file in the target but not in the source" in told
-    assert "2 files unchanged, 2 skipped due to conflicts\n" in told
-    assert "2 skipped due to conflicts\n" in alice.here("sync", "--dry-run", f"drive:{top}", str(photos))
-    assert json.loads(alice.output("sync", "--dry-run", "--json", f"drive:{top}", str(photos)))["steps"]
-    assert here(elsewhere) == {"precious": b"precious"}
+    output = alice.run_in_process("sync", "--delete", str(photos), f"drive:{remote_root}")
+    assert "b.jpg is a symlink and was skipped" in output
+    assert read_remote_tree(user, remote_root) == PHOTOS
+    output = alice.run_in_process("sync", "--delete", f"drive:{remote_root}", str(photos), exit_code=Exit.NOT_NOW)
+    assert f"conflict  {photos}/b.jpg is a symlink or special file in the target but not in the source" in output
+    assert "2 files unchanged, 2 skipped due to conflicts\n" in output
+    assert "2 skipped due to conflicts\n" in alice.run_in_process(
+        "sync", "--dry-run", f"drive:{remote_root}", str(photos)
+    )
+    assert json.loads(alice.output("sync", "--dry-run", "--json", f"drive:{remote_root}", str(photos)))["steps"]
+    assert read_local_tree(elsewhere) == {"precious": b"precious"}
     assert (photos / "b.jpg").is_symlink()
     assert (photos / "inner" / "deep").is_symlink()
 
 
-def test_the_beginning_of_a_download_neither_travels_nor_goes(
-    alice: Person, user: User, photos: Path, top: str
+def test_sync_neither_uploads_nor_deletes_partial_downloads(
+    alice: ShellUser, user: GrpcUser, photos: Path, remote_root: str
 ) -> None:
     part = photos / ".film.mkv.0123abcdv1.part"
     part.write_bytes(b"some of it")
-    alice.here("sync", str(photos), f"drive:{top}")
-    assert there(user, top) == PHOTOS
-    alice.here("sync", "--delete", f"drive:{top}", str(photos))
+    alice.run_in_process("sync", str(photos), f"drive:{remote_root}")
+    assert read_remote_tree(user, remote_root) == PHOTOS
+    alice.run_in_process("sync", "--delete", f"drive:{remote_root}", str(photos))
     assert part.exists()
 
 
-def test_the_root_folder_can_be_synced_and_what_is_shared(
-    alice: Person, cluster: Cluster, photos: Path, top: str, tmp_path: Path
+def test_sync_works_with_root_folder_and_shared_folders(
+    alice: ShellUser, cluster: LocalCluster, photos: Path, remote_root: str, tmp_path: Path
 ) -> None:
     bob = cluster.enroll("bob@example.org")
-    person = Person(cluster, tmp_path)
-    person.is_signed_in_as(bob)
-    person.here("sync", str(photos), "drive:/")
-    assert there(bob, "/") == PHOTOS
+    person = ShellUser(cluster, tmp_path)
+    person.use_session(bob)
+    person.run_in_process("sync", str(photos), "drive:/")
+    assert read_remote_tree(bob, "/") == PHOTOS
     bob.share(bob.resolve("/inner").folder.folder_id, "alice@example.org", "write")
     copy = tmp_path / "trip"
-    alice.here("sync", "shared:bob@example.org/inner", str(copy))
-    assert here(copy) == {"c.jpg": b"c" * 4000, "deep": None, "deep/é.txt": b""}
+    alice.run_in_process("sync", "shared:bob@example.org/inner", str(copy))
+    assert read_local_tree(copy) == {"c.jpg": b"c" * 4000, "deep": None, "deep/é.txt": b""}
     (copy / "more.jpg").write_bytes(b"more")
-    alice.here("sync", str(copy), "shared:bob@example.org/inner")
-    assert there(bob, "/inner") == here(copy)
+    alice.run_in_process("sync", str(copy), "shared:bob@example.org/inner")
+    assert read_remote_tree(bob, "/inner") == read_local_tree(copy)
 
 
-def test_a_sync_to_an_ended_share_leaves_another_of_its_name_alone(
-    alice: Person, cluster: Cluster, photos: Path
+def test_sync_to_unshared_folder_does_not_touch_share_with_same_name(
+    alice: ShellUser, cluster: LocalCluster, photos: Path
 ) -> None:
     carol = cluster.enroll("carol.reports@example.org")
     first, second = carol.mkdir("Reports"), carol.mkdir("Reports", carol.mkdir("old"))
@@ -303,11 +311,11 @@ def test_a_sync_to_an_ended_share_leaves_another_of_its_name_alone(
     carol.upload("kept", b"kept", folder=second)
     carol.unshare(token)
     path = f"shared:{carol.email}/Reports"
-    assert path in alice.here("sync", "--delete", "--yes", str(photos), path, exit_code=Exit.NOT_FOUND)
+    assert path in alice.run_in_process("sync", "--delete", "--yes", str(photos), path, exit_code=Exit.NOT_FOUND)
     assert carol.names(second) == ["kept"]
-    assert "kept" in alice.here("ls", f"{path} (2)")
+    assert "kept" in alice.run_in_process("ls", f"{path} (2)")
 
 
 @pytest.mark.parametrize("words", [["a", "b"], ["drive:/a", "drive:/b"], ["drive:/a", "shared:x@y.org/b"]])
-def test_it_must_be_clear_which_side_is_the_drive(alice: Person, words: list[str]) -> None:
-    assert "must be in your drive and start with drive:" in alice.here("sync", *words, exit_code=Exit.USAGE)
+def test_sync_requires_exactly_one_remote_path(alice: ShellUser, words: list[str]) -> None:
+    assert "must be in your drive and start with drive:" in alice.run_in_process("sync", *words, exit_code=Exit.USAGE)

@@ -11,7 +11,7 @@ import pytest
 from dotenv import dotenv_values
 
 from cloudgrpc import cli
-from cloudgrpc.config import Config, env_file, load, refusals, sections
+from cloudgrpc.config import Config, env_file, load, sections, validation_messages
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.setup.settings_file import SettingsFile
 
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-def loaded(folder: Path, text: str, name: str = ".env") -> Config:
+def load_text(folder: Path, text: str, name: str = ".env") -> Config:
     (folder / name).write_text(text, "utf-8")
     return load(environment={"OUTER": "outer", "DB_USER": "drive"}, folder=folder)
 
@@ -48,10 +48,12 @@ def loaded(folder: Path, text: str, name: str = ".env") -> Config:
         ('CLOUDGRPC_DATA_FOLDER="C:\\temp"', "backslash"),
     ],
 )
-def test_a_line_that_would_be_skipped_or_cut_is_refused_by_its_number(tmp_path: Path, line: str, cause: str) -> None:
-    with pytest.raises(SettingsWrong, match=f".env: line 3: .*{cause}") as refused:
-        loaded(tmp_path, f"# DB_HOST\n\n{line}\n")
-    assert "hush" not in str(refused.value).lower()
+def test_env_line_that_would_be_skipped_or_truncated_is_rejected_with_line_number(
+    tmp_path: Path, line: str, cause: str
+) -> None:
+    with pytest.raises(SettingsWrong, match=f".env: line 3: .*{cause}") as raised:
+        load_text(tmp_path, f"# DB_HOST\n\n{line}\n")
+    assert "hush" not in str(raised.value).lower()
 
 
 @pytest.mark.parametrize(
@@ -69,30 +71,30 @@ def test_a_line_that_would_be_skipped_or_cut_is_refused_by_its_number(tmp_path: 
         ("a line of another program\nMY_DB_HOST\nOTHER=${x} #1\nDB_PASSWORD=a", "a"),
     ],
 )
-def test_a_line_that_is_meant_so_keeps_its_value(tmp_path: Path, text: str, password: str) -> None:
-    assert loaded(tmp_path, text).database.password == password
+def test_unambiguous_env_line_keeps_its_value(tmp_path: Path, text: str, password: str) -> None:
+    assert load_text(tmp_path, text).database.password == password
 
 
 @pytest.mark.parametrize("number", ["2.000", "1,5", "2 000", "1.000.000"])
 @pytest.mark.parametrize("key", ["new_account_mb", "overcommit"])
-def test_a_number_with_two_readings_is_refused_from_every_source(tmp_path: Path, key: str, number: str) -> None:
+def test_ambiguous_number_is_rejected_from_every_source(tmp_path: Path, key: str, number: str) -> None:
     settings = SettingsFile("[drive]\n")
-    settings.put_typed([f"drive.{key}={number}"])
+    settings.put_assignments([f"drive.{key}={number}"])
     variable = f"CLOUDGRPC_DRIVE_{key.upper()}"
     with pytest.raises(SettingsWrong, match="2000 or"):
         load(environment={variable: number}, folder=tmp_path)
     for text in (settings.text, f"[drive]\n{key} = {number}"):
         with pytest.raises(SettingsWrong, match="2000 or"):
-            loaded(tmp_path, text, "config.toml")
+            load_text(tmp_path, text, "config.toml")
 
 
-def test_a_capacity_with_two_readings_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+def test_ambiguous_node_capacity_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         cli.parsed(["node", "node1", "9001", "2.000"])
     assert "use 2000 or 2" in capsys.readouterr().err
 
 
-def test_a_release_reports_a_line_that_it_refuses_to_the_upgrade(
+def test_version_json_reports_invalid_env_line_for_upgrades(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / ".env").write_text('CLOUDGRPC_SITE_JOIN="closed')
@@ -101,26 +103,26 @@ def test_a_release_reports_a_line_that_it_refuses_to_the_upgrade(
     assert ".env: line 1: CLOUDGRPC_SITE_JOIN" in json.loads(capsys.readouterr().out)["schema"]["fault"]
 
 
-def test_a_soft_hyphen_in_a_text_of_the_site_is_dropped(tmp_path: Path) -> None:
-    assert loaded(tmp_path, '[site]\ntext = "Bien\u00advenue"', "config.toml").site.text == "Bienvenue"
+def test_soft_hyphen_is_removed_from_site_text(tmp_path: Path) -> None:
+    assert load_text(tmp_path, '[site]\ntext = "Bien\u00advenue"', "config.toml").site.text == "Bienvenue"
 
 
-def test_a_plain_fraction_is_accepted(tmp_path: Path) -> None:
-    assert loaded(tmp_path, "CLOUDGRPC_DRIVE_OVERCOMMIT=1.125").drive.overcommit == 1.125
+def test_unambiguous_decimal_is_accepted(tmp_path: Path) -> None:
+    assert load_text(tmp_path, "CLOUDGRPC_DRIVE_OVERCOMMIT=1.125").drive.overcommit == 1.125
 
 
 @pytest.mark.parametrize("value", ["--host 0.0.0.0", "--zone 'a #1'", '"a" \\n ', ""])
-def test_a_written_line_is_read_back_unchanged(value: str) -> None:
-    assert dotenv_values(stream=io.StringIO(env_file.line("OPTIONS", value))) == {"OPTIONS": value}
+def test_written_env_line_round_trips(value: str) -> None:
+    assert dotenv_values(stream=io.StringIO(env_file.format_assignment("OPTIONS", value))) == {"OPTIONS": value}
 
 
-def test_every_setting_with_a_pattern_has_words_for_it() -> None:
+def test_every_setting_with_pattern_has_description() -> None:
     for section in sections().values():
         for key, hint in get_type_hints(section, include_extras=True).items():
-            words = refusals.explain(ValueError(), hint)
-            assert "cloudgrpc config" not in words, key
+            message = validation_messages.explain(ValueError(), hint)
+            assert "cloudgrpc config" not in message, key
             if getattr(msgspec.inspect.type_info(hint), "pattern", None):
-                assert words.startswith("must be one of"), f"give the pattern of {key} a description"
+                assert message.startswith("must be one of"), f"give the pattern of {key} a description"
 
 
 @pytest.mark.parametrize(
@@ -133,6 +135,6 @@ def test_every_setting_with_a_pattern_has_words_for_it() -> None:
         ("[site]\ndomains = [1]", "entry 1 must be a quoted string"),
     ],
 )
-def test_a_refusal_says_what_the_setting_accepts(tmp_path: Path, text: str, words: str) -> None:
+def test_invalid_value_error_says_what_setting_accepts(tmp_path: Path, text: str, words: str) -> None:
     with pytest.raises(SettingsWrong, match=words):
-        loaded(tmp_path, text, "config.toml")
+        load_text(tmp_path, text, "config.toml")

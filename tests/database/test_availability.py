@@ -19,12 +19,12 @@ from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import backup, inspection, restoring
 from cloudgrpc.meta.models import DATABASE
-from cloudgrpc.meta.postgres_transactions import LONGEST_WAIT_S
-from support.metadata.meta_database import Meta, opened, settings_of
+from cloudgrpc.meta.postgres_transactions import MAX_LOCK_WAIT_S
+from support.metadata.meta_database import Meta, database_settings, opened
 from support.program import HOST, PATIENCE_S
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Database, Postgres
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
@@ -34,11 +34,11 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
-COUNTERS = "CREATE TABLE counter AS SELECT unnest(ARRAY['anna', 'ben']) AS name, 0 AS n"
+CREATE_COUNTERS = "CREATE TABLE counter AS SELECT unnest(ARRAY['anna', 'ben']) AS name, 0 AS n"
 
 
 @pytest.fixture(params=["direct", "pooled"])
-def place(request: pytest.FixtureRequest, postgres_database: Database, tmp_path: Path) -> Iterator[Database]:
+def target_db(request: pytest.FixtureRequest, postgres_database: Database, tmp_path: Path) -> Iterator[Database]:
     if request.param == "direct":
         yield postgres_database
     else:
@@ -56,72 +56,77 @@ def count(name: str) -> int:
     return DATABASE.execute_sql("UPDATE counter SET n = n + 1 WHERE name = %s RETURNING n", [name]).fetchone()[0]
 
 
-def test_a_silent_gateway_loses_its_locks_and_changes_once_when_it_wakes(place: Database, tmp_path: Path) -> None:
-    has_lock, wakes = threading.Event(), threading.Event()
+def test_stalled_gateway_loses_locks_and_applies_change_once_on_resume(target_db: Database, tmp_path: Path) -> None:
+    has_lock, resume = threading.Event(), threading.Event()
 
-    def fall_silent() -> None:
+    def stall() -> None:
         count("anna")
         has_lock.set()
-        wakes.wait(PATIENCE_S)
+        resume.wait(PATIENCE_S)
         count("ben")
 
-    with opened(replace(settings_of(place), idle_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
-        meta.sql(COUNTERS)
-        silent = threads.submit(meta.run, fall_silent)
+    with (
+        opened(replace(database_settings(target_db), idle_timeout_s=1), tmp_path) as meta,
+        ThreadPoolExecutor() as threads,
+    ):
+        meta.sql(CREATE_COUNTERS)
+        unresponsive = threads.submit(meta.run, stall)
         assert has_lock.wait(PATIENCE_S)
         assert meta.run(count, "anna") == 1
-        wakes.set()
-        silent.result()
+        resume.set()
+        unresponsive.result()
         assert meta.rows("SELECT n FROM counter ORDER BY name") == [(2,), (1,)]
 
 
 @pytest.mark.slow  # PostgreSQL's timeouts run in real time
-def test_the_waiting_calls_of_a_vanished_gateway_do_not_get_the_lock_in_turn(
+def test_queued_calls_of_unreachable_gateway_do_not_each_acquire_lock(
     postgres_database: Database, tmp_path: Path
 ) -> None:
     idle_s, calls, has_lock, is_over = 4, 6, threading.Event(), threading.Event()
     turns: list[int] = []
 
-    def fall_silent() -> None:
+    def stall() -> None:
         turns.append(count("anna"))
         has_lock.set()
         is_over.wait(2 * PATIENCE_S)
 
-    with Line(postgres_database.port) as line, session(postgres_database) as other:
-        settings = replace(settings_of(postgres_database), port=int(line.address.split(":")[1]), idle_timeout_s=idle_s)
+    with TcpProxy(postgres_database.port) as proxy, session(postgres_database) as other:
+        settings = replace(
+            database_settings(postgres_database), port=int(proxy.address.split(":")[1]), idle_timeout_s=idle_s
+        )
         with opened(settings, tmp_path) as meta, ThreadPoolExecutor(calls) as threads:
-            meta.sql(COUNTERS)
+            meta.sql(CREATE_COUNTERS)
             for _ in range(calls):
-                threads.submit(meta.run, fall_silent)
+                threads.submit(meta.run, stall)
             try:
                 assert has_lock.wait(PATIENCE_S)
                 queued = "SELECT count(*) FROM pg_locks WHERE NOT granted"
                 wait_until(lambda: other.execute(queued) or other.fetchone()[0] >= 3, "three waiting calls")
-                line.up.hold_after(0)
+                proxy.up.hold_after(0)
                 before = len(turns)
                 other.execute("UPDATE counter SET n = n + 1 WHERE name = 'anna'; COMMIT")
                 assert len(turns) - before <= 1
             finally:
                 is_over.set()
-                line.up.release()
+                proxy.up.release()
 
 
-def test_a_call_waits_for_a_lock_longer_than_it_stays_in_the_queue(postgres_database: Database, tmp_path: Path) -> None:
+def test_call_keeps_waiting_for_lock_after_queue_wait_limit(postgres_database: Database, tmp_path: Path) -> None:
     with (
-        opened(settings_of(postgres_database), tmp_path) as meta,
+        opened(database_settings(postgres_database), tmp_path) as meta,
         session(postgres_database) as other,
         ThreadPoolExecutor() as threads,
     ):
-        meta.sql(COUNTERS)
+        meta.sql(CREATE_COUNTERS)
         other.execute("SELECT FROM counter FOR UPDATE")
         waiting = threads.submit(meta.run, count, "anna")
-        other.execute(f"SELECT pg_sleep({LONGEST_WAIT_S + 0.5}); COMMIT")
+        other.execute(f"SELECT pg_sleep({MAX_LOCK_WAIT_S + 0.5}); COMMIT")
         assert waiting.result() == 1
 
 
-def test_calls_that_wait_for_one_lock_leave_connections_for_others(place: Database, tmp_path: Path) -> None:
-    async def crowd(database: db.Database) -> None:
-        with session(place) as other:
+def test_calls_waiting_for_same_lock_do_not_exhaust_connections(target_db: Database, tmp_path: Path) -> None:
+    async def run_concurrently(database: db.Database) -> None:
+        with session(target_db) as other:
             other.execute("SELECT FROM counter WHERE name = 'anna' FOR UPDATE")
             waiting = [asyncio.create_task(database.run(count, "anna")) for _ in range(60)]
             others = asyncio.gather(database.run(count, "ben"), database.read(db.now))
@@ -129,61 +134,63 @@ def test_calls_that_wait_for_one_lock_leave_connections_for_others(place: Databa
             assert others.result()[0] == 1
         assert sorted(await asyncio.gather(*waiting)) == list(range(1, 61))
 
-    with opened(settings_of(place), tmp_path) as meta:
-        meta.sql(COUNTERS)
-        asyncio.run(crowd(meta.database))
+    with opened(database_settings(target_db), tmp_path) as meta:
+        meta.sql(CREATE_COUNTERS)
+        asyncio.run(run_concurrently(meta.database))
 
 
-def test_endless_locks_and_statements_end_as_unavailable_but_scans_go_on(place: Database, tmp_path: Path) -> None:
-    settings = replace(settings_of(place), lock_timeout_s=0.1, statement_timeout_s=1)
-    with opened(settings, tmp_path) as meta, session(place) as other, ThreadPoolExecutor(30) as threads:
-        meta.sql(COUNTERS)
+def test_lock_and_statement_timeouts_raise_unavailable_but_long_reads_finish(
+    target_db: Database, tmp_path: Path
+) -> None:
+    settings = replace(database_settings(target_db), lock_timeout_s=0.1, statement_timeout_s=1)
+    with opened(settings, tmp_path) as meta, session(target_db) as other, ThreadPoolExecutor(30) as threads:
+        meta.sql(CREATE_COUNTERS)
         other.execute("SELECT FROM counter FOR UPDATE")
         with pytest.raises(DatabaseUnavailable, match="lock timeout"):
             meta.run(count, "anna")
-        crowd = [threads.submit(meta.run, count, "anna") for _ in range(30)]
-        assert {type(one.exception()) for one in crowd} == {DatabaseUnavailable}
+        futures = [threads.submit(meta.run, count, "anna") for _ in range(30)]
+        assert {type(future.exception()) for future in futures} == {DatabaseUnavailable}
         scan = threads.submit(meta.read, DATABASE.execute_sql, "SELECT pg_sleep(1.1)")
         with pytest.raises(DatabaseUnavailable, match="statement timeout"):
             meta.sql("SELECT pg_sleep(5)")
         scan.result()
 
 
-def test_migration_backup_and_restore_have_no_timeouts(place: Database, tmp_path: Path) -> None:
-    def timeouts_of(work: Callable[..., object], *arguments: object) -> set[str]:
+def test_migration_backup_and_restore_have_no_timeouts(target_db: Database, tmp_path: Path) -> None:
+    def get_timeouts(work: Callable[..., object], *arguments: object) -> set[str]:
         work(*arguments)
         names = ("lock", "statement", "idle_in_transaction_session")
         return {DATABASE.execute_sql(f"SHOW {name}_timeout").fetchone()[0] for name in names}
 
     file = io.BytesIO()
-    with opened(settings_of(place), tmp_path) as meta:
-        assert meta.run(timeouts_of, schema.migrate) == {"0"}
+    with opened(database_settings(target_db), tmp_path) as meta:
+        assert meta.run(get_timeouts, schema.migrate) == {"0"}
         meta.run(schema.cluster_id)
-        assert meta.read(timeouts_of, backup.write, file, "1") == {"0"}
-        assert meta.run(timeouts_of, restoring.restore, file, "operator") == {"0"}
-        assert meta.run(timeouts_of, db.now) == {"1500ms", "10min", "15s"}
+        assert meta.read(get_timeouts, backup.write, file, "1") == {"0"}
+        assert meta.run(get_timeouts, restoring.restore, file, "operator") == {"0"}
+        assert meta.run(get_timeouts, db.now) == {"1500ms", "10min", "15s"}
 
 
-def test_the_server_watches_for_a_vanished_gateway(postgres_meta: Meta) -> None:
+def test_postgres_uses_tcp_keepalives_to_detect_dead_gateway(postgres_meta: Meta) -> None:
     engine = postgres_meta.database.engine
     assert postgres_meta.run(lambda: engine.execute_sql("SHOW tcp_keepalives_idle").fetchone()) == ("15",)
 
 
-def test_events_and_doctor_work_through_a_pooler_and_leave_its_sessions_clean(
+def test_events_and_doctor_work_through_pooler_without_leaking_session_state(
     postgres_database: Database, tmp_path: Path
 ) -> None:
-    with pooled(postgres_database, tmp_path, sessions=1) as place, opened(settings_of(place), tmp_path) as meta:
+    with pooled(postgres_database, tmp_path, sessions=1) as place, opened(database_settings(place), tmp_path) as meta:
         checks = threading.Semaphore(0)
-        meta.database.notifier.hear(checks.release)
+        meta.database.notifier.set_listener(checks.release)
         assert all(checks.acquire(timeout=PATIENCE_S) for _ in range(2))
         assert meta.rows("SELECT pg_listening_channels()") == []
         with session(place) as other:
             other.execute("SHOW statement_timeout")
             assert other.fetchone() == ("0",)
-        assert not inspection.look_at_postgres(settings_of(place)).is_standby
+        assert not inspection.inspect_postgres(database_settings(place)).is_standby
 
 
-def attempts_at(listener: socket.socket) -> int:
+def count_connections(listener: socket.socket) -> int:
     """Return the number of connections made to a listener since the last call."""
     attempts = 0
     while select.select([listener], [], [], 0)[0]:
@@ -193,25 +200,23 @@ def attempts_at(listener: socket.socket) -> int:
 
 
 @pytest.mark.slow  # PostgreSQL's timeouts run in real time
-def test_a_silent_first_server_delays_only_the_first_connections(postgres_database: Database, tmp_path: Path) -> None:
-    with socket.create_server((HOST, 0)) as silent:
-        settings = replace(settings_of(postgres_database), host=f"{HOST}:{silent.getsockname()[1]},{HOST}")
+def test_unresponsive_first_host_delays_only_initial_connections(postgres_database: Database, tmp_path: Path) -> None:
+    with socket.create_server((HOST, 0)) as unresponsive:
+        settings = replace(database_settings(postgres_database), host=f"{HOST}:{unresponsive.getsockname()[1]},{HOST}")
         with opened(settings, tmp_path) as meta:
             meta.race([db.now] * 4)
-            assert attempts_at(silent)
+            assert count_connections(unresponsive)
             meta.race([db.now] * 6)
-            assert not attempts_at(silent)
+            assert not count_connections(unresponsive)
 
 
-def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(
-    postgres: Postgres, tmp_path: Path
-) -> None:
+def test_writes_wait_for_standby_and_standby_serves_after_promotion(postgres: Postgres, tmp_path: Path) -> None:
     servers = [primary := Postgres(postgres.reaper)]
     try:
-        settings = settings_of(primary.fresh_database())
+        settings = database_settings(primary.fresh_database())
         servers.append(standby := primary.standby())
         with opened(replace(settings, statement_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
-            meta.sql(COUNTERS)
+            meta.sql(CREATE_COUNTERS)
             meta.run(count, "anna")
             standby._run("pg_ctl", "stop", "-D", standby.folder / "data", "-m", "fast", "-w")
             unconfirmed = threads.submit(meta.run, count, "anna")
@@ -230,9 +235,9 @@ def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(
             server.stop()
 
 
-def test_every_sequence_reaches_a_standby(postgres_database: Database, tmp_path: Path) -> None:
+def test_all_sequences_are_replicated_to_standby(postgres_database: Database, tmp_path: Path) -> None:
     """Check the catalogue, since only some PostgreSQL versions fail on unlogged sequences after promotion."""
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         meta.run(schema.migrate)
         unlogged = "SELECT relname FROM pg_class WHERE relkind = 'S' AND relpersistence <> 'p'"
         assert meta.read(lambda: DATABASE.execute_sql(unlogged).fetchall()) == []

@@ -19,28 +19,28 @@ from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.database import inspection
 from support.clients.admin_cli import admin
-from support.metadata.meta_database import opened, settings_of
+from support.metadata.meta_database import database_settings, opened
 from support.program import HOST
 from support.servers.postgres import Database, Postgres
-from support.servers.smtp import Certificate
-from support.settings import CALM
+from support.servers.smtp import SelfSignedCertificate
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 DEMOTE = "SET default_transaction_read_only = on"
 
 
-def test_a_server_that_only_reads_is_unavailable_until_it_writes_again(
+def test_read_only_server_is_unavailable_until_writable_again(
     postgres: Postgres, postgres_database: Database, tmp_path: Path
 ) -> None:
     postgres._sql(f"ALTER DATABASE {postgres_database.name} {DEMOTE}")
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         with pytest.raises(DatabaseUnavailable, match="read-only"):
             meta.sql("CREATE TABLE written ()")
         meta.race([db.now] * 8)  # more connections to the read-only server than a call has attempts
@@ -50,26 +50,24 @@ def test_a_server_that_only_reads_is_unavailable_until_it_writes_again(
             meta.read(meta.database.engine.execute_sql, "DROP TABLE written")
 
 
-def test_writes_follow_the_primary_to_another_host(
-    postgres: Postgres, postgres_database: Database, tmp_path: Path
-) -> None:
+def test_writes_fail_over_to_new_primary(postgres: Postgres, postgres_database: Database, tmp_path: Path) -> None:
     second = Postgres(postgres.reaper)
     try:
         second._sql(f"CREATE DATABASE {postgres_database.name}")
-        settings = replace(settings_of(postgres_database), host=f"{HOST}, {HOST}:{second.port}")
+        settings = replace(database_settings(postgres_database), host=f"{HOST}, {HOST}:{second.port}")
         with opened(settings, tmp_path) as meta:
             assert meta.rows("SELECT inet_server_port()") == [(postgres.port,)]
             postgres._sql(f"ALTER DATABASE {postgres_database.name} {DEMOTE}")
             meta.sql(DEMOTE)
             meta.sql("CREATE TABLE written AS SELECT inet_server_port()")
             assert meta.rows("SELECT * FROM written") == [(second.port,)]
-        assert not inspection.look_at_postgres(settings).is_standby
+        assert not inspection.inspect_postgres(settings).is_standby
     finally:
         second.stop()
 
 
 @contextmanager
-def with_tls(certificate: Certificate, port: int) -> Iterator[int]:
+def tls_proxy(certificate: SelfSignedCertificate, port: int) -> Iterator[int]:
     """Yield the port of a proxy that adds TLS, since the test PostgreSQL was built without TLS support."""
 
     class Proxy(socketserver.BaseRequestHandler):
@@ -92,11 +90,11 @@ def with_tls(certificate: Certificate, port: int) -> Iterator[int]:
             proxy.shutdown()
 
 
-def test_verify_full_accepts_only_the_right_server_with_tls(postgres_database: Database, tmp_path: Path) -> None:
-    certificate = Certificate.make(tmp_path, names="DNS:localhost")
-    with with_tls(certificate, postgres_database.port) as port:
+def test_verify_full_requires_tls_trusted_ca_and_matching_hostname(postgres_database: Database, tmp_path: Path) -> None:
+    certificate = SelfSignedCertificate.make(tmp_path, names="DNS:localhost")
+    with tls_proxy(certificate, postgres_database.port) as port:
         right = replace(
-            settings_of(postgres_database),
+            database_settings(postgres_database),
             host="localhost",
             port=port,
             sslmode="verify-full",
@@ -112,27 +110,29 @@ def test_verify_full_accepts_only_the_right_server_with_tls(postgres_database: D
             with opened(wrong, tmp_path) as meta, pytest.raises(DatabaseUnavailable):
                 meta.rows("SELECT 1")
             with pytest.raises(DatabaseUnavailable, match=r"SSL|certificate"):
-                inspection.look_at_postgres(wrong)
+                inspection.inspect_postgres(wrong)
 
 
 @pytest.mark.parametrize(
     "variables", [{"DB_HOST": "a,,b"}, {"DB_HOST": "a:0"}, {"DB_HOST": "a:b"}, {"DB_SSLMODE": "on"}]
 )
-def test_a_wrong_list_of_hosts_or_sslmode_is_refused(variables: dict[str, str], tmp_path: Path) -> None:
+def test_invalid_host_list_or_sslmode_is_rejected(variables: dict[str, str], tmp_path: Path) -> None:
     with pytest.raises(SettingsWrong):
         config.load(environment=variables, folder=tmp_path)
 
 
-def test_hosts_may_be_ipv6_addresses_and_sockets() -> None:
+def test_hosts_can_be_ipv6_addresses_or_unix_sockets() -> None:
     assert config.Database(host="::1,[::1]:7,/run/pg").servers == [("::1", 5432), ("::1", 7), ("/run/pg", 5432)]
 
 
-def test_a_gateway_without_sslmode_goes_on_and_says_so(
-    make_cluster: Callable[..., Cluster], postgres_database: Database
+def test_gateway_without_sslmode_starts_with_warning(
+    make_cluster: Callable[..., LocalCluster], postgres_database: Database
 ) -> None:
     hosts = f"{HOST},standby.invalid"  # the first host responds, so the second is never resolved
-    cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **CALM)
+    cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **IDLE)
     assert "! The connection to PostgreSQL uses sslmode prefer" in admin(cluster, "--status")
     assert "verify-full" in cluster.gateway.err.read_text()
-    findings = checks_database.look(config.Config(database=replace(settings_of(postgres_database), host=hosts)))
+    findings = checks_database.run_checks(
+        config.Config(database=replace(database_settings(postgres_database), host=hosts))
+    )
     assert any("verify-full" in finding.to_do for finding in findings)

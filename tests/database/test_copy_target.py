@@ -25,16 +25,16 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import comparison, copy_target
-from cloudgrpc.meta.database.sqlite_source import Source
+from cloudgrpc.meta.database.sqlite_source import SqliteSource
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import DATABASE
-from support.metadata.meta_database import opened, settings_of
-from support.metadata.plain_events import Plain
+from support.metadata.meta_database import database_settings, opened
+from support.metadata.plain_events import PlainEvent
 from support.waiting import wait_until
-from upgrades.kept import archive
-from upgrades.test_upgrades import KEPT, STEPS
+from upgrades.saved_archives import archive_path
+from upgrades.test_upgrades import ARCHIVED_STEPS, STEPS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -44,10 +44,10 @@ if TYPE_CHECKING:
 
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
-PLACE = "PostgreSQL here"
-WAITING = "SELECT COUNT(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
+TARGET_NAME = "PostgreSQL here"
+COUNT_LOCK_WAITERS = "SELECT COUNT(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted"
 # Queries that list a database's indexes and constraints.
-LOOKS = [
+SCHEMA_QUERIES = [
     "SELECT tablename, indexdef FROM pg_indexes WHERE schemaname = 'public' ORDER BY 1, 2",
     """SELECT conrelid::regclass::text, conname, pg_get_constraintdef(oid) FROM pg_constraint
     WHERE connamespace = 'public'::regnamespace ORDER BY 1, 2""",
@@ -55,185 +55,185 @@ LOOKS = [
 
 
 @pytest.fixture
-def newest(tmp_path: Path) -> Path:
-    return unpacked(KEPT[-1], tmp_path)
+def latest_db(tmp_path: Path) -> Path:
+    return unpack_database(ARCHIVED_STEPS[-1], tmp_path)
 
 
 @pytest.fixture(autouse=True)
-def whole() -> Iterator[None]:
+def restore_global_database() -> Iterator[None]:
     """Restore the global database connection after each test, because other tests use it."""
     before = DATABASE.obj
     yield
     DATABASE.initialize(before)
 
 
-def unpacked(step: str, folder: Path) -> Path:
+def unpack_database(step: str, folder: Path) -> Path:
     path = folder / SQLITE_FILE
     path.parent.mkdir(exist_ok=True)
-    path.write_bytes(kept_database(step))
+    path.write_bytes(read_archived_database(step))
     return path
 
 
 @functools.cache
-def kept_database(step: str) -> bytes:
+def read_archived_database(step: str) -> bytes:
     """Extract only the database from the archive, since unpacking hundreds of node folders is slow."""
     with (
-        tarfile.open(archive(step, "sqlite")) as packed,
+        tarfile.open(archive_path(step, "sqlite")) as packed,
         cast("IO[bytes]", packed.extractfile(f"data/{SQLITE_FILE}")) as file,
     ):
         return file.read()
 
 
 @contextmanager
-def on_its_way(path: Path, database: Database, *, anew: bool = False) -> Iterator[tuple[Source, copy_target.Begun]]:
-    with closing(Source(path)) as source, copy_target.opened(settings_of(database)):
-        yield source, copy_target.begin(source, PLACE, anew=anew)
+def start_copy(
+    path: Path, database: Database, *, anew: bool = False
+) -> Iterator[tuple[SqliteSource, copy_target.DatabaseCopyStart]]:
+    with closing(SqliteSource(path)) as source, copy_target.opened(database_settings(database)):
+        yield source, copy_target.begin(source, TARGET_NAME, anew=anew)
 
 
-def fill(source: Source) -> int:
+def fill(source: SqliteSource) -> int:
     """Copy all rows and return how many were copied."""
     return sum(iter(lambda: sum(copy_target.fill(source, heading) for heading in source.headings), 0))
 
 
-def compare(source: Source) -> int:
+def compare_rows(source: SqliteSource) -> int:
     return sum(count for heading in source.headings for count in comparison.compare(source, heading))
 
 
-def copy(path: Path, database: Database) -> int:
-    with on_its_way(path, database) as (source, _):
+def copy_database(path: Path, database: Database) -> int:
+    with start_copy(path, database) as (source, _):
         fill(source)
-        rows = compare(source)
+        rows = compare_rows(source)
         copy_target.finish(source)
         return rows
 
 
-def ask(database: Database, sql: str) -> list[tuple[Any, ...]]:
-    place = {"host": database.host, "port": database.port, "user": database.user, "dbname": database.name}
-    with closing(psycopg2.connect(**place)) as connection, connection, connection.cursor() as cursor:
+def query_postgres(database: Database, sql: str) -> list[tuple[Any, ...]]:
+    connect_args = {"host": database.host, "port": database.port, "user": database.user, "dbname": database.name}
+    with closing(psycopg2.connect(**connect_args)) as connection, connection, connection.cursor() as cursor:
         cursor.execute(sql)
         return cursor.fetchall() if cursor.description else []
 
 
-def change(path: Path, sql: str) -> None:
+def execute_sqlite(path: Path, sql: str) -> None:
     with closing(sqlite3.connect(path)) as connection, connection:
         connection.execute(sql)
 
 
-def all_rows(path: Path) -> dict[str, list[tuple[Any, ...]]]:
+def read_all_rows(path: Path) -> dict[str, list[tuple[Any, ...]]]:
     with closing(sqlite3.connect(path)) as connection:
         names = [name for (name,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
-        kept = [name for name in names if not name.startswith("sqlite_") and name != "schema_step"]
-        return {name: sorted(connection.execute(f"SELECT * FROM {name}"), key=repr) for name in kept}
+        tables = [name for name in names if not name.startswith("sqlite_") and name != "schema_step"]
+        return {name: sorted(connection.execute(f"SELECT * FROM {name}"), key=repr) for name in tables}
 
 
-@pytest.mark.parametrize("step", KEPT[::-1])
+@pytest.mark.parametrize("step", ARCHIVED_STEPS[::-1])
 @pytest.mark.slow
 @pytest.mark.sample
-def test_a_database_of_any_schema_is_copied_completely_and_then_migrates(
+def test_copy_of_any_schema_version_is_complete_and_can_be_migrated(
     step: str, tmp_path: Path, postgres_database: Database
 ) -> None:
-    path = unpacked(step, tmp_path)
-    before = all_rows(path)
-    assert copy(path, postgres_database) == sum(map(len, before.values()))
-    assert all_rows(path) == before
+    path = unpack_database(step, tmp_path)
+    before = read_all_rows(path)
+    assert copy_database(path, postgres_database) == sum(map(len, before.values()))
+    assert read_all_rows(path) == before
     for name, rows in before.items():
         with closing(sqlite3.connect(path)) as connection:
             columns = [row[1] for row in connection.execute(f"PRAGMA table_info({name})")]
-        copied = ask(postgres_database, f"SELECT {', '.join(columns)} FROM {name}")
-        there = [tuple(int(value) if value is True or value is False else value for value in row) for row in copied]
-        assert sorted(there, key=repr) == rows, name
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+        copied = query_postgres(postgres_database, f"SELECT {', '.join(columns)} FROM {name}")
+        actual = [tuple(int(value) if value is True or value is False else value for value in row) for row in copied]
+        assert sorted(actual, key=repr) == rows, name
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         assert meta.run(schema.migrate) == STEPS[STEPS.index(step) + 1 :]
         assert meta.run(schema.cluster_id) == before["cluster"][0][0]
 
 
-def test_a_copy_has_the_indexes_and_laws_of_a_database_made_by_the_steps(
-    newest: Path, postgres: Any, postgres_database: Database, tmp_path: Path
+def test_copy_has_same_indexes_and_constraints_as_migrated_database(
+    latest_db: Path, postgres: Any, postgres_database: Database, tmp_path: Path
 ) -> None:
     other = postgres.fresh_database()
-    with opened(settings_of(other), tmp_path) as meta:
-        meta.run(schema.migrate, KEPT[-1])
-    copy(newest, postgres_database)
-    for look in LOOKS:
-        assert ask(postgres_database, look) == ask(other, look)
+    with opened(database_settings(other), tmp_path) as meta:
+        meta.run(schema.migrate, ARCHIVED_STEPS[-1])
+    copy_database(latest_db, postgres_database)
+    for query in SCHEMA_QUERIES:
+        assert query_postgres(postgres_database, query) == query_postgres(other, query)
     postgres.drop(other)
 
 
-def test_new_events_are_numbered_after_the_copied_ones(
-    newest: Path, postgres_database: Database, tmp_path: Path
-) -> None:
-    last = max(row[0] for row in all_rows(newest)["event"])
-    copy(newest, postgres_database)
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+def test_event_ids_continue_after_copied_events(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
+    last = max(row[0] for row in read_all_rows(latest_db)["event"])
+    copy_database(latest_db, postgres_database)
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         meta.run(schema.migrate)
-        meta.run(events.record, Plain("node.drained", "one more"))
+        meta.run(events.record, PlainEvent("node.drained", "one more"))
         assert meta.run(lambda: Event.select().where(Event.event_id > last).count()) == 1
 
 
-def test_a_table_without_rows_numbers_from_one(newest: Path, postgres_database: Database, tmp_path: Path) -> None:
-    change(newest, "DELETE FROM event")
-    copy(newest, postgres_database)
-    assert ask(postgres_database, "SELECT nextval(pg_get_serial_sequence('event', 'event_id'))") == [(1,)]
+def test_sequence_of_empty_table_starts_at_one(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
+    execute_sqlite(latest_db, "DELETE FROM event")
+    copy_database(latest_db, postgres_database)
+    assert query_postgres(postgres_database, "SELECT nextval(pg_get_serial_sequence('event', 'event_id'))") == [(1,)]
 
 
-def test_what_was_broken_off_goes_on_and_is_no_database_before(
-    newest: Path, postgres_database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+def test_interrupted_copy_resumes_and_is_unusable_until_finished(
+    latest_db: Path, postgres_database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(copy_target, "BATCH", 7)
-    with on_its_way(newest, postgres_database) as (source, begun):
+    with start_copy(latest_db, postgres_database) as (source, begun):
         assert begun.is_new
         copied = [copy_target.fill(source, heading) for heading in source.headings]
-    with opened(settings_of(postgres_database), tmp_path) as meta, pytest.raises(CopyUnfinished):
+    with opened(database_settings(postgres_database), tmp_path) as meta, pytest.raises(CopyUnfinished):
         meta.run(schema.migrate)
-    with on_its_way(newest, postgres_database) as (source, begun):
+    with start_copy(latest_db, postgres_database) as (source, begun):
         assert not begun.is_new
         assert sum(begun.rows.values()) == sum(copied) > 50
-        total = sum(map(len, all_rows(newest).values()))
+        total = sum(map(len, read_all_rows(latest_db).values()))
         assert fill(source) == total - sum(copied) > 50
-        assert compare(source) == total
+        assert compare_rows(source) == total
         copy_target.finish(source)
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         meta.run(schema.migrate)
 
 
 @pytest.mark.parametrize("anew", [False, True], ids=["changed", "restart"])
-def test_a_copy_begins_anew_when_its_source_changed_or_when_told(
-    newest: Path, postgres_database: Database, anew: bool
+def test_copy_restarts_when_source_changed_or_on_request(
+    latest_db: Path, postgres_database: Database, anew: bool
 ) -> None:
-    with on_its_way(newest, postgres_database) as (source, _):
+    with start_copy(latest_db, postgres_database) as (source, _):
         fill(source)
     if not anew:
-        change(newest, "UPDATE account SET full_name = 'Somebody Else'")
-    with on_its_way(newest, postgres_database, anew=anew) as (source, begun):
+        execute_sqlite(latest_db, "UPDATE account SET full_name = 'Somebody Else'")
+    with start_copy(latest_db, postgres_database, anew=anew) as (source, begun):
         assert begun.is_new
         assert not any(begun.rows.values())
         fill(source)
-        assert compare(source)
+        assert compare_rows(source)
 
 
-def test_a_connection_that_is_lost_costs_only_the_batch_under_way(newest: Path, postgres_database: Database) -> None:
-    with on_its_way(newest, postgres_database) as (source, _):
+def test_lost_connection_loses_only_current_batch(latest_db: Path, postgres_database: Database) -> None:
+    with start_copy(latest_db, postgres_database) as (source, _):
         accounts = next(heading for heading in source.headings if heading.table == "account")
         copied = copy_target.fill(source, accounts)
-        ended = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cloudgrpc {}'"
-        ask(postgres_database, ended.format("migrate-database"))
+        terminate_sql = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'cloudgrpc {}'"
+        query_postgres(postgres_database, terminate_sql.format("migrate-database"))
         with pytest.raises(DatabaseUnavailable, match=r"terminat|closed"):
             copy_target.fill(source, source.headings[-1])
-    with on_its_way(newest, postgres_database) as (source, begun):
+    with start_copy(latest_db, postgres_database) as (source, begun):
         assert sum(begun.rows.values()) == copied > 0
         fill(source)
-        assert compare(source) > copied
+        assert compare_rows(source) > copied
 
 
-def test_an_unfinished_copy_of_another_drive_is_left_alone(
-    newest: Path, tmp_path: Path, postgres_database: Database
+def test_unfinished_copy_of_another_cluster_is_not_overwritten(
+    latest_db: Path, tmp_path: Path, postgres_database: Database
 ) -> None:
-    with on_its_way(newest, postgres_database) as (source, _):
+    with start_copy(latest_db, postgres_database) as (source, _):
         fill(source)
-    other = unpacked(KEPT[0], tmp_path / "other")
-    with pytest.raises(DatabaseNotEmpty, match="another server"), on_its_way(other, postgres_database, anew=True):
+    other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
+    with pytest.raises(DatabaseNotEmpty, match="another server"), start_copy(other, postgres_database, anew=True):
         pass
-    with on_its_way(newest, postgres_database) as (_, begun):
+    with start_copy(latest_db, postgres_database) as (_, begun):
         assert sum(begun.rows.values()) > 50
 
 
@@ -245,50 +245,52 @@ def test_an_unfinished_copy_of_another_drive_is_left_alone(
         ([f"CREATE TABLE t{number} (a INT)" for number in range(6)], "t0, t1, t2, t3 and 2 more"),
     ],
 )
-def test_a_target_that_is_not_empty_is_refused_by_what_is_in_it(
-    newest: Path, postgres_database: Database, made: list[str], what: str
+def test_non_empty_target_is_rejected_with_its_table_names(
+    latest_db: Path, postgres_database: Database, made: list[str], what: str
 ) -> None:
-    ask(postgres_database, "; ".join(made))
-    with pytest.raises(DatabaseNotEmpty, match=what), on_its_way(newest, postgres_database):
+    query_postgres(postgres_database, "; ".join(made))
+    with pytest.raises(DatabaseNotEmpty, match=what), start_copy(latest_db, postgres_database):
         pass
-    ((tables,),) = ask(postgres_database, "SELECT COUNT(*) FROM pg_tables WHERE tablename IN ('account', 'entry')")
+    ((tables,),) = query_postgres(
+        postgres_database, "SELECT COUNT(*) FROM pg_tables WHERE tablename IN ('account', 'entry')"
+    )
     assert not tables
 
 
-def test_a_target_that_takes_no_writes_is_refused(newest: Path, postgres_database: Database) -> None:
-    ask(postgres_database, f"ALTER DATABASE {postgres_database.name} SET default_transaction_read_only = on")
-    with pytest.raises(DatabaseUnfit, match="read-only transaction"), on_its_way(newest, postgres_database):
+def test_read_only_target_is_rejected(latest_db: Path, postgres_database: Database) -> None:
+    query_postgres(postgres_database, f"ALTER DATABASE {postgres_database.name} SET default_transaction_read_only = on")
+    with pytest.raises(DatabaseUnfit, match="read-only transaction"), start_copy(latest_db, postgres_database):
         pass
 
 
-def test_a_gateway_that_waited_for_a_copy_that_was_broken_off_does_not_begin_on_it(
+def test_gateway_waiting_for_copy_does_not_start_if_copy_is_interrupted(
     postgres_database: Database, tmp_path: Path
 ) -> None:
-    place = {"host": postgres_database.host, "port": postgres_database.port, "user": postgres_database.user}
+    connect_args = {"host": postgres_database.host, "port": postgres_database.port, "user": postgres_database.user}
     with (
-        opened(settings_of(postgres_database), tmp_path) as meta,
-        closing(psycopg2.connect(**place, dbname=postgres_database.name)) as copy_of_it,
+        opened(database_settings(postgres_database), tmp_path) as meta,
+        closing(psycopg2.connect(**connect_args, dbname=postgres_database.name)) as copy_connection,
         ThreadPoolExecutor() as pool,
-        copy_of_it.cursor() as cursor,
+        copy_connection.cursor() as cursor,
     ):
-        cursor.execute("SELECT pg_advisory_lock(%s)", (schema.LOCK,))
-        copy_of_it.commit()
+        cursor.execute("SELECT pg_advisory_lock(%s)", (schema.SCHEMA_LOCK_ID,))
+        copy_connection.commit()
         begun = pool.submit(meta.run, schema.migrate)
-        wait_until(lambda: ask(postgres_database, WAITING) == [(1,)])
-        cursor.execute(f"CREATE TABLE {schema.COPYING} (kind TEXT)")
-        copy_of_it.commit()
-        copy_of_it.close()
+        wait_until(lambda: query_postgres(postgres_database, COUNT_LOCK_WAITERS) == [(1,)])
+        cursor.execute(f"CREATE TABLE {schema.COPY_MARKER_TABLE} (kind TEXT)")
+        copy_connection.commit()
+        copy_connection.close()
         with pytest.raises(CopyUnfinished):
             begun.result(20)
 
 
-def test_a_drive_is_never_copied_over(newest: Path, postgres_database: Database, tmp_path: Path) -> None:
-    copy(newest, postgres_database)
+def test_copy_never_overwrites_existing_cluster(latest_db: Path, postgres_database: Database, tmp_path: Path) -> None:
+    copy_database(latest_db, postgres_database)
     with pytest.raises(DatabaseNotEmpty, match="an earlier copy of this server's database with 4 accounts, 2 nodes"):
-        copy(newest, postgres_database)
-    other = unpacked(KEPT[0], tmp_path / "other")
+        copy_database(latest_db, postgres_database)
+    other = unpack_database(ARCHIVED_STEPS[0], tmp_path / "other")
     with pytest.raises(DatabaseNotEmpty, match="a server's database with 4 accounts"):
-        copy(other, postgres_database)
+        copy_database(other, postgres_database)
 
 
 @pytest.mark.parametrize(
@@ -302,57 +304,63 @@ def test_a_drive_is_never_copied_over(newest: Path, postgres_database: Database,
         ("UPDATE event SET message = message || ' ' WHERE event_id = 3", "event", "different values for message"),
     ],
 )
-def test_a_row_that_is_not_alike_is_found_and_named(
-    newest: Path, postgres_database: Database, sql: str, table: str, reason: str
+def test_comparison_finds_and_names_differing_row(
+    latest_db: Path, postgres_database: Database, sql: str, table: str, reason: str
 ) -> None:
-    with on_its_way(newest, postgres_database) as (source, _):
+    with start_copy(latest_db, postgres_database) as (source, _):
         fill(source)
-        ask(postgres_database, sql)
-        with pytest.raises(RowDiffers, match=reason) as told:
-            compare(source)
-    assert told.value.facts["table"] == table
-    assert told.value.facts["key"]
+        query_postgres(postgres_database, sql)
+        with pytest.raises(RowDiffers, match=reason) as raised:
+            compare_rows(source)
+    assert raised.value.facts["table"] == table
+    assert raised.value.facts["key"]
 
 
-def test_texts_of_every_kind_arrive_as_they_are(newest: Path, postgres_database: Database) -> None:
-    odd = ["\\N", "a\tb", "a\nb\r", "\\", "'", '"', "%s %", "é\U0001f40d", " ", "NULL"]
-    with closing(sqlite3.connect(newest)) as connection, connection:
-        connection.executemany("INSERT INTO lease VALUES (?, ?, 9223372036854775807)", [(name, name) for name in odd])
-    copy(newest, postgres_database)
-    found = ask(postgres_database, "SELECT name FROM lease WHERE name = holder AND until_at = 9223372036854775807")
-    assert sorted(name for (name,) in found) == sorted(odd)
+def test_special_characters_are_copied_unchanged(latest_db: Path, postgres_database: Database) -> None:
+    special_strings = ["\\N", "a\tb", "a\nb\r", "\\", "'", '"', "%s %", "é\U0001f40d", " ", "NULL"]
+    with closing(sqlite3.connect(latest_db)) as connection, connection:
+        connection.executemany(
+            "INSERT INTO lease VALUES (?, ?, 9223372036854775807)", [(name, name) for name in special_strings]
+        )
+    copy_database(latest_db, postgres_database)
+    rows = query_postgres(
+        postgres_database, "SELECT name FROM lease WHERE name = holder AND until_at = 9223372036854775807"
+    )
+    assert sorted(name for (name,) in rows) == sorted(special_strings)
 
 
 @pytest.mark.parametrize(
     ("column", "value", "reason"),
     [("full_name", "B\0b", "invalid byte sequence"), ("quota_bytes", "a lot", "invalid input syntax")],
 )
-def test_a_row_that_postgresql_cannot_hold_is_named_and_nothing_of_its_batch_stays(
-    newest: Path, postgres_database: Database, column: str, value: str, reason: str
+def test_row_rejected_by_postgres_is_named_and_its_batch_rolled_back(
+    latest_db: Path, postgres_database: Database, column: str, value: str, reason: str
 ) -> None:
-    with closing(sqlite3.connect(newest)) as connection, connection:
+    with closing(sqlite3.connect(latest_db)) as connection, connection:
         connection.execute(f"UPDATE account SET {column} = ? WHERE email = 'bob@example.org'", (value,))
         ((bob,),) = connection.execute("SELECT account_id FROM account WHERE email = 'bob@example.org'")
     with (
-        on_its_way(newest, postgres_database) as (source, _),
+        start_copy(latest_db, postgres_database) as (source, _),
         pytest.raises(RowNotCopied, match=f"copy row '{bob}' in table account: {reason}"),
     ):
         fill(source)
-    assert ask(postgres_database, "SELECT COUNT(*) FROM account") == [(0,)]
+    assert query_postgres(postgres_database, "SELECT COUNT(*) FROM account") == [(0,)]
 
 
-def test_rows_that_do_not_fit_together_are_no_database(newest: Path, postgres_database: Database) -> None:
-    change(newest, "DELETE FROM entry WHERE kind = 'folder'")  # sqlite3 does not check foreign keys by default
+def test_copy_with_broken_foreign_keys_cannot_be_finished(latest_db: Path, postgres_database: Database) -> None:
+    execute_sqlite(
+        latest_db, "DELETE FROM entry WHERE kind = 'folder'"
+    )  # sqlite3 does not check foreign keys by default
     with pytest.raises(DatabaseUnfit, match="rows are inconsistent"):
-        copy(newest, postgres_database)
-    with on_its_way(newest, postgres_database) as (_, begun):
+        copy_database(latest_db, postgres_database)
+    with start_copy(latest_db, postgres_database) as (_, begun):
         assert not begun.is_new
 
 
-def test_two_copies_into_one_database_take_turns(
-    newest: Path, postgres_database: Database, monkeypatch: pytest.MonkeyPatch
+def test_concurrent_copy_to_same_database_is_rejected(
+    latest_db: Path, postgres_database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(copy_target, "TURN_WAIT", "0.1s")
-    again = copy_target.opened(settings_of(postgres_database))
-    with on_its_way(newest, postgres_database), pytest.raises(DatabaseInUse, match="another copy"), again:
+    again = copy_target.opened(database_settings(postgres_database))
+    with start_copy(latest_db, postgres_database), pytest.raises(DatabaseInUse, match="another copy"), again:
         pass

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.quick
         ("postgresql:///drive?host=/run/pg&port=6543", DatabaseAddress("/run/pg", 6543, "drive", "", "")),
     ],
 )
-def test_a_place_is_read_as_libpq_reads_it(url: str, place: DatabaseAddress) -> None:
+def test_url_is_parsed_like_libpq(url: str, place: DatabaseAddress) -> None:
     assert parse(url) == place
 
 
@@ -44,8 +44,8 @@ def test_a_place_is_read_as_libpq_reads_it(url: str, place: DatabaseAddress) -> 
         ("postgresql://ann:secret-word@[::1/drive", "--to"),
     ],
 )
-def test_what_is_no_place_is_told_without_the_url(url: str, reason: str) -> None:
-    with pytest.raises(UsageWrong) as told:
+def test_invalid_url_error_gives_reason_without_revealing_password(url: str, reason: str) -> None:
+    with pytest.raises(UsageWrong) as raised:
         parse(url)
-    assert reason in str(told.value)
-    assert "secret-word" not in str(told.value)
+    assert reason in str(raised.value)
+    assert "secret-word" not in str(raised.value)

@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE
-from support.metadata.meta_database import opened, settings_of
+from support.metadata.meta_database import database_settings, opened
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,20 +31,20 @@ ANALYZE
 """
 
 
-def scanned_entries() -> int:
+def count_scanned_entries() -> int:
     query = "SELECT seq_tup_read FROM pg_stat_xact_user_tables WHERE relname = 'entry'"
     return DATABASE.execute_sql(query).fetchone()[0]
 
 
-def test_a_check_of_access_scans_no_entries_of_a_small_drive(postgres_database: Database, tmp_path: Path) -> None:
-    with opened(settings_of(postgres_database), tmp_path) as meta:
+def test_access_check_on_small_drive_does_not_scan_entry_table(postgres_database: Database, tmp_path: Path) -> None:
+    with opened(database_settings(postgres_database), tmp_path) as meta:
         meta.run(schema.migrate)
         alice = meta.enroll()
         meta.sql(COPY_ACCOUNT)
 
-        def scanned_by_a_check() -> int:
-            before = scanned_entries()
-            tree.reach(alice, alice.root_id)
-            return scanned_entries() - before
+        def measure_access_check() -> int:
+            before = count_scanned_entries()
+            tree.resolve_entry(alice, alice.root_id)
+            return count_scanned_entries() - before
 
-        assert meta.read(scanned_by_a_check) == 0
+        assert meta.read(measure_access_check) == 0

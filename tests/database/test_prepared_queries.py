@@ -27,13 +27,17 @@ META = Path(prepared.__file__).parent
 SAMPLES = {"str": "x", "int": 1, "bool": True, "Sequence[str]": ["x"]}
 
 
-def all_queries() -> dict[str, prepared.Query[..., Any]]:
-    found = {}
+def collect_queries() -> dict[str, prepared.PreparedQuery[..., Any]]:
+    queries = {}
     for path in sorted(META.rglob("*.py")):
         if "@prepared." in path.read_text():
             module = importlib.import_module(".".join(path.relative_to(META.parents[1]).with_suffix("").parts))
-            found |= {f"{path.stem}.{name}": one for name, one in vars(module).items() if type(one) is prepared.Query}
-    return found
+            queries |= {
+                f"{path.stem}.{name}": value
+                for name, value in vars(module).items()
+                if type(value) is prepared.PreparedQuery
+            }
+    return queries
 
 
 def python_type(column: Any) -> str | None:
@@ -45,7 +49,7 @@ def python_type(column: Any) -> str | None:
     return next((name for field, name in kinds.items() if isinstance(column, field)), None)
 
 
-def declared(kind: Any, names: list[str]) -> list[object] | None:
+def get_declared_types(kind: Any, names: list[str]) -> list[object] | None:
     """Return the declared type of each column, or None if the row type doesn't match these columns."""
     if get_origin(kind) is tuple:
         types = list(get_args(kind))
@@ -53,10 +57,10 @@ def declared(kind: Any, names: list[str]) -> list[object] | None:
             types += [get_args(types.pop())[0]] * (len(names) - len(types))
     elif dataclasses.is_dataclass(kind) or is_typeddict(kind):
         hints = {name: hint for base in reversed(kind.__mro__) for name, hint in inspect.get_annotations(base).items()}
-        needed = [
+        required = [
             name for name, hint in hints.items() if "NotRequired" not in str(hint) and not has_default(kind, name)
         ]
-        types = [hints[name] for name in names] if set(needed) <= set(names) <= set(hints) else []
+        types = [hints[name] for name in names] if set(required) <= set(names) <= set(hints) else []
     else:
         types = [kind]
     return types if len(types) == len(names) else None
@@ -66,20 +70,20 @@ def has_default(kind: Any, name: str) -> bool:
     return not is_typeddict(kind) and kind.__dataclass_fields__[name].default is not dataclasses.MISSING
 
 
-def mistakes(query: prepared.Query[..., Any]) -> Iterator[str]:
+def find_mismatches(query: prepared.PreparedQuery[..., Any]) -> Iterator[str]:
     """Run a query and yield each mismatch between its columns and its declared row type."""
     parameters = inspect.signature(query._build).parameters.values()
-    if any(one.kind is one.VAR_POSITIONAL for one in parameters):
+    if any(parameter.kind is parameter.VAR_POSITIONAL for parameter in parameters):
         return  # an INSERT where only the caller knows the number of values
-    built = query.built(len(parameters))
+    built = query.build_query(len(parameters))
     if not isinstance(built, peewee.SelectBase):
         built.sql()  # fails for an unknown column
         return
-    probe = prepared.Query(query._build, lambda cursor: [column[0] for column in cursor.description], list)
-    names = probe(*(SAMPLES[one.annotation.removesuffix(" | None")] for one in parameters))
+    probe = prepared.PreparedQuery(query._build, lambda cursor: [column[0] for column in cursor.description], list)
+    names = probe(*(SAMPLES[parameter.annotation.removesuffix(" | None")] for parameter in parameters))
     if query.kind is None or query.kind is getattr(built, "model", None):
         return
-    if (types := declared(query.kind, names)) is None:
+    if (types := get_declared_types(query.kind, names)) is None:
         yield f"the row does not have the columns {names}"
         return
     first = built
@@ -87,33 +91,38 @@ def mistakes(query: prepared.Query[..., Any]) -> Iterator[str]:
         first = first.lhs
     columns = first.selected_columns
     for name, column, hint in zip(names, columns, types, strict=True):
-        if (wanted := python_type(column)) and not re.search(rf"\b({wanted})\b", str(hint)):
-            yield f"{name} is {wanted}, not {hint}"
+        if (expected := python_type(column)) and not re.search(rf"\b({expected})\b", str(hint)):
+            yield f"{name} is {expected}, not {hint}"
 
 
-def test_every_prepared_query_returns_the_columns_that_its_row_declares(database: Meta) -> None:
-    queries = all_queries()
-    found = database.run(lambda: [f"{name}: {one}" for name, query in queries.items() for one in mistakes(query)])
-    assert found == []
+def test_prepared_queries_return_columns_matching_their_row_types(database: Meta) -> None:
+    queries = collect_queries()
+    problems = database.run(
+        lambda: [f"{name}: {problem}" for name, query in queries.items() for problem in find_mismatches(query)]
+    )
+    assert problems == []
     assert len(queries) > 250
 
 
-@pytest.mark.parametrize("kind", [tuple[str], tuple[int, str], tuple[str, int, int], str, descriptions.Listed])
-def test_row_that_differs_from_the_selected_columns_is_reported(database: Meta, kind: Any) -> None:
+@pytest.mark.parametrize("kind", [tuple[str], tuple[int, str], tuple[str, int, int], str, descriptions.ListedEntryRow])
+def test_row_type_that_differs_from_selected_columns_is_reported(database: Meta, kind: Any) -> None:
     query = prepared.rows(kind)(lambda: Account.select(Account.email, Account.quota_bytes))
-    assert database.run(lambda: list(mistakes(query)))
+    assert database.run(lambda: list(find_mismatches(query)))
 
 
-def test_list_of_ids_may_be_empty_or_longer_than_a_statement(database: Meta, alice: Any, bob: Any) -> None:
+def test_id_list_can_be_empty_or_too_long_for_one_statement(database: Meta, alice: Any, bob: Any) -> None:
     @prepared.rows(str)
     def emails(ids: Sequence[str]) -> Any:
         return Account.select(Account.email).where(Account.account_id.in_(ids))
 
     assert database.read(emails, []) == []
-    assert database.read(emails, [alice.account_id, *["x"] * prepared.SOME, bob.account_id]) == [alice.email, bob.email]
+    assert database.read(emails, [alice.account_id, *["x"] * prepared.BATCH_SIZE, bob.account_id]) == [
+        alice.email,
+        bob.email,
+    ]
 
 
-def test_query_that_branches_on_an_argument_is_refused(database: Meta) -> None:
+def test_query_that_branches_on_argument_is_rejected(database: Meta) -> None:
     """Otherwise the first branch taken would be baked into the prepared statement."""
 
     @prepared.exists

@@ -12,7 +12,7 @@ import psycopg2
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.installed import installed
+from support.installed_programs import installed
 from support.program import PATIENCE_S
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Postgres
@@ -20,12 +20,12 @@ from support.servers.postgres import Postgres
 pytestmark = pytest.mark.slow
 
 # Servers on Windows send messages in their code page, which isn't valid UTF-8.
-WRONG_PASSWORD = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
+WRONG_PASSWORD_MESSAGES = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
 # These Python versions, including Debian 12's, drop an error message that isn't valid UTF-8.
-DROPS_CODE_PAGES = sys.version_info < (3, 11, 5)
+DROPS_NON_UTF8_ERRORS = sys.version_info < (3, 11, 5)
 
 
-class Translated(Postgres):
+class TranslatedPostgres(Postgres):
     """Debian's PostgreSQL server, used because the build that the other tests run has no translations."""
 
     def __init__(self, reaper, locale):
@@ -41,16 +41,16 @@ class Translated(Postgres):
         with (self.folder / "data" / "postgresql.conf").open("a") as file:
             file.write(f"lc_messages = '{self.locale}'\n")
 
-    def _programs(self):
+    def _bin_folder(self):
         return Path(installed(*map(str, Path("/usr/lib/postgresql").glob("*/bin/initdb")), "initdb")).parent
 
     def _environment(self):
         return {"LOCPATH": str(self.folder), "LC_ALL": self.locale if (self.folder / self.locale).exists() else "C"}
 
 
-@pytest.fixture(scope="module", params=WRONG_PASSWORD)
+@pytest.fixture(scope="module", params=WRONG_PASSWORD_MESSAGES)
 def server(request, postgres):
-    server = Translated(postgres.reaper, request.param)
+    server = TranslatedPostgres(postgres.reaper, request.param)
     server._sql("CREATE ROLE anna LOGIN PASSWORD 'right'")
     yield server
     server.stop()
@@ -58,39 +58,39 @@ def server(request, postgres):
 
 @pytest.fixture
 def readable_server(server):
-    if DROPS_CODE_PAGES and server.locale.endswith("CP1252"):
+    if DROPS_NON_UTF8_ERRORS and server.locale.endswith("CP1252"):
         pytest.skip("this Python cannot read the server's reason")
     return server
 
 
-def refusal(make_cluster, database):
+def get_startup_error(make_cluster, database):
     cluster = make_cluster(start=False)
     cluster.database = database
-    ran = cluster.run("gateway", "--data-dir", str(cluster.data), timeout_s=2 * PATIENCE_S)
-    assert ran.returncode == Exit.UNAVAILABLE
-    assert "Traceback" not in ran.stderr
-    return ran.stderr
+    result = cluster.run("gateway", "--data-dir", str(cluster.data), timeout_s=2 * PATIENCE_S)
+    assert result.returncode == Exit.UNAVAILABLE
+    assert "Traceback" not in result.stderr
+    return result.stderr
 
 
-def test_a_gateway_with_a_wrong_password_names_a_cause_on_every_python(server, make_cluster):
+def test_wrong_password_error_gives_cause_on_every_python_version(server, make_cluster):
     cluster = make_cluster(start=False)
     cluster.database = replace(server.fresh_database(), user="anna", password="wrong")
     gateway = cluster.start_gateway(ready=False)
-    causes = (WRONG_PASSWORD[server.locale], "check the user, password")
+    causes = (WRONG_PASSWORD_MESSAGES[server.locale], "check the user, password")
     cluster.wait(lambda: any(cause in gateway.err.read_text() for cause in causes), what="a cause")
 
 
-def test_a_wrong_password_ends_the_gateway_with_the_words_of_the_server(readable_server, make_cluster):
+def test_gateway_exits_with_server_message_on_wrong_password(readable_server, make_cluster):
     database = replace(readable_server.fresh_database(), user="anna", password="wrong")
-    assert WRONG_PASSWORD[readable_server.locale] in refusal(make_cluster, database)
+    assert WRONG_PASSWORD_MESSAGES[readable_server.locale] in get_startup_error(make_cluster, database)
 
 
 @pytest.mark.parametrize("wrong", [{"name": "absent"}, {"user": "absent"}])
-def test_a_wrong_name_ends_the_gateway(readable_server, make_cluster, wrong):
-    assert "absent" in refusal(make_cluster, replace(readable_server.fresh_database(), **wrong))
+def test_gateway_exits_on_unknown_database_or_user(readable_server, make_cluster, wrong):
+    assert "absent" in get_startup_error(make_cluster, replace(readable_server.fresh_database(), **wrong))
 
 
-def test_a_gateway_waits_for_a_server_that_is_shutting_down_and_goes_on_when_it_is_back(readable_server, make_cluster):
+def test_gateway_waits_for_stopping_server_and_starts_when_it_returns(readable_server, make_cluster):
     cluster = make_cluster(start=False)
     cluster.database = readable_server.fresh_database()
     data = readable_server.folder / "data"
@@ -107,6 +107,6 @@ def test_a_gateway_waits_for_a_server_that_is_shutting_down_and_goes_on_when_it_
     cluster.wait_ready(gateway, cluster.port)
 
 
-def test_a_database_that_the_pooler_does_not_know_ends_the_gateway(postgres_database, make_cluster, tmp_path):
+def test_gateway_exits_on_database_unknown_to_pooler(postgres_database, make_cluster, tmp_path):
     with pooled(postgres_database, tmp_path) as database:
-        assert "no such database" in refusal(make_cluster, replace(database, name="absent"))
+        assert "no such database" in get_startup_error(make_cluster, replace(database, name="absent"))

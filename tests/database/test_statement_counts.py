@@ -7,35 +7,38 @@ from contextlib import closing
 
 import pytest
 
-from support.cluster import Cluster
-from support.statement_counts import AIMS, IDLE, CountingPostgres, usual_requests
+from support.cluster import LocalCluster
+from support.statement_counts import IDLE, TARGET_COUNTS, CountingPostgres, prepare_typical_requests
 
 pytestmark = pytest.mark.slow
 
-ROUND_S = 5
+MAINTENANCE_INTERVAL_S = 5
 
 
 @pytest.fixture
-def counting(postgres):
+def counting_postgres(postgres):
     server = CountingPostgres(postgres.reaper)
     yield server
     server.stop()
 
 
-def test_a_poll_a_screen_of_photos_a_save_and_an_idle_second_keep_to_their_counts(counting, tmp_path):
-    with closing(Cluster(tmp_path, 2, database=counting.fresh_database(), production=True)) as cluster:
-        for name, request in usual_requests(cluster.start()).items():
+def test_common_requests_and_idle_gateway_stay_within_statement_budgets(counting_postgres, tmp_path):
+    with closing(LocalCluster(tmp_path, 2, database=counting_postgres.fresh_database(), production=True)) as cluster:
+        for name, request in prepare_typical_requests(cluster.start()).items():
 
-            def is_within_aim(request=request, aim=AIMS[name]):
-                counts = counting.counts_of(request)
-                return 0 < counts.statements <= aim.statements and counts.planned <= aim.planned
+            def is_within_budget(request=request, budget=TARGET_COUNTS[name]):
+                counts = counting_postgres.count_statements(request)
+                return 0 < counts.statements <= budget.statements and counts.planned <= budget.planned
 
             # Maintenance and the first use of a connection can only increase a count, so the lowest count is the true
             # cost of the request.
-            cluster.wait(is_within_aim, what=f"{name} within {AIMS[name]}")
+            cluster.wait(is_within_budget, what=f"{name} within {TARGET_COUNTS[name]}")
 
-        def is_resting():
-            counts = counting.counts_of(lambda: time.sleep(2 * ROUND_S))
-            return all(count <= aim * 2 * ROUND_S for count, aim in zip(counts, AIMS[IDLE], strict=True))
+        def is_idle_within_budget():
+            counts = counting_postgres.count_statements(lambda: time.sleep(2 * MAINTENANCE_INTERVAL_S))
+            return all(
+                count <= budget * 2 * MAINTENANCE_INTERVAL_S
+                for count, budget in zip(counts, TARGET_COUNTS[IDLE], strict=True)
+            )
 
-        cluster.wait(is_resting, 300, f"{IDLE} within {AIMS[IDLE]}")
+        cluster.wait(is_idle_within_budget, 300, f"{IDLE} within {TARGET_COUNTS[IDLE]}")

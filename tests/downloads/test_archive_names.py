@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.files.archive_names import FolderNames, portable
+from cloudgrpc.core.files.archive_names import FolderNames, make_portable
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.errors import InvalidField
 
@@ -29,8 +29,8 @@ NAMES = st.one_of(
 
 
 @given(NAMES)
-def test_a_name_stays_in_its_folder(name: str) -> None:
-    stored = portable(name)
+def test_portable_name_cannot_escape_its_folder(name: str) -> None:
+    stored = make_portable(name)
     for kind in (PurePosixPath, PureWindowsPath):
         path = kind(stored)
         assert path.parts == (stored,)
@@ -41,31 +41,31 @@ def test_a_name_stays_in_its_folder(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", ["IMG_1.jpg", "Été à Douala.pdf", ".profile", "a b (2).txt", "console.log", "Ⅷ.txt"])
-def test_ordinary_names_stay_as_they_are(name: str) -> None:
-    assert portable(name) == name
+def test_ordinary_names_are_unchanged(name: str) -> None:
+    assert make_portable(name) == name
 
 
 @pytest.mark.parametrize(
     ("name", "stored"),
     [("C:", "C_"), ("..\\x", ".._x"), ("nul", "_nul"), ("Con.txt", "_Con.txt"), ("a.", "a_"), ("who?", "who_")],
 )
-def test_names_that_some_system_refuses_are_changed(name: str, stored: str) -> None:
-    assert portable(name) == stored
+def test_names_invalid_on_some_systems_are_changed(name: str, stored: str) -> None:
+    assert make_portable(name) == stored
 
 
 @pytest.mark.parametrize("name", ["icon.png", "Bordeaux.jpg", "main.aux", "falcon", "telecom1.txt"])
 def test_name_that_only_ends_in_a_device_name_is_unchanged(name: str) -> None:
-    assert portable(name) == name
+    assert make_portable(name) == name
 
 
 @given(st.lists(NAMES, max_size=12))
-def test_no_name_is_there_twice(names: list[str]) -> None:
+def test_names_in_folder_are_unique_ignoring_case(names: list[str]) -> None:
     folder = FolderNames()
     stored = [folder.add(name).casefold() for name in names]
     assert len(set(stored)) == len(stored)
 
 
-def test_equal_names_are_numbered() -> None:
+def test_duplicate_names_are_numbered() -> None:
     folder = FolderNames()
     assert [folder.add(name) for name in ("a.txt", "a.txt", "A.TXT", "a:b", "a_b")] == [
         "a.txt",

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.archiving import Archiving
+from cloudgrpc.actions.transfers.archiving import ArchiveSource
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.core.nodes.peers import VISITOR, Visitor
+from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
 from cloudgrpc.meta.files import changes, files
 from support.metadata.meta_database import upload_request
 from support.metadata.transfers import Gateway, three_nodes
@@ -28,13 +28,13 @@ class Drive:
 
     def __init__(self, database: Meta) -> None:
         self.gateway = Gateway(database, three_nodes(database))
-        self.archiving = Archiving(database.database)
+        self.archiving = ArchiveSource(database.database)
         self.asked: list[str] = []
         self.at_once = self.max_at_once = 0
         for store in self.gateway.stores.values():
-            store.fetch_each = self._recorded(store.fetch_each)
+            store.fetch_each = self._record_fetches(store.fetch_each)
 
-    def _recorded(self, fetch_each):
+    def _record_fetches(self, fetch_each):
         async def recorded(chunk_ids):
             self.asked.append(VISITOR.get().host)
             self.at_once += 1
@@ -52,13 +52,13 @@ class Drive:
         return contents
 
     async def archive(self, person: Caller, host: str = "") -> dict[str, object]:
-        VISITOR.set(Visitor(host=host))
+        VISITOR.set(PeerInfo(host=host))
         selected = await self.archiving.select(person, [""])
-        members = self.archiving.contents(person, selected, self.gateway.downloads)
+        members = self.archiving.iter_contents(person, selected, self.gateway.downloads)
         return {member.path: content async for member, content in members}
 
 
-def test_a_node_is_asked_once_for_64_small_files(database: Meta, alice: Caller) -> None:
+def test_archive_fetches_64_small_files_per_node_request(database: Meta, alice: Caller) -> None:
     async def work() -> None:
         drive = Drive(database)
         contents = await drive.fill(alice, 128)
@@ -68,11 +68,13 @@ def test_a_node_is_asked_once_for_64_small_files(database: Meta, alice: Caller) 
     asyncio.run(work())
 
 
-def test_a_file_that_is_deleted_before_its_batch_is_read_is_left_out(database: Meta, alice: Caller) -> None:
+def test_archive_omits_file_deleted_before_its_batch_is_read(database: Meta, alice: Caller) -> None:
     async def work() -> None:
         drive = Drive(database)
         await drive.fill(alice, 70)
-        members = drive.archiving.contents(alice, await drive.archiving.select(alice, [""]), drive.gateway.downloads)
+        members = drive.archiving.iter_contents(
+            alice, await drive.archiving.select(alice, [""]), drive.gateway.downloads
+        )
         await anext(members)
         database.run(changes.trash, alice, database.run(files.resolve, alice, "", ["69.txt"]).entry.file_id)
         assert len([member async for member, _ in members]) == 68
@@ -80,7 +82,7 @@ def test_a_file_that_is_deleted_before_its_batch_is_read_is_left_out(database: M
     asyncio.run(work())
 
 
-def test_many_archives_of_one_address_work_in_turn_and_let_another_address_pass(database: Meta, alice: Caller) -> None:
+def test_archives_from_one_address_take_turns_without_blocking_other_addresses(database: Meta, alice: Caller) -> None:
     async def work() -> None:
         drive = Drive(database)
         await drive.fill(alice, 1)

@@ -25,29 +25,29 @@ SIZES = st.integers(1, 1 << 62)
         ("bytes=-99", range(10)),
     ],
 )
-def test_a_range_selects_a_part_of_the_file(header: str, wanted: range) -> None:
+def test_range_selects_part_of_file(header: str, wanted: range) -> None:
     assert requested_range(header, 10) == wanted
 
 
 @pytest.mark.parametrize("header", ["bytes=10-", "bytes=10-12", "bytes=9999999999999999999-", "bytes=-0"])
-def test_a_range_outside_the_file_is_empty(header: str) -> None:
+def test_range_outside_file_is_empty(header: str) -> None:
     assert requested_range(header, 10) == range(10, 10)
 
 
 @pytest.mark.parametrize(
     "header", ["", "bytes=", "bytes=-", "bytes=5-3", "bytes=0-1,4-5", "lines=1-2", "bytes=a-b", "bytes=²-³", "0-4"]
 )
-def test_anything_else_means_the_whole_file(header: str) -> None:
+def test_invalid_or_unsupported_range_selects_whole_file(header: str) -> None:
     assert requested_range(header, 10) is None
 
 
-def test_an_empty_file_is_always_whole() -> None:
+def test_range_is_ignored_for_empty_file() -> None:
     assert requested_range("bytes=0-", 0) is None
 
 
 @given(size=SIZES, first=SIZES, length=SIZES)
-def test_a_range_never_leaves_the_file(size: int, first: int, length: int) -> None:
-    found = requested_range(f"bytes={first}-{first + length - 1}", size)
-    assert found is not None
-    assert list(found[:2]) == [place for place in (first, first + 1)[:length] if place < size]
-    assert found.stop <= size
+def test_range_never_extends_past_end_of_file(size: int, first: int, length: int) -> None:
+    result = requested_range(f"bytes={first}-{first + length - 1}", size)
+    assert result is not None
+    assert list(result[:2]) == [offset for offset in (first, first + 1)[:length] if offset < size]
+    assert result.stop <= size

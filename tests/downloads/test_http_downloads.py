@@ -19,10 +19,10 @@ import requests
 
 from cloudgrpc import config
 from cloudgrpc.servers.http_listener import HttpListener
-from support.clients.cookie_client import Browser
-from support.clients.file_transfers import CHUNK, MIB, content, digest, someone
+from support.clients.cookie_client import CookieClient
+from support.clients.file_transfers import CHUNK, MIB, content, digest, new_user
 from support.program import HOST, PATIENCE_S, free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     import socket
@@ -30,56 +30,56 @@ if TYPE_CHECKING:
 
     from starlette.types import Receive, Scope, Send
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
-STALLED = 12  # more readers than the number of chunks that fit in the gateway's memory budget
+STALLED_READERS = 12  # more readers than the number of chunks that fit in the gateway's memory budget
 BUSY: dict[str, Any] = {"cluster_node_timeout_s": 20}
 
 
 @pytest.fixture
-def browser(calm: Cluster) -> Browser:
-    return Browser(someone(calm))
+def browser(idle_cluster: LocalCluster) -> CookieClient:
+    return CookieClient(new_user(idle_cluster))
 
 
 def path(file: Any, name: str = "x") -> str:
     return f"/files/{file['fileId']}/{name}"
 
 
-def test_a_file_arrives_whole_with_its_facts(browser: Browser) -> None:
+def test_download_returns_content_and_metadata_headers(browser: CookieClient) -> None:
     data = content(CHUNK + 5)
     file = browser.upload("a.bin", data)
-    answer = browser.get(path(file))
-    assert answer.content == data
-    assert answer.headers["Content-Length"] == str(len(data))
-    assert answer.headers["ETag"] == f'"{digest(data).removeprefix("blake3:")}"'
-    changed_at = email.utils.parsedate_to_datetime(answer.headers["Last-Modified"]).timestamp()
+    response = browser.get(path(file))
+    assert response.content == data
+    assert response.headers["Content-Length"] == str(len(data))
+    assert response.headers["ETag"] == f'"{digest(data).removeprefix("blake3:")}"'
+    changed_at = email.utils.parsedate_to_datetime(response.headers["Last-Modified"]).timestamp()
     assert abs(changed_at - time.time()) < 60
     head = browser.head(path(file))
     assert (head.status_code, head.content) == (200, b"")
     for name in ("Content-Length", "ETag", "Last-Modified", "Content-Disposition", "Accept-Ranges"):
-        assert head.headers[name] == answer.headers[name]
+        assert head.headers[name] == response.headers[name]
 
 
-def test_an_empty_file_is_empty(browser: Browser) -> None:
-    answer = browser.get(path(browser.upload("empty", b"")), headers={"Range": "bytes=0-"})
-    assert (answer.status_code, answer.content, answer.headers["Content-Length"]) == (200, b"", "0")
+def test_empty_file_download_ignores_range(browser: CookieClient) -> None:
+    response = browser.get(path(browser.upload("empty", b"")), headers={"Range": "bytes=0-"})
+    assert (response.status_code, response.content, response.headers["Content-Length"]) == (200, b"", "0")
 
 
 @pytest.mark.parametrize(
     ("wanted", "part"),
     [("0-0", slice(1)), (f"{CHUNK - 3}-{CHUNK + 2}", slice(CHUNK - 3, CHUNK + 3)), ("-7", slice(-7, None))],
 )
-def test_a_range_brings_only_that_part(browser: Browser, wanted: str, part: slice) -> None:
+def test_range_request_returns_only_requested_bytes(browser: CookieClient, wanted: str, part: slice) -> None:
     data = content(CHUNK + 9)
     file = browser.upload("a.bin", data)
-    answer = browser.get(path(file), headers={"Range": f"bytes={wanted}"})
-    assert (answer.status_code, answer.content) == (206, data[part])
+    response = browser.get(path(file), headers={"Range": f"bytes={wanted}"})
+    assert (response.status_code, response.content) == (206, data[part])
     start, stop, _ = part.indices(len(data))
-    assert answer.headers["Content-Range"] == f"bytes {start}-{stop - 1}/{len(data)}"
-    assert answer.headers["Content-Length"] == str(stop - start)
+    assert response.headers["Content-Range"] == f"bytes {start}-{stop - 1}/{len(data)}"
+    assert response.headers["Content-Length"] == str(stop - start)
 
 
-def test_several_ranges_bring_the_whole_file_and_one_outside_it_nothing(browser: Browser) -> None:
+def test_multiple_ranges_return_whole_file_and_unsatisfiable_range_returns_416(browser: CookieClient) -> None:
     file = browser.upload("a.txt", b"0123456789")
     several = browser.get(path(file), headers={"Range": "bytes=0-1,4-5"})
     assert (several.status_code, several.content) == (200, b"0123456789")
@@ -88,26 +88,26 @@ def test_several_ranges_bring_the_whole_file_and_one_outside_it_nothing(browser:
     assert outside.json()["error"] == "invalid_field"
 
 
-def test_a_download_resumes_only_if_the_file_is_still_the_same(browser: Browser) -> None:
+def test_download_resumes_only_if_file_is_unchanged(browser: CookieClient) -> None:
     file = browser.upload("a.txt", b"first content")
     tag = browser.head(path(file)).headers["ETag"]
     resumed = {"Range": "bytes=6-", "If-Range": tag}
     assert browser.get(path(file), headers=resumed).content == b"content"
     browser.upload("a.txt", b"another content")
-    answer = browser.get(path(file), headers=resumed)
-    assert (answer.status_code, answer.content) == (200, b"another content")
+    response = browser.get(path(file), headers=resumed)
+    assert (response.status_code, response.content) == (200, b"another content")
 
 
-def test_known_content_is_not_sent_again(browser: Browser) -> None:
+def test_matching_etag_returns_not_modified(browser: CookieClient) -> None:
     file = browser.upload("a.txt", b"content")
     tag = browser.head(path(file)).headers["ETag"]
     for known in (tag, f'"other", W/{tag}', "*"):
-        answer = browser.get(path(file), headers={"If-None-Match": known})
-        assert (answer.status_code, answer.content, answer.headers["ETag"]) == (304, b"", tag)
+        response = browser.get(path(file), headers={"If-None-Match": known})
+        assert (response.status_code, response.content, response.headers["ETag"]) == (304, b"", tag)
     assert browser.get(path(file), headers={"If-None-Match": '"other"'}).content == b"content"
 
 
-def test_older_versions_stay_available(browser: Browser) -> None:
+def test_previous_versions_can_be_downloaded(browser: CookieClient) -> None:
     file = browser.upload("a.txt", b"old")
     browser.upload("a.txt", b"new")
     assert browser.get(path(file), params={"version": 1}).content == b"old"
@@ -130,34 +130,34 @@ def test_older_versions_stay_available(browser: Browser) -> None:
         "x" * 255,
     ],
 )
-def test_every_name_arrives_unchanged(browser: Browser, name: str) -> None:
+def test_content_disposition_preserves_any_filename(browser: CookieClient, name: str) -> None:
     file = browser.upload(name, b"1")
     disposition = browser.get(path(file, quote(name, safe=""))).headers["Content-Disposition"]
     assert disposition.isascii()
     assert unquote(disposition.partition("filename*=UTF-8''")[2]) == name
 
 
-def test_only_people_with_access_get_a_file(calm: Cluster) -> None:
-    owner, other = someone(calm), someone(calm)
-    browser = Browser(owner)
+def test_download_requires_access_to_file(idle_cluster: LocalCluster) -> None:
+    owner, other = new_user(idle_cluster), new_user(idle_cluster)
+    browser = CookieClient(owner)
     file = browser.upload("a.txt", b"content")
-    answer = Browser(other).get(path(file))
-    assert (answer.status_code, answer.json()["error"]) == (404, "not_found")
+    response = CookieClient(other).get(path(file))
+    assert (response.status_code, response.json()["error"]) == (404, "not_found")
     owner.share(file["fileId"], other.email)
-    assert Browser(other).get(path(file)).content == b"content"
+    assert CookieClient(other).get(path(file)).content == b"content"
     browser.cookies.clear()
-    answer = browser.get(path(file))
-    assert (answer.status_code, answer.json()["error"]) == (401, "session_ended")
+    response = browser.get(path(file))
+    assert (response.status_code, response.json()["error"]) == (401, "session_ended")
 
 
-def test_addresses_of_the_page_below_files_stay_with_the_page(browser: Browser) -> None:
-    answer = browser.get("/files/Photos/2026")
-    assert (answer.status_code, answer.headers["Content-Type"]) == (200, "text/html; charset=utf-8")
+def test_folder_urls_under_files_serve_web_app(browser: CookieClient) -> None:
+    response = browser.get("/files/Photos/2026")
+    assert (response.status_code, response.headers["Content-Type"]) == (200, "text/html; charset=utf-8")
 
 
-def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_write_quorum=1, **CALM)
-    browser = Browser(someone(cluster))
+def test_download_aborts_on_missing_chunk(make_cluster: Callable[..., LocalCluster]) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_write_quorum=1, **IDLE)
+    browser = CookieClient(new_user(cluster))
     data = content(2 * CHUNK)
     file = browser.upload("a.bin", data)
     cluster.chunk_files("node1")[cluster.chunks_of(file["fileId"])[1]].unlink()
@@ -168,42 +168,42 @@ def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Clust
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc")
-def test_stalled_readers_block_no_other_download_take_little_memory_and_are_dropped(
-    make_cluster: Callable[..., Cluster],
+def test_stalled_readers_block_no_other_download_use_little_memory_and_time_out(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, web_port=free_port(), movable=True, as_deployed=True, **CALM)
-    user = someone(cluster)
-    browser, size = Browser(user), 64 * MIB
+    cluster = make_cluster(nodes=2, web_port=free_port(), movable=True, as_deployed=True, **IDLE)
+    user = new_user(cluster)
+    browser, size = CookieClient(user), 64 * MIB
     piece = content(MIB)
     file = {"fileId": user.upload("long.bin", [piece] * 64, size=size).file_id}
-    before = peak_mib(cluster)
-    lines = [browser.connect(f"GET {path(file)} HTTP/1.1", receive_buffer=4096) for _ in range(STALLED)]
-    assert all(line.recv(100).startswith(b"HTTP/1.1 200") for line in lines)
+    before = read_peak_mib(cluster)
+    sockets = [browser.connect(f"GET {path(file)} HTTP/1.1", receive_buffer=4096) for _ in range(STALLED_READERS)]
+    assert all(sock.recv(100).startswith(b"HTTP/1.1 200") for sock in sockets)
     assert browser.get(path(file)).content == piece * 64
     cluster.wait(
-        lambda: cluster.advance(2) or cluster.gateway.err.read_text().count("peer_silent") == STALLED,
+        lambda: cluster.advance(2) or cluster.gateway.err.read_text().count("peer_silent") == STALLED_READERS,
         what="the stalled readers dropped",
     )
-    assert peak_mib(cluster) - before < 100
-    assert all(len(rest(line)) < size for line in lines)
+    assert read_peak_mib(cluster) - before < 100
+    assert all(len(rest(sock)) < size for sock in sockets)
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells how much a client has received")
-def test_a_slow_reader_is_not_dropped_although_one_piece_outlasts_the_limit_on_silence(movable: Cluster) -> None:
-    user, data = someone(movable), content(3 * CHUNK)
-    browser, file = Browser(user), {"fileId": user.upload("film.mp4", data).file_id}
-    heads = (f"GET {target} HTTP/1.0" for target in (path(file), f"/zip?id={file['fileId']}"))
-    received = {browser.connect(head, receive_buffer=4096): b"" for head in heads}
+def test_slow_reader_is_not_dropped_when_one_piece_exceeds_inactivity_timeout(movable_cluster: LocalCluster) -> None:
+    user, data = new_user(movable_cluster), content(3 * CHUNK)
+    browser, file = CookieClient(user), {"fileId": user.upload("film.mp4", data).file_id}
+    request_lines = (f"GET {target} HTTP/1.0" for target in (path(file), f"/zip?id={file['fileId']}"))
+    received = {browser.connect(head, receive_buffer=4096): b"" for head in request_lines}
     for _ in range(150):  # three times the inactivity timeout in total
-        movable.advance(config.Drive().silence_s / 50)
+        movable_cluster.advance(config.Drive().silence_s / 50)
         user.quota()  # a round trip, so the gateway has had a chance to run
-        for line in received:
-            received[line] += line.recv(2000)
-    plain, archive = ((start + rest(line)).partition(b"\r\n\r\n")[2] for line, start in received.items())
+        for sock in received:
+            received[sock] += sock.recv(2000)
+    plain, archive = ((start + rest(sock)).partition(b"\r\n\r\n")[2] for sock, start in received.items())
     assert plain == zipfile.ZipFile(io.BytesIO(archive)).read("film.mp4") == data
 
 
-def test_a_response_stops_when_its_reader_leaves() -> None:
+def test_response_stops_when_client_disconnects() -> None:
     async def check() -> None:
         stopped = asyncio.Event()
 
@@ -228,17 +228,17 @@ def test_a_response_stops_when_its_reader_leaves() -> None:
     asyncio.run(check())
 
 
-def peak_mib(cluster: Cluster) -> float:
+def read_peak_mib(cluster: LocalCluster) -> float:
     lines = Path(f"/proc/{cluster.gateway.pid}/status").read_text(encoding="ascii").splitlines()
     return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM:")) / 1024
 
 
-def rest(line: socket.socket) -> bytes:
+def rest(sock: socket.socket) -> bytes:
     """Read from a connection until it ends, then close it and return the data."""
     data = bytearray()
-    with line:
+    with sock:
         try:
-            while piece := line.recv(MIB):
+            while piece := sock.recv(MIB):
                 data += piece
         except ConnectionResetError:
             pass

@@ -11,38 +11,38 @@ from wsgiref.handlers import format_date_time as date
 
 import pytest
 
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import content, someone
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import content, new_user
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     import requests
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
     Get = Callable[..., requests.Response]
 
 pytestmark = pytest.mark.slow
 
-THEN_S = 1_500_000_000
+OLD_MTIME_S = 1_500_000_000
 JPEG = b"\xff\xd8\xff" + bytes(range(100))
 DATA = content(5000)
-FILES = ("page", "link", "folder link", "webdav")
-STORED = (*FILES, "thumbnail", "static", "manifest")
-GENERATED = ("zip", "zip of a link", "export")
+FILE_ROUTES = ("page", "link", "folder link", "webdav")
+STORED_ROUTES = (*FILE_ROUTES, "thumbnail", "static", "manifest")
+GENERATED_ROUTES = ("zip", "zip of a link", "export")
 
 
 class Drive:
     """A drive containing the file /f/a.bin, and the routes that serve its content."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.user = user = someone(cluster)
-        self.browser, self.dav, self.folder = Browser(user), Dav(user), user.mkdir("f")
+    def __init__(self, cluster: LocalCluster) -> None:
+        self.user = user = new_user(cluster)
+        self.browser, self.dav, self.folder = CookieClient(user), DavClient(user), user.mkdir("f")
         file_id = user.upload("a.bin", DATA, folder=self.folder).file_id
         self.browser.put(f"/thumbnails/{file_id}", data=JPEG).raise_for_status()
-        link, folder_link = (urlsplit(user.link(one).url).path for one in (file_id, self.folder))
+        link, folder_link = (urlsplit(user.link(entry_id).url).path for entry_id in (file_id, self.folder))
         self.paths = {
             "page": f"/files/{file_id}/a.bin",
             "link": f"{link}?download=1",
@@ -62,25 +62,25 @@ class Drive:
             sent["Authorization"] = f"Bearer {self.dav.key}"
         return self.browser.request(verb, self.paths[route], headers=sent)
 
-    def save(self, data: bytes, modified_s: int = THEN_S, path: str = "/f/a.bin", status: int = 204) -> None:
+    def save(self, data: bytes, modified_s: int = OLD_MTIME_S, path: str = "/f/a.bin", status: int = 204) -> None:
         self.dav("PUT", path, status, data, X_OC_Mtime=str(modified_s))
 
 
 @pytest.fixture(scope="module")
-def unchanged(calm: Cluster) -> Drive:
-    return Drive(calm)
+def shared_drive(idle_cluster: LocalCluster) -> Drive:
+    return Drive(idle_cluster)
 
 
 @pytest.fixture
-def drive(calm_on_either: Cluster) -> Drive:
-    return Drive(calm_on_either)
+def drive(any_db_cluster: LocalCluster) -> Drive:
+    return Drive(any_db_cluster)
 
 
-@pytest.mark.parametrize("route", STORED)
-def test_entity_tags_decide_on_every_route(unchanged: Drive, route: str) -> None:
-    get = partial(unchanged.get, route)
-    whole = get()
-    tag = whole.headers["ETag"]
+@pytest.mark.parametrize("route", STORED_ROUTES)
+def test_etag_preconditions_apply_on_every_stored_route(shared_drive: Drive, route: str) -> None:
+    get = partial(shared_drive.get, route)
+    full_response = get()
+    tag = full_response.headers["ETag"]
     for headers, status in (
         ({"If_Match": f'"other", {tag}'}, 200),
         ({"If_Match": "*"}, 200),
@@ -97,50 +97,53 @@ def test_entity_tags_decide_on_every_route(unchanged: Drive, route: str) -> None
         ({"Range": "bytes=99999999-", "If_Range": '"other"'}, 200),
         ({"Range": "bytes=99999999-"}, 416),
     ):
-        answer = get(**headers)
-        assert (answer.status_code, get("HEAD", **headers).status_code) == (status, status), headers
-        assert status > 400 or answer.content == {200: whole.content, 206: whole.content[1:], 304: b""}[status]
+        response = get(**headers)
+        assert (response.status_code, get("HEAD", **headers).status_code) == (status, status), headers
+        assert (
+            status > 400
+            or response.content == {200: full_response.content, 206: full_response.content[1:], 304: b""}[status]
+        )
 
 
-@pytest.mark.parametrize("route", FILES)
-def test_dates_decide_where_no_tag_does(unchanged: Drive, route: str) -> None:
-    get = partial(unchanged.get, route)
-    tag, own = (get("HEAD").headers[name] for name in ("ETag", "Last-Modified"))
-    earlier, later = date(THEN_S), date(time.time() + 60)
+@pytest.mark.parametrize("route", FILE_ROUTES)
+def test_date_preconditions_apply_only_without_etag_conditions(shared_drive: Drive, route: str) -> None:
+    get = partial(shared_drive.get, route)
+    tag, last_modified = (get("HEAD").headers[name] for name in ("ETag", "Last-Modified"))
+    earlier, later = date(OLD_MTIME_S), date(time.time() + 60)
     for headers, status in (
-        ({"If_Modified_Since": own}, 304),
+        ({"If_Modified_Since": last_modified}, 304),
         ({"If_Modified_Since": later}, 304),
         ({"If_Modified_Since": earlier}, 200),
         ({"If_Modified_Since": "yesterday"}, 200),
-        ({"If_Modified_Since": own, "If_None_Match": '"other"'}, 200),
-        ({"If_Unmodified_Since": own}, 200),
+        ({"If_Modified_Since": last_modified, "If_None_Match": '"other"'}, 200),
+        ({"If_Unmodified_Since": last_modified}, 200),
         ({"If_Unmodified_Since": later}, 200),
         ({"If_Unmodified_Since": earlier}, 412),
         ({"If_Unmodified_Since": "yesterday"}, 200),
         ({"If_Unmodified_Since": earlier, "If_Match": tag}, 200),
-        ({"Range": "bytes=1-", "If_Range": own}, 206),
+        ({"Range": "bytes=1-", "If_Range": last_modified}, 206),
         ({"Range": "bytes=1-", "If_Range": later}, 200),
-        ({"Range": "bytes=1-", "If_Unmodified_Since": own}, 206),
+        ({"Range": "bytes=1-", "If_Unmodified_Since": last_modified}, 206),
     ):
         assert get(**headers).status_code == status, headers
 
 
-@pytest.mark.parametrize("route", GENERATED)
-def test_what_is_made_on_the_way_is_never_resumed(unchanged: Drive, route: str) -> None:
-    get = partial(unchanged.get, route)
+@pytest.mark.parametrize("route", GENERATED_ROUTES)
+def test_generated_downloads_cannot_be_resumed(shared_drive: Drive, route: str) -> None:
+    get = partial(shared_drive.get, route)
     assert get(Range="bytes=9-", If_Match='"a"').status_code == 412
     assert get(Range="bytes=9-", If_Range='"a"').status_code == get(If_Match="*").status_code == 200
     assert get(If_None_Match="*").status_code == 304
 
 
-def test_a_compressed_file_of_the_page_has_a_tag_of_its_own(unchanged: Drive) -> None:
-    tag = unchanged.get("static", Accept_Encoding="gzip").headers["ETag"]
-    assert unchanged.get("static", Range="bytes=9-", If_Range=tag).status_code == 200
+def test_compressed_static_file_has_its_own_etag(shared_drive: Drive) -> None:
+    tag = shared_drive.get("static", Accept_Encoding="gzip").headers["ETag"]
+    assert shared_drive.get("static", Range="bytes=9-", If_Range=tag).status_code == 200
 
 
-def test_a_resumed_download_never_joins_two_versions(drive: Drive) -> None:
+def test_resumed_download_never_mixes_two_versions(drive: Drive) -> None:
     drive.save(b"first content")
-    before = {route: drive.get(route, "HEAD").headers for route in FILES}
+    before = {route: drive.get(route, "HEAD").headers for route in FILE_ROUTES}
     drive.save(b"other content")  # same length and modification time, and usually within the same second
     for route, known in before.items():
         get = partial(drive.get, route, Range="bytes=6-")
@@ -151,16 +154,16 @@ def test_a_resumed_download_never_joins_two_versions(drive: Drive) -> None:
         assert drive.get(route, If_Modified_Since=known["Last-Modified"]).content == b"other content"
 
 
-def test_a_date_that_went_back_does_not_hide_a_change(drive: Drive) -> None:
-    drive.save(b"newer", THEN_S + 9)
+def test_change_is_detected_when_mtime_goes_backwards(drive: Drive) -> None:
+    drive.save(b"newer", OLD_MTIME_S + 9)
     drive.save(b"older")
-    assert drive.get("webdav", If_Modified_Since=date(THEN_S + 9)).content == b"older"
-    drive.dav("PUT", "/f/a.bin", 412, b"edit of the newer", If_Unmodified_Since=date(THEN_S + 9))
-    assert drive.get("webdav", If_Modified_Since=date(THEN_S)).status_code == 304
-    drive.dav("PUT", "/f/a.bin", 204, b"edit of the older", If_Unmodified_Since=date(THEN_S))
+    assert drive.get("webdav", If_Modified_Since=date(OLD_MTIME_S + 9)).content == b"older"
+    drive.dav("PUT", "/f/a.bin", 412, b"edit of the newer", If_Unmodified_Since=date(OLD_MTIME_S + 9))
+    assert drive.get("webdav", If_Modified_Since=date(OLD_MTIME_S)).status_code == 304
+    drive.dav("PUT", "/f/a.bin", 204, b"edit of the older", If_Unmodified_Since=date(OLD_MTIME_S))
 
 
-def test_an_older_file_that_takes_the_name_is_sent_again(drive: Drive) -> None:
+def test_if_modified_since_detects_replacement_by_renamed_older_file(drive: Drive) -> None:
     drive.save(b"older", path="/f/b.bin", status=201)
     known = drive.get("webdav").headers["Last-Modified"]
     drive.user.move(drive.user.resolve("/f/a.bin").file.file_id, drive.folder, "c.bin")

@@ -13,20 +13,22 @@ from hypothesis import strategies as st
 
 from cloudgrpc.core.files.zip_format import BLOCK_BYTES, UNIX, ZipEntry, ZipWriter
 from support.clients.file_transfers import MIB, content
-from support.unzippers import lengths_by_all
+from support.unzippers import verify_with_all_unzippers
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-NEAR_BLOCKS = st.builds(lambda blocks, more: max(0, blocks * BLOCK_BYTES + more), st.integers(0, 3), st.integers(-2, 2))
+SIZES_NEAR_BLOCK_EDGES = st.builds(
+    lambda blocks, more: max(0, blocks * BLOCK_BYTES + more), st.integers(0, 3), st.integers(-2, 2)
+)
 
 
 def entry(path: str) -> ZipEntry:
     return ZipEntry(path, 10**9, UNIX, 0o100644 << 16)
 
 
-@given(NEAR_BLOCKS, st.lists(NEAR_BLOCKS, max_size=4))
-def test_a_file_may_come_in_any_pieces(size: int, cuts: list[int]) -> None:
+@given(SIZES_NEAR_BLOCK_EDGES, st.lists(SIZES_NEAR_BLOCK_EDGES, max_size=4))
+def test_file_can_be_written_in_pieces_of_any_size(size: int, cuts: list[int]) -> None:
     data, writer, cuts = content(size), ZipWriter(0), [0, *sorted(cuts), size + 4 * BLOCK_BYTES]
     written = writer.begin(entry("a"), size)
     for number in range(1, len(cuts)):
@@ -36,7 +38,7 @@ def test_a_file_may_come_in_any_pieces(size: int, cuts: list[int]) -> None:
         assert (archive.read("a"), archive.read("b")) == (data, b"after")
 
 
-def test_long_paths_do_not_fill_the_memory() -> None:
+def test_long_paths_use_little_memory() -> None:
     folder, writer = content(2000).hex(), ZipWriter(0)
     tracemalloc.start()
     try:
@@ -50,18 +52,18 @@ def test_long_paths_do_not_fill_the_memory() -> None:
 
 
 @pytest.mark.slow
-def test_more_entries_than_16_bits_count_are_read(tmp_path: Path) -> None:
+def test_archive_with_more_than_65535_entries_is_readable(tmp_path: Path) -> None:
     writer, names = ZipWriter(0), [str(number) for number in range(1 << 16)]
     written = [writer.begin(entry("empty"), 0), writer.end(), *(writer.add_entry(entry(name), b"") for name in names)]
     (tmp_path / "a.zip").write_bytes(b"".join([*written, *writer.finish(MIB)]))
-    assert list(lengths_by_all(tmp_path / "a.zip")) == ["empty", *names]
+    assert list(verify_with_all_unzippers(tmp_path / "a.zip")) == ["empty", *names]
 
 
 @pytest.mark.soak
 @pytest.mark.on_disk
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("size", [3 << 30, 4_294_639_625, 1 << 32], ids=["32 bits", "at the limit", "64 bits"])
-def test_a_long_file_and_those_after_it_are_read(tmp_path: Path, size: int) -> None:
+def test_huge_file_and_following_entries_are_readable(tmp_path: Path, size: int) -> None:
     writer, zeros, path = ZipWriter(0), memoryview(bytes(MIB)), tmp_path / "a.zip"
     with path.open("wb") as file:
         file.write(writer.begin(entry("long"), size))
@@ -69,6 +71,6 @@ def test_a_long_file_and_those_after_it_are_read(tmp_path: Path, size: int) -> N
         file.writelines([writer.end(), writer.add_entry(entry("short"), b"1"), writer.begin(entry("last"), MIB)])
         file.writelines([writer.add(zeros), writer.end(), *writer.finish(MIB)])
     try:
-        assert lengths_by_all(path) == {"long": size, "short": 1, "last": MIB}
+        assert verify_with_all_unzippers(path) == {"long": size, "short": 1, "last": MIB}
     finally:
         path.unlink()

@@ -18,8 +18,8 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
-from support.clients.grpc_user import CALL_S, User
-from support.cluster import Cluster
+from support.clients.grpc_user import CALL_S, GrpcUser
+from support.cluster import LocalCluster
 from support.database_snapshot import DatabaseSnapshot
 from support.program import FAULTS, HOST, ROOT, free_port
 
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 RPCS = {rpc.name: rpc for service in pb.DESCRIPTOR.services_by_name.values() for rpc in service.methods}
 
-BOXES = ("node1", "node2", "node3")
+NODE_IDS = ("node1", "node2", "node3")
 
 # The default interval between maintenance runs, and the default delay between two sign-in codes.
-ROUND_S = 5
+MAINTENANCE_INTERVAL_S = 5
 RESEND_S = 30
 
 # The default rate limits for payments per phone number, and for sign-in codes per email address.
@@ -43,19 +43,19 @@ PAYMENTS_PER_HOUR = 20
 CODES_PER_HOUR = 10
 
 # Maintenance must finish its pending work within this many runs. Repairs start after 60 runs.
-MAX_ROUNDS = 200
+MAX_MAINTENANCE_RUNS = 200
 
 # The default tiers never expire, so the shop is also given one that does.
-FOR_EVER = {"tier_id": "shelf", "name": "Shelf", "storage_mb": 1, "price_xaf": 500, "days": 0}
-MONTHLY = {"tier_id": "month", "name": "Month", "storage_mb": 2, "price_xaf": 300, "days": 30}
+LIFETIME_TIER = {"tier_id": "shelf", "name": "Shelf", "storage_mb": 1, "price_xaf": 500, "days": 0}
+MONTHLY_TIER = {"tier_id": "month", "name": "Month", "storage_mb": 2, "price_xaf": 300, "days": 30}
 
 
-class Finding(AssertionError):
+class InvariantViolation(AssertionError):
     """The server has violated one of its guarantees."""
 
 
-def timestamp(moment_s: float) -> str:
-    return datetime.fromtimestamp(moment_s, UTC).isoformat()
+def timestamp(time_s: float) -> str:
+    return datetime.fromtimestamp(time_s, UTC).isoformat()
 
 
 class Drive:
@@ -66,13 +66,13 @@ class Drive:
         # A gateway on PostgreSQL normally rejects the Campay sandbox.
         self._launcher = FAULTS / "sandbox_launcher.py" if postgres else None
         database = postgres.fresh_database() if postgres else None
-        shop = {"payments_tiers": json.dumps([FOR_EVER, MONTHLY]), **campay.variables()}
-        self.cluster = Cluster(
+        shop = {"payments_tiers": json.dumps([LIFETIME_TIER, MONTHLY_TIER]), **campay.variables()}
+        self.cluster = LocalCluster(
             folder, nodes=0, capacity_gb=100, database=database, movable=True, production=True, **shop
         )
         self.cluster.checkout = checkout
         self.web_port = int(str(self.cluster.settings["web_port"]))
-        self._metrics_ports = {box: free_port() for box in BOXES}
+        self._metrics_ports = {node_id: free_port() for node_id in NODE_IDS}
         # When someone last tried a voucher that wasn't theirs.
         self.guessed_at_s = 0.0
         self._passed_s = 0.0
@@ -84,7 +84,7 @@ class Drive:
     def start(self) -> None:
         self.cluster.start_gateway(self._launcher)
         self._admin_key = admin_key(self.cluster)
-        self.start_boxes(*BOXES)
+        self.start_nodes(*NODE_IDS)
 
     def close(self) -> None:
         self.cluster.close()
@@ -113,7 +113,7 @@ class Drive:
             self._postgres.drop(self.cluster.database)
             self.cluster.database = self._postgres.fresh_database()
             # Apply the moved clock to the new database.
-            self.cluster.jump(0)
+            self.cluster.jump_clock(0)
         self.start_gateway()
 
     def take_snapshot(self) -> DatabaseSnapshot:
@@ -124,9 +124,9 @@ class Drive:
     def boot_from(self, snapshot: DatabaseSnapshot) -> None:
         """Kill the gateway and restart it with the database from a snapshot."""
         self.cluster.kill_gateway()
-        snapshot.put_back()
+        snapshot.restore()
         # Apply the current moved clock to the restored database.
-        self.cluster.jump(0)
+        self.cluster.jump_clock(0)
         self.start_gateway()
 
     def start_gateway(self) -> None:
@@ -134,7 +134,7 @@ class Drive:
         self.advance()
 
     def warning_codes(self) -> set[str]:
-        return {concern.coded.code for concern in self.operate("GetSystemStatus").concerns}
+        return {warning.coded.code for warning in self.call_as_admin("GetSystemStatus").concerns}
 
     def restart_gateway(self, **settings: object) -> None:
         """Restart the gateway with these settings in addition to the usual ones."""
@@ -154,11 +154,11 @@ class Drive:
 
     # Calls
 
-    def call(self, user: User, method: str, **fields: Any) -> Any:
+    def call(self, user: GrpcUser, method: str, **fields: Any) -> Any:
         """Call an RPC by name, using a user's session."""
         return self._call(method, session_token=user.token, **fields)
 
-    def operate(self, method: str, **fields: Any) -> Any:
+    def call_as_admin(self, method: str, **fields: Any) -> Any:
         """Call an RPC by name, using the admin key."""
         return self._call(method, admin_key=self._admin_key, **fields)
 
@@ -182,72 +182,72 @@ class Drive:
         named = {name.replace("_", "-"): value for name, value in headers.items()}
         return _request(self.web_port, verb, target, body, named)
 
-    def new_browser(self) -> str:
+    def new_browser_cookie(self) -> str:
         """Return a new cookie, which the gateway uses to tell apart browsers at the same IP address."""
         with closing(HTTPConnection(HOST, self.web_port, timeout=CALL_S)) as connection:
             connection.request("GET", "/")
             return connection.getresponse().headers["Set-Cookie"].partition(";")[0]
 
-    def prove(self, email: str) -> str:
+    def verify_email(self, email: str) -> str:
         """Return a verification token.
         An address can't get a second code within `RESEND_S`, so advance the clock first if needed.
         """
         if self.now_s < self._proved_at_s.get(email, 0) + RESEND_S:
             self.advance(RESEND_S)
-        self._pace(email, CODES_PER_HOUR)
-        token = self.cluster.prove(email)
+        self._wait_for_rate_limit(email, CODES_PER_HOUR)
+        token = self.cluster.verify_email(email)
         self._proved_at_s[email] = self.now_s
         return token
 
-    def pace_payment(self) -> None:
+    def wait_for_payment_limit(self) -> None:
         """Advance the clock until another payment is allowed. All histories pay from the same phone numbers."""
-        self._pace("payments", PAYMENTS_PER_HOUR)
+        self._wait_for_rate_limit("payments", PAYMENTS_PER_HOUR)
 
-    def _pace(self, subject: str, per_hour: int) -> None:
+    def _wait_for_rate_limit(self, subject: str, per_hour: int) -> None:
         """Advance the clock until a rate limit allows another call.
 
         The limit allows a burst of one hour's calls, then spaces calls evenly.
         """
         interval_s = 3600 / per_hour
-        forgotten_at_s = max(self._forgotten_at_s.get(subject, 0), self.now_s) + interval_s
-        self._forgotten_at_s[subject] = forgotten_at_s
+        resets_at_s = max(self._forgotten_at_s.get(subject, 0), self.now_s) + interval_s
+        self._forgotten_at_s[subject] = resets_at_s
         # Leave one call of the burst unused, because the gateway reads the clock slightly later.
-        allowed_at_s = forgotten_at_s - (per_hour - 1) * interval_s
+        allowed_at_s = resets_at_s - (per_hour - 1) * interval_s
         if allowed_at_s > self.now_s:
-            self.advance(max(ROUND_S, allowed_at_s - self.now_s))
+            self.advance(max(MAINTENANCE_INTERVAL_S, allowed_at_s - self.now_s))
 
-    def sign_in(self, email: str) -> User:
-        return self._log_in(email, self.prove(email))
+    def sign_in(self, email: str) -> GrpcUser:
+        return self._log_in(email, self.verify_email(email))
 
-    def sign_in_by_link(self, email: str, code: str) -> User:
-        self._pace(email, CODES_PER_HOUR)
+    def sign_in_by_link(self, email: str, code: str) -> GrpcUser:
+        self._wait_for_rate_limit(email, CODES_PER_HOUR)
         return self._log_in(email, self._call("VerifyOTP", email=email, otp=code).verification_token)
 
-    def _log_in(self, email: str, proof: str) -> User:
-        session = self._call("Login", email=email, verification_token=proof, stay_signed_in=True)
-        return User(self.cluster, email, session.user_id, session.session_token)
+    def _log_in(self, email: str, token: str) -> GrpcUser:
+        session = self._call("Login", email=email, verification_token=token, stay_signed_in=True)
+        return GrpcUser(self.cluster, email, session.user_id, session.session_token)
 
     def has_account(self, email: str) -> bool:
-        return any(user.email == email for user in self.operate("ListAllUsers").users)
+        return any(user.email == email for user in self.call_as_admin("ListAllUsers").users)
 
     # Nodes
 
     @property
-    def awake(self) -> list[str]:
-        return [box for box in BOXES if self.cluster.node(box).is_running]
+    def running_nodes(self) -> list[str]:
+        return [node_id for node_id in NODE_IDS if self.cluster.node(node_id).is_running]
 
-    def start_boxes(self, *boxes: str) -> None:
-        for box in boxes:
-            self.cluster.start_node(box, ready=False, node_http_port=self._metrics_ports[box])
-        for box in boxes:
-            self.cluster.wait_joined(box)
+    def start_nodes(self, *node_ids: str) -> None:
+        for node_id in node_ids:
+            self.cluster.start_node(node_id, ready=False, node_http_port=self._metrics_ports[node_id])
+        for node_id in node_ids:
+            self.cluster.wait_joined(node_id)
 
-    def boxes(self) -> dict[str, pb.NodeInfo]:
-        return {node.node_id: node for node in self.operate("ListAllNodes").nodes}
+    def list_nodes(self) -> dict[str, pb.NodeInfo]:
+        return {node.node_id: node for node in self.call_as_admin("ListAllNodes").nodes}
 
-    def calls_at(self, box: str) -> dict[str, float]:
+    def count_requests(self, node_id: str) -> dict[str, float]:
         """Return the number of requests that a node has served since it started, by method."""
-        _, text = _request(self._metrics_ports[box], "GET", "/metrics", None, {})
+        _, text = _request(self._metrics_ports[node_id], "GET", "/metrics", None, {})
         counters = [line for line in text.decode().splitlines() if line.startswith("cloudgrpc_requests_total")]
         calls: dict[str, float] = {}
         for family in text_string_to_metric_families("\n".join(counters)):
@@ -262,28 +262,30 @@ class Drive:
     def now_s(self) -> float:
         return time.time() + self._passed_s
 
-    def advance(self, seconds: float = ROUND_S) -> None:
+    def advance(self, seconds: float = MAINTENANCE_INTERVAL_S) -> None:
         """Advance the clock, then wait for heartbeats so that no running node appears unresponsive."""
         moved_at_s = self.now_s + seconds
         self._passed_s += seconds
         self.cluster.advance(seconds)
 
         def have_all_reported() -> bool:
-            boxes = self.boxes()
+            nodes = self.list_nodes()
             # Allow one second of tolerance. A heartbeat sent before the clock moved is at least one maintenance
             # interval older.
             max_age_s = self.now_s - moved_at_s + 1
-            return all(box in boxes and boxes[box].heartbeat_age_s <= max_age_s for box in self.awake)
+            return all(
+                node_id in nodes and nodes[node_id].heartbeat_age_s <= max_age_s for node_id in self.running_nodes
+            )
 
         self.cluster.wait(have_all_reported, what="a heartbeat of every running box")
 
     def eventually(self, condition: Callable[[], object], promise: str) -> None:
         """Advance the clock one maintenance run at a time until a condition is true. Raises: Finding."""
-        for _ in range(MAX_ROUNDS):
+        for _ in range(MAX_MAINTENANCE_RUNS):
             if condition():
                 return
             self.advance()
-        raise Finding(f"not after {MAX_ROUNDS} rounds of the maintenance: {promise}")
+        raise InvariantViolation(f"not after {MAX_MAINTENANCE_RUNS} rounds of the maintenance: {promise}")
 
 
 def _request(port: int, verb: str, target: str, body: bytes | None, headers: dict[str, str]) -> tuple[int, bytes]:

@@ -11,23 +11,23 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import grpc
 
 from drive_model import trees
-from drive_model.invariants import Invariants, Outcome
-from drive_model.model import DAY_S, HOUR_S, Account, Entry, Grant, Model, Way
+from drive_model.invariants import Invariants, PreviewComparison
+from drive_model.model import DAY_S, HOUR_S, ClusterModel, Entry, GrantKind, ModelAccount, ModelGrant
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from drive_model.drive import Drive
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 T = TypeVar("T")
 
 PEOPLE = ("ada", "ben", "cleo")
 NAMES = ("a", "b", "c", "d")  # only a few, so that names collide
-SMALLEST_BYTES = 100
+MIN_CONTENT_BYTES = 100
 
 # The first user is the most active, and the second user's drive fills up quickly.
-ACTIVITY = (6, 2, 1)
+ACTIVITY_WEIGHTS = (6, 2, 1)
 BASE_QUOTA_BYTES = (1_000_000, 1_000, 1_000_000)
 
 # A history never stops this close before a deadline, because the checks and real time also advance the clock.
@@ -41,30 +41,30 @@ DEADLINE_ERROR_S = 60
 SIGN_IN_AFTER_S = 20 * DAY_S
 
 
-class Impossible(Exception):
+class StepNotApplicable(Exception):
     """The step can't be taken in the current state, and hasn't changed anything."""
 
 
 @dataclass(frozen=True)
-class Step:
+class ModelStep:
     """A step that a history can take.
 
     `weight` sets how often the step is chosen. `focused_weight` is used instead in a history that focuses on the step's
     topic.
     """
 
-    take: Callable[[History], None]
+    take: Callable[[ModelHistory], None]
     weight: float
     focused_weight: float
 
 
-def step(weight: float, focused: float | None = None) -> Callable[[Callable[[History], None]], Step]:
+def step(weight: float, focused: float | None = None) -> Callable[[Callable[[ModelHistory], None]], ModelStep]:
     """Declare a step, which logs its action with `say`, calls the server, updates the model and calls `check`."""
-    return lambda take: Step(take, weight, 4 * weight if focused is None else focused)
+    return lambda take: ModelStep(take, weight, 4 * weight if focused is None else focused)
 
 
 @dataclass(frozen=True)
-class Moment:
+class ModelCheckpoint:
     """A point in time just after a step, and each user's tree at that time."""
 
     step_number: int
@@ -72,20 +72,20 @@ class Moment:
     trees: dict[str, trees.Tree]
 
 
-class History:
+class ModelHistory:
     def __init__(self, drive: Drive, seed: int) -> None:
         self.drive = drive
         self.seed = seed
         self.dice = random.Random(seed)
-        self.model = Model(drive.now_s)
-        self.users: dict[str, User] = {}
+        self.model = ClusterModel(drive.now_s)
+        self.users: dict[str, GrpcUser] = {}
         self.said: list[str] = []
-        self.moments: list[Moment] = []
+        self.moments: list[ModelCheckpoint] = []
         self.memory: dict[str, Any] = {}  # state that a topic keeps between its steps
         self._serials = itertools.count(1)
-        self._sizes = itertools.count(SMALLEST_BYTES)
+        self._sizes = itertools.count(MIN_CONTENT_BYTES)
         self._people = [""] * len(PEOPLE)
-        self.enrol_newcomers()
+        self.enrol_missing_users()
         prober = self._enrol("prober", max(BASE_QUOTA_BYTES))
         self.invariants = Invariants(self.model, drive, self.users, prober, random.Random(seed))
 
@@ -95,11 +95,11 @@ class History:
         """Start a step by adding a line to the log. Each line counts as one step."""
         self.said.append(words)
 
-    def add_words(self, words: str) -> None:
+    def append_to_log(self, words: str) -> None:
         """Append text to the current step's log line."""
         self.said[-1] += words
 
-    def check(self, *, is_giving: bool = True, is_full: bool = False, outcome: Outcome | None = None) -> None:
+    def check(self, *, is_giving: bool = True, is_full: bool = False, outcome: PreviewComparison | None = None) -> None:
         """Finish a step and check the invariants.
 
         `is_giving`: whether the owner intends to give access to everything that their shares and links now cover. It's
@@ -111,9 +111,9 @@ class History:
         time.sleep(0.001)
         self.model.now_s = self.drive.now_s
         if is_giving:
-            self.model.note_given()
-        present = {name: trees.expected(self.model, name) for name in self.model.accounts}
-        self.moments.append(Moment(len(self.said), self.model.now_s, present))
+            self.model.record_shared_content()
+        present = {name: trees.from_model(self.model, name) for name in self.model.accounts}
+        self.moments.append(ModelCheckpoint(len(self.said), self.model.now_s, present))
         self.invariants.check(is_full=is_full, outcome=outcome)
 
     def check_after_time(self) -> None:
@@ -126,40 +126,40 @@ class History:
     def pick(self, choices: Sequence[T]) -> T:
         """Return a random choice. Raises: Impossible, if there are no choices."""
         if not choices:
-            raise Impossible
+            raise StepNotApplicable
         return self.dice.choice(choices)
 
-    def need(self, condition: object) -> None:
+    def skip_unless(self, condition: object) -> None:
         """Skip the step unless the condition is true. Call this before the step changes anything."""
         if not condition:
-            raise Impossible
+            raise StepNotApplicable
 
     def owner(self) -> str:
         """Choose a user who can sign in."""
-        (name,) = self.dice.choices(self._people, ACTIVITY)
-        self.need(self.model.accounts[name].is_active)
+        (name,) = self.dice.choices(self._people, ACTIVITY_WEIGHTS)
+        self.skip_unless(self.model.accounts[name].is_active)
         return name
 
-    def other_person(self, owner: str) -> str:
-        return self.pick([name for name in self.model.active() if name != owner])
+    def pick_other_user(self, owner: str) -> str:
+        return self.pick([name for name in self.model.active_users() if name != owner])
 
-    def given_entry(self, owner: str) -> Entry:
+    def pick_entry_to_share(self, owner: str) -> Entry:
         """Choose an entry to share. Folders are more likely to be chosen, because more can happen to them."""
-        entries = self.model.live(owner)
+        entries = self.model.live_entries(owner)
         folders = [entry for entry in entries if entry.is_folder]
         return self.pick([*entries, *folders, *folders])
 
-    def writer_in(self, owner: str, folder_id: str) -> str:
+    def pick_writer(self, owner: str, folder_id: str) -> str:
         """Choose the owner of a folder, or a member who can edit it."""
         folder = self.model.entries.get(folder_id)
-        members = [name for name in self.model.accounts if folder and self._may_write(name, folder)]
+        members = [name for name in self.model.accounts if folder and self._can_write(name, folder)]
         return self.pick([owner, *members])
 
-    def _may_write(self, member: str, folder: Entry) -> bool:
-        shares = filter(self.model.is_open, self.model.shares_over(folder, member))
-        return any(share.may_write and share.way is Way.SHARE and not share.is_lost for share in shares)
+    def _can_write(self, member: str, folder: Entry) -> bool:
+        shares = filter(self.model.is_open, self.model.shares_covering(folder, member))
+        return any(share.may_write and share.way is GrantKind.SHARE and not share.is_lost for share in shares)
 
-    def free_name(self, owner: str, folder_id: str, ending: str) -> str:
+    def pick_unused_name(self, owner: str, folder_id: str, ending: str) -> str:
         """Choose an unused name for a file with this extension, or for a folder if the extension is ""."""
         names = [name + ending if ending else name.upper() for name in NAMES]
         return self.pick([name for name in names if self.model.child(owner, folder_id, name) is None])
@@ -183,35 +183,37 @@ class History:
         except grpc.RpcError as error:
             if error.code() not in allowed:
                 raise
-            self.add_words(f" (refused: {error.details()})")
+            self.append_to_log(f" (refused: {error.details()})")
             return None
 
-    def add_grant(self, way: Way, entry: Entry, reader: str, **terms: Any) -> Grant:
-        grant = Grant(len(self.model.grants) + 1, way, entry.owner, entry.entry_id, reader, **terms)
+    def add_grant(self, way: GrantKind, entry: Entry, reader: str, **terms: Any) -> ModelGrant:
+        grant = ModelGrant(len(self.model.grants) + 1, way, entry.owner, entry.entry_id, reader, **terms)
         self.model.grants.append(grant)
-        self.add_words(f": {grant}")
+        self.append_to_log(f": {grant}")
         return grant
 
-    def grants(self, *ways: Way) -> list[Grant]:
+    def grants(self, *ways: GrantKind) -> list[ModelGrant]:
         """Return the grants that still exist and whose owners can sign in."""
-        active = self.model.active()
-        kept = [one for one in self.model.grants if one.entry_id in self.model.entries and one.owner in active]
-        return [one for one in kept if one.way in ways and not one.is_ended and not one.is_lost]
+        active = self.model.active_users()
+        existing = [
+            grant for grant in self.model.grants if grant.entry_id in self.model.entries and grant.owner in active
+        ]
+        return [grant for grant in existing if grant.way in ways and not grant.is_ended and not grant.is_lost]
 
     # Users
 
-    def enrol_newcomers(self) -> None:
+    def enrol_missing_users(self) -> None:
         """Enrol a new user in place of each one who is missing."""
         for index, first_name in enumerate(PEOPLE):
             if self._people[index] not in self.model.accounts:
                 name = f"{first_name}{self.serial()}" if self._people[index] else first_name
                 self._people[index] = name
                 self.users[name] = self._enrol(name, BASE_QUOTA_BYTES[index])
-                self.model.accounts[name] = Account(name, self.users[name].email, BASE_QUOTA_BYTES[index])
+                self.model.accounts[name] = ModelAccount(name, self.users[name].email, BASE_QUOTA_BYTES[index])
 
-    def _enrol(self, name: str, quota_bytes: int) -> User:
+    def _enrol(self, name: str, quota_bytes: int) -> GrpcUser:
         email = f"{name}.{self.seed}@example.org"
-        self.drive.operate("CreateUser", email=email, full_name=name, quota_bytes=quota_bytes)
+        self.drive.call_as_admin("CreateUser", email=email, full_name=name, quota_bytes=quota_bytes)
         return self.drive.sign_in(email)
 
     def sign_in_again(self) -> None:
@@ -242,7 +244,7 @@ class History:
                     lambda email=account.email: not self.drive.has_account(email), f"{name} is erased"
                 )
                 self.model.erase(name)
-        self.enrol_newcomers()
+        self.enrol_missing_users()
 
     def await_expiries(self) -> None:
         """Wait until expired trash has been deleted and each quota matches the user's purchases."""
@@ -253,7 +255,7 @@ class History:
 
     def _is_settled(self, name: str) -> bool:
         account = self.model.accounts[name]
-        details = self.drive.operate("GetUserDetails", user_id=account.email)
+        details = self.drive.call_as_admin("GetUserDetails", user_id=account.email)
         _, max_bytes = self.model.used_bytes(name)
         if details.user.storage_used > max_bytes or details.user.storage_allocated != self.model.quota_bytes(name):
             return False

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 import grpc
 
 from drive_model import routes, trees
-from drive_model.drive import BOXES, Finding
-from drive_model.model import DAY_S, PHOTO_ENDING, TOP_FOLDER, Way
+from drive_model.drive import NODE_IDS, InvariantViolation
+from drive_model.model import DAY_S, PHOTO_EXTENSION, TOP_FOLDER, GrantKind
 from drive_model.trees import ACTIONS
 
 if TYPE_CHECKING:
@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from drive_model.drive import Drive
-    from drive_model.model import Entry, Grant, Model
-    from drive_model.trees import Change
-    from support.clients.grpc_user import User
+    from drive_model.model import ClusterModel, Entry, ModelGrant
+    from drive_model.trees import TreeChange
+    from support.clients.grpc_user import GrpcUser
 
 # The probabilities of running a non-urgent check after a step.
 SOMETIMES = 0.125
@@ -43,16 +43,16 @@ CHUNK_CALLS = ("StoreChunk", "RetrieveChunk", "CopyChunk")
 
 
 @dataclass(frozen=True)
-class Outcome:
+class PreviewComparison:
     """The changes that a preview announced, and the changes that actually happened."""
 
     announced: Sequence[pb.RewindChange]
-    happened: Sequence[Change]
+    happened: Sequence[TreeChange]
 
 
 def require(condition: object, invariant: int, words: str) -> None:
     if not condition:
-        raise Finding(f"invariant {invariant}: {words}")
+        raise InvariantViolation(f"invariant {invariant}: {words}")
 
 
 class Invariants:
@@ -61,34 +61,38 @@ class Invariants:
     `users` maps the model's account names to their sessions. `prober` is an account used only for test uploads.
     """
 
-    def __init__(self, model: Model, drive: Drive, users: dict[str, User], prober: User, dice: random.Random) -> None:
+    def __init__(
+        self, model: ClusterModel, drive: Drive, users: dict[str, GrpcUser], prober: GrpcUser, rng: random.Random
+    ) -> None:
         self._model = model
         self._drive = drive
         self._users = users
         self.prober = prober
-        self._dice = dice
+        self._dice = rng
         self._checked: dict[object, object] = {}  # each subject's model state at its last check
         self._readable: dict[int, set[str]] = {}  # file IDs readable through each grant at the last check
         self._is_full = False
-        self._holders = self._chunk_holders()
+        self._holders = self._find_chunk_holders()
         self._copied_at_s: dict[str, list[float]] = {}  # by chunk ID
         self._outages_at_s: dict[str, float] = {}  # the latest outage for each cause
         self.deliveries = Counter[str]()  # by route
 
-    def check(self, *, is_full: bool = False, has_time_passed: bool = False, outcome: Outcome | None = None) -> None:
+    def check(
+        self, *, is_full: bool = False, has_time_passed: bool = False, outcome: PreviewComparison | None = None
+    ) -> None:
         """Check the invariants after a step. Raises: Finding."""
         self._is_full = is_full
         if outcome:
-            self.previews_come_true(outcome)
-        for owner in self._model.active():
-            self.confirmed_versions_can_be_read(owner)
-            self.counters_equal_their_sums(owner)
-            self.timelines_leave_out_what_is_hidden(owner)
-        self.only_what_was_given_can_be_read()
+            self.check_preview(outcome)
+        for owner in self._model.active_users():
+            self.check_versions_readable(owner)
+            self.check_counters(owner)
+            self.check_photo_timelines(owner)
+        self.check_access_control()
         if has_time_passed:
-            self.background_traffic_falls_to_idle()
+            self.check_background_traffic()
         if is_full:
-            self.uploads_work()
+            self.check_uploads()
 
     def _is_due(self, subject: object, state: object, chance: float = 1) -> bool:
         """Return whether a subject should be checked now, and if so, record it as checked.
@@ -104,37 +108,39 @@ class Invariants:
 
     # 1. Every confirmed version can be read, unless a documented rule has deleted it.
 
-    def confirmed_versions_can_be_read(self, owner: str) -> None:
+    def check_versions_readable(self, owner: str) -> None:
         user = self._users[owner]
-        tree = trees.expected(self._model, owner)
+        tree = trees.from_model(self._model, owner)
         if self._is_due(("tree", owner), tree, SOMETIMES):
-            difference = trees.difference(tree, trees.listed(self._drive, user))
+            difference = trees.describe_difference(tree, trees.from_gateway(self._drive, user))
             require(not difference, 1, f"{owner}'s drive {difference}")
         for file in self._model.files(owner):
             for version in file.versions:
                 if version.is_promised and self._is_due((file.entry_id, version.number), version.content):
                     content = routes.download(self._drive, user, file, version.number)
-                    require(content == version.content, 1, f"version {version.number} of {self._name(file)} is lost")
+                    require(
+                        content == version.content, 1, f"version {version.number} of {self._describe(file)} is lost"
+                    )
 
     # 2. No one can read a file, by any route, unless its owner has given them access.
 
-    def only_what_was_given_can_be_read(self) -> None:
-        self.check_strangers(is_full=self._is_full)
+    def check_access_control(self) -> None:
+        self.check_visitors(is_full=self._is_full)
         for file in self._model.entries.values():
             for reader in self._model.accounts:
                 if reader != file.owner and not file.is_folder:
-                    self._check_other_person(reader, file)
+                    self._check_other_user(reader, file)
 
-    def check_strangers(self, *, is_full: bool) -> None:
+    def check_visitors(self, *, is_full: bool) -> None:
         """Check what visitors can read through links and media player URLs. No session is needed."""
         self._is_full = is_full
         for grant in self._model.grants:
             if not grant.is_for_member:
-                self._check_stranger(grant)
+                self._check_visitor(grant)
 
-    def _check_stranger(self, grant: Grant) -> None:
+    def _check_visitor(self, grant: ModelGrant) -> None:
         model = self._model
-        covered = model.covered(grant)
+        covered = model.covered_files(grant)
         allowed = [file for file in covered if model.may_read(grant, file, file.content)]
         withheld = [file for file in covered if file not in allowed]
         allowed_ids = {file.entry_id for file in allowed}
@@ -154,13 +160,13 @@ class Invariants:
             self.deliveries[grant.way.value] += 1
         if is_folder and withheld:
             file = self._dice.choice(withheld)
-            require(not routes.visit_file(self._drive, model, grant, file), 2, f"{grant} gives {self._name(file)}")
+            require(not routes.visit_file(self._drive, model, grant, file), 2, f"{grant} gives {self._describe(file)}")
 
-    def _check_other_person(self, reader: str, file: Entry) -> None:
+    def _check_other_user(self, reader: str, file: Entry) -> None:
         model = self._model
-        shares = model.shares_over(file, reader)
-        is_outsider = not any(map(model.is_open, shares)) and not model.was_given(reader, file)
-        if is_outsider and not self._is_drawn_as_outsider(reader, file):
+        shares = model.shares_covering(file, reader)
+        is_outsider = not any(map(model.is_open, shares)) and not model.was_shared(reader, file)
+        if is_outsider and not self._is_sampled_as_outsider(reader, file):
             return
         # Without a share, checking the latest version is enough.
         for version in file.versions if shares else file.versions[-1:]:
@@ -173,10 +179,10 @@ class Invariants:
             route = self._dice.choice(routes.MEMBER_ROUTES)
             content = route(self._drive, self._users[reader], file, version.number)
             if content is not None:
-                require(is_allowed, 2, f"{reader} gets version {version.number} of {self._name(file)}")
+                require(is_allowed, 2, f"{reader} gets version {version.number} of {self._describe(file)}")
                 self.deliveries[route.__name__] += 1
 
-    def _is_drawn_as_outsider(self, reader: str, file: Entry) -> bool:
+    def _is_sampled_as_outsider(self, reader: str, file: Entry) -> bool:
         """Randomly decide whether a user who never had access tries to read a file.
 
         The decision is made once each time the file changes folder or enters or leaves the trash.
@@ -184,32 +190,36 @@ class Invariants:
         place = (file.parent_id, file.trashed_at_s)
         return self._is_due(("outsider", reader, file.entry_id), place) and self._dice.random() < SOMETIMES / 2
 
-    def timelines_leave_out_what_is_hidden(self, owner: str) -> None:
+    def check_photo_timelines(self, owner: str) -> None:
         """Check the photo timelines of the owner and their shared folders whenever the photos change."""
         model = self._model
-        shares = [one for one in model.grants if one.owner == owner and one.way is Way.SHARE and not one.is_lost]
+        shares = [
+            grant
+            for grant in model.grants
+            if grant.owner == owner and grant.way is GrantKind.SHARE and not grant.is_lost
+        ]
         views = [(owner, TOP_FOLDER, model.files(owner))]
         for share in filter(model.is_open, shares):
             if share.entry_id in model.folder_ids(owner):
-                views.append((share.reader, share.entry_id, model.covered(share)))
-        shown_ids = {photo.entry_id for photo in model.shown_photos(owner)}
+                views.append((share.reader, share.entry_id, model.covered_files(share)))
+        shown_ids = {photo.entry_id for photo in model.visible_photos(owner)}
         for reader, folder_id, files in views:
-            photo_ids = {file.entry_id for file in files if file.ending == PHOTO_ENDING}
+            photo_ids = {file.entry_id for file in files if file.ending == PHOTO_EXTENSION}
             expected = photo_ids & shown_ids
             if photo_ids and self._is_due(("timeline", reader, folder_id), (photo_ids, expected)):
                 self._check_timeline(reader, folder_id, expected)
 
     def _check_timeline(self, reader: str, folder_id: str, expected_ids: set[str]) -> None:
         user = self._users[reader]
-        found = self._drive.call(user, "ListPhotos", folder_id=folder_id).found
-        listed_ids = {one.file.file_id for one in found}
-        require(listed_ids == expected_ids, 2, f"{reader}'s timeline wrongly is {[one.path for one in found]}")
+        photos = self._drive.call(user, "ListPhotos", folder_id=folder_id).found
+        listed_ids = {photo.file.file_id for photo in photos}
+        require(listed_ids == expected_ids, 2, f"{reader}'s timeline wrongly is {[photo.path for photo in photos]}")
         months = self._drive.call(user, "ListPhotoMonths", folder_id=folder_id).months
-        require(sum(month.count for month in months) == len(found), 3, f"{reader}'s months count other photos")
+        require(sum(month.count for month in months) == len(photos), 3, f"{reader}'s months count other photos")
 
     # 3. Counters match the totals they track, and each payment is counted once.
 
-    def counters_equal_their_sums(self, owner: str) -> None:
+    def check_counters(self, owner: str) -> None:
         min_bytes, max_bytes = self._model.used_bytes(owner)
         quota_bytes = self._model.quota_bytes(owner)
         if self._is_due(("storage", owner), (min_bytes, max_bytes, quota_bytes), SOMETIMES):
@@ -219,10 +229,10 @@ class Invariants:
             has_quota = storage.allocated_bytes == quota_bytes
             require(has_quota, 3, f"{owner} has a quota of {storage.allocated_bytes}, not {quota_bytes}")
         purchases = self._model.accounts[owner].purchases
-        paid = sorted(one.payment_id for one in purchases if not one.is_refunded)
+        paid = sorted(payment.payment_id for payment in purchases if not payment.is_refunded)
         if self._is_due(("payments", owner), paid):
             payments = self._drive.call(self._users[owner], "GetPaymentHistory").payments
-            completed = sorted(one.payment_id for one in payments if one.status == "completed")
+            completed = sorted(payment.payment_id for payment in payments if payment.status == "completed")
             require(completed == paid, 3, f"{owner} has the completed payments {completed}, not {paid}")
         if self._is_full:
             self._check_totals(owner)
@@ -232,89 +242,91 @@ class Invariants:
         files = model.files(owner)
         usage = self._drive.call(self._users[owner], "GetStorageUsage")
         actual = (usage.total_files, usage.live_bytes, usage.reserved_bytes)
-        wanted = (len(files), sum(len(file.content) for file in files), 0)
-        require(actual == wanted, 3, f"{owner}'s files, live and reserved bytes are {actual}, not {wanted}")
+        expected = (len(files), sum(len(file.content) for file in files), 0)
+        require(actual == expected, 3, f"{owner}'s files, live and reserved bytes are {actual}, not {expected}")
         for folder in self._users[owner].ls(TOP_FOLDER).folders:
             entry = model.entries[folder.folder_id]
-            total_bytes = sum(len(one.content) for one in model.below(entry))
-            require(folder.total_bytes == total_bytes, 3, f"{self._name(entry)} shows {folder.total_bytes} bytes")
+            total_bytes = sum(len(descendant.content) for descendant in model.subtree(entry))
+            require(folder.total_bytes == total_bytes, 3, f"{self._describe(entry)} shows {folder.total_bytes} bytes")
 
-    def metadata_agree_with_the_boxes(self) -> None:
+    def check_cluster_consistency(self) -> None:
         """Run the gateway's consistency check, which also covers counters that no RPC exposes."""
-        reports = self._drive.operate("CheckCluster")
-        faults = [f"{one.subject}: {one.message}" for one in reports if one.level in {"wrong", "lost"}]
+        reports = self._drive.call_as_admin("CheckCluster")
+        faults = [f"{report.subject}: {report.message}" for report in reports if report.level in {"wrong", "lost"}]
         require(not faults, 3, f"the gateway's check found {faults}")
 
     # 4. A preview matches what then happens.
 
-    def previews_come_true(self, outcome: Outcome) -> None:
+    def check_preview(self, outcome: PreviewComparison) -> None:
         announced = {(change.action, change.path) for change in outcome.announced if change.action in ACTIONS}
         happened = set()
         for change in outcome.happened:
             names = {(change.action, path) for path in change.paths}
             happened |= names
-            words = f"{change.paths[0]} was {change.action}, which the preview did not name"
-            require(change.is_implied or names & announced, 4, words)
+            message = f"{change.paths[0]} was {change.action}, which the preview did not name"
+            require(change.is_implied or names & announced, 4, message)
         require(announced <= happened, 4, f"the preview named {sorted(announced - happened)}, which did not happen")
 
     # 5. Without new writes, background traffic falls to its idle level.
 
-    def note_outage(self, cause: str) -> None:
+    def record_outage(self, cause: str) -> None:
         """Allow each chunk to be copied once more within a week.
 
         Outages with the same cause, such as the same node, count only once.
         """
         self._outages_at_s[cause] = self._model.now_s
 
-    def background_traffic_falls_to_idle(self) -> None:
+    def check_background_traffic(self) -> None:
         require(self._find_quiet_window(), 5, f"chunks still move after {MAX_WINDOWS * WINDOW_S} s without a write")
         now_s = self._model.now_s
         outages = sum(1 for at_s in self._outages_at_s.values() if at_s > now_s - WEEK_S)
-        holders = self._chunk_holders()
+        holders = self._find_chunk_holders()
         for chunk_id in holders.keys() & self._holders.keys():
             if holders[chunk_id] - self._holders[chunk_id]:
                 recent = [at_s for at_s in self._copied_at_s.get(chunk_id, []) if at_s > now_s - WEEK_S]
                 self._copied_at_s[chunk_id] = [*recent, now_s]
                 route = f"from {sorted(self._holders[chunk_id])} to {sorted(holders[chunk_id])}"
-                words = f"{chunk_id} went {route}, its copy number {len(recent) + 1} in a week with {outages} outages"
-                require(len(recent) < outages, 5, words)
+                message = f"{chunk_id} went {route}, its copy number {len(recent) + 1} in a week with {outages} outages"
+                require(len(recent) < outages, 5, message)
         self._holders = holders
 
     def _find_quiet_window(self) -> bool:
         for _ in range(MAX_WINDOWS):
-            before = self._chunk_calls()
+            before = self._count_chunk_calls()
             self._drive.advance(WINDOW_S)
             self._drive.advance()
-            if self._chunk_calls() == before:
+            if self._count_chunk_calls() == before:
                 return True
         return False
 
-    def _chunk_calls(self) -> float:
-        calls = [item for box in self._drive.awake for item in self._drive.calls_at(box).items()]
+    def _count_chunk_calls(self) -> float:
+        calls = [item for box in self._drive.running_nodes for item in self._drive.count_requests(box).items()]
         return sum(count for method, count in calls if method.startswith(CHUNK_CALLS))
 
-    def _chunk_holders(self) -> dict[str, set[str]]:
+    def _find_chunk_holders(self) -> dict[str, set[str]]:
         """Return the nodes that have each chunk on disk, including backup pieces."""
         # If a backup had only reached its first node, its arrival on the others would later be counted as copying.
         self._drive.await_backup_and_log()
         holders: dict[str, set[str]] = {}
-        for box in BOXES:
+        for box in NODE_IDS:
             for chunk_id in self._drive.cluster.chunk_files_and_pieces(box):
                 holders.setdefault(chunk_id, set()).add(box)
         return holders
 
     # 6. Uploads work as long as enough honest nodes are online.
 
-    def uploads_work(self) -> None:
+    def check_uploads(self) -> None:
         """Make a test upload. Uploads made by the steps must succeed too, unless the drive is full."""
-        awake = self._drive.awake
+        awake = self._drive.running_nodes
         if len(awake) < WRITE_QUORUM:
             return
         try:
             file_id = self.prober.upload("probe.bin", self._dice.randbytes(100)).file_id
         except grpc.RpcError as error:
-            raise Finding(f"invariant 6: an upload failed while {awake} are online: {error.details()}") from error
+            raise InvariantViolation(
+                f"invariant 6: an upload failed while {awake} are online: {error.details()}"
+            ) from error
         self.prober.delete(file_id, permanent=True)
 
-    def _name(self, entry: Entry) -> str:
+    def _describe(self, entry: Entry) -> str:
         return f"{entry.owner}'s {self._model.path(entry)}"

@@ -10,39 +10,41 @@ from typing import TYPE_CHECKING
 from cloudgrpc import config
 from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.chunks.folder_reader import FolderReader
-from cloudgrpc.meta.database.backup import WITH_KEYS, columns_of, name_of
-from cloudgrpc.meta.database.restoring import parts_of
+from cloudgrpc.meta.database.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
+from cloudgrpc.meta.database.restoring import read_parts
 from cloudgrpc.meta.models import key_of
 from cloudgrpc.servers.gateway.self_backup import sealing_keys
-from drive_model.drive import BOXES, Finding
+from drive_model.drive import NODE_IDS, InvariantViolation
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 
-def compare_tables(cluster: Cluster) -> None:
+def compare_tables(cluster: LocalCluster) -> None:
     """Check that the change log matches the database.
 
     Only rows still marked as unsent, such as the latest heartbeats, may differ. Raises: Finding.
     """
     logged = defaultdict(set)
-    for part in list(parts_of(asyncio.run(_read_newest(cluster))))[1:]:
+    for part in list(read_parts(asyncio.run(_read_newest(cluster))))[1:]:
         logged[part.heading.table].update(map(tuple, part.rows))
     marks = cluster.rows("SELECT table_name, key_1, key_2, key_3, key_4 FROM change_mark")
     unsent = {tuple(value for value in mark if value is not None) for mark in marks}
 
     with cluster.polling():
-        for table in WITH_KEYS:
-            name, columns = name_of(table), columns_of(table)
-            places = [columns.index(field.column_name) for field in key_of(table)]
+        for table in TABLES_WITH_KEYS:
+            name, columns = get_table_name(table), get_column_names(table)
+            key_indexes = [columns.index(field.column_name) for field in key_of(table)]
             for row in logged[name] ^ set(cluster.rows(f"SELECT {', '.join(columns)} FROM {name}")):
-                if (name, *(str(row[place]) for place in places)) not in unsent:
-                    raise Finding(f"only the {'log' if row in logged[name] else 'database'} has this {name}: {row}")
+                if (name, *(str(row[index]) for index in key_indexes)) not in unsent:
+                    raise InvariantViolation(
+                        f"only the {'log' if row in logged[name] else 'database'} has this {name}: {row}"
+                    )
 
 
-async def _read_newest(cluster: Cluster) -> io.BytesIO:
+async def _read_newest(cluster: LocalCluster) -> io.BytesIO:
     async def disks():
-        return [FolderReader(cluster.node_folder(box)) for box in BOXES]
+        return [FolderReader(cluster.node_folder(box)) for box in NODE_IDS]
 
     reader = BackupReader(disks, sealing_keys(config.Config(data=config.Data(folder=str(cluster.data)))))
     newest = (await reader.find()).backups[0]

@@ -24,8 +24,8 @@ TOP_FOLDER = ""
 
 # A file's extension never changes, so neither does its type. A BMP has no metadata tags, so every link serves it
 # unchanged.
-PHOTO_ENDING = ".bmp"
-SIDE_FILE_ENDING = ".xmp"
+PHOTO_EXTENSION = ".bmp"
+SIDECAR_EXTENSION = ".xmp"
 
 
 @dataclass
@@ -77,7 +77,7 @@ class Entry:
 
 
 @dataclass
-class Purchase:
+class ModelPurchase:
     """Purchased storage, valid from `begins_at_s` until `ends_at_s`."""
 
     payment_id: str
@@ -88,11 +88,11 @@ class Purchase:
 
 
 @dataclass
-class Account:
+class ModelAccount:
     name: str
     email: str
     base_quota_bytes: int
-    purchases: list[Purchase] = field(default_factory=list)
+    purchases: list[ModelPurchase] = field(default_factory=list)
     is_disabled: bool = False
     erased_at_s: float = NEVER  # set while the account is closed
     are_links_suspended: bool = False
@@ -102,7 +102,7 @@ class Account:
         return not self.is_disabled and self.erased_at_s == NEVER
 
 
-class Way(Enum):
+class GrantKind(Enum):
     """How an owner gives others access to an entry."""
 
     SHARE = "share"
@@ -112,7 +112,7 @@ class Way(Enum):
 
 
 @dataclass(frozen=True)
-class Report:
+class ModelLinkReport:
     """What a visitor saw when they reported a link. `names` is the path from the link's entry to the file."""
 
     file_id: str
@@ -121,7 +121,7 @@ class Report:
 
 
 @dataclass
-class Grant:
+class ModelGrant:
     """Permission to read an entry.
 
     `reader` is a member's name, or the URL that visitors open. `handle` is the ID used to disable a link. `is_lost`
@@ -130,7 +130,7 @@ class Grant:
     """
 
     number: int
-    way: Way
+    way: GrantKind
     owner: str
     entry_id: str
     reader: str
@@ -139,25 +139,25 @@ class Grant:
     ends_at_s: float = NEVER
     is_ended: bool = False
     is_lost: bool = False
-    reported: Report | None = None
+    reported: ModelLinkReport | None = None
     is_taken_down: bool = False
     may_be_suspended: bool = False
     is_suspended: bool = False
     hides_position: bool = False
 
     def withholds(self, file: Entry) -> bool:
-        return self.hides_position and file.ending == SIDE_FILE_ENDING
+        return self.hides_position and file.ending == SIDECAR_EXTENSION
 
     @property
     def is_for_member(self) -> bool:
-        return self.way in {Way.SHARE, Way.INVITATION}
+        return self.way in {GrantKind.SHARE, GrantKind.INVITATION}
 
     def __str__(self) -> str:
         return f"{self.way.value} {self.number}"
 
 
 @dataclass
-class Model:
+class ClusterModel:
     """Everything the server has promised its users.
 
     `given` has every (reader, file ID, content) that an owner has ever intended to share. `blocked` has the contents
@@ -166,88 +166,92 @@ class Model:
     """
 
     now_s: float
-    accounts: dict[str, Account] = field(default_factory=dict)
+    accounts: dict[str, ModelAccount] = field(default_factory=dict)
     entries: dict[str, Entry] = field(default_factory=dict)
-    grants: list[Grant] = field(default_factory=list)
+    grants: list[ModelGrant] = field(default_factory=list)
     given: set[tuple[str, str, bytes]] = field(default_factory=set)
     blocked: set[bytes] = field(default_factory=set)
     suspect: set[bytes] = field(default_factory=set)
 
-    def active(self) -> list[str]:
+    def active_users(self) -> list[str]:
         """Return the names of the users whose accounts are active."""
         return [name for name, account in self.accounts.items() if account.is_active]
 
     # File tree
 
-    def chain(self, entry: Entry) -> list[Entry]:
+    def ancestry(self, entry: Entry) -> list[Entry]:
         """Return the entry and its ancestors, stopping below the root or at the first one that was trashed."""
         if entry.trashed_at_s is not None or entry.parent_id == TOP_FOLDER:
             return [entry]
-        return [entry, *self.chain(self.entries[entry.parent_id])]
+        return [entry, *self.ancestry(self.entries[entry.parent_id])]
 
     def is_live(self, entry: Entry) -> bool:
-        return self.chain(entry)[-1].trashed_at_s is None
+        return self.ancestry(entry)[-1].trashed_at_s is None
 
     def is_within(self, entry: Entry, top_id: str) -> bool:
-        return any(one.entry_id == top_id for one in self.chain(entry))
+        return any(ancestor.entry_id == top_id for ancestor in self.ancestry(entry))
 
     def path(self, entry: Entry) -> str:
-        return "".join(f"/{one.name}" for one in reversed(self.chain(entry)))
+        return "".join(f"/{ancestor.name}" for ancestor in reversed(self.ancestry(entry)))
 
     def folder_path(self, folder_id: str) -> str:
         return "" if folder_id == TOP_FOLDER else self.path(self.entries[folder_id])
 
-    def owned(self, owner: str) -> list[Entry]:
+    def owned_entries(self, owner: str) -> list[Entry]:
         return [entry for entry in self.entries.values() if entry.owner == owner]
 
-    def live(self, owner: str) -> list[Entry]:
-        return [entry for entry in self.owned(owner) if self.is_live(entry)]
+    def live_entries(self, owner: str) -> list[Entry]:
+        return [entry for entry in self.owned_entries(owner) if self.is_live(entry)]
 
     def files(self, owner: str) -> list[Entry]:
-        return [entry for entry in self.live(owner) if not entry.is_folder]
+        return [entry for entry in self.live_entries(owner) if not entry.is_folder]
 
-    def shown_photos(self, owner: str) -> list[Entry]:
-        photos = [file for file in self.files(owner) if file.ending == PHOTO_ENDING]
-        return [photo for photo in photos if not any(one.is_hidden for one in self.chain(photo))]
+    def visible_photos(self, owner: str) -> list[Entry]:
+        photos = [file for file in self.files(owner) if file.ending == PHOTO_EXTENSION]
+        return [photo for photo in photos if not any(ancestor.is_hidden for ancestor in self.ancestry(photo))]
 
     def folder_ids(self, owner: str) -> list[str]:
-        return [TOP_FOLDER, *(entry.entry_id for entry in self.live(owner) if entry.is_folder)]
+        return [TOP_FOLDER, *(entry.entry_id for entry in self.live_entries(owner) if entry.is_folder)]
 
     def trash(self, owner: str) -> list[Entry]:
-        return [entry for entry in self.owned(owner) if entry.trashed_at_s is not None]
+        return [entry for entry in self.owned_entries(owner) if entry.trashed_at_s is not None]
 
     def expired_trash(self, owner: str) -> list[Entry]:
         return [entry for entry in self.trash(owner) if (entry.trashed_at_s or 0) + TRASH_S <= self.now_s]
 
-    def below(self, top: Entry) -> list[Entry]:
+    def subtree(self, top: Entry) -> list[Entry]:
         """Return the entry and all its descendants."""
-        return [entry for entry in self.owned(top.owner) if self.is_within(entry, top.entry_id)]
+        return [entry for entry in self.owned_entries(top.owner) if self.is_within(entry, top.entry_id)]
 
     def child(self, owner: str, folder_id: str, name: str) -> Entry | None:
-        for entry in self.owned(owner):
+        for entry in self.owned_entries(owner):
             if (entry.parent_id, entry.name, entry.trashed_at_s) == (folder_id, name, None):
                 return entry
         return None
 
     def purge(self, top: Entry) -> None:
-        for entry in self.below(top):
+        for entry in self.subtree(top):
             del self.entries[entry.entry_id]
 
     def erase(self, owner: str) -> None:
         del self.accounts[owner]
-        for entry in self.owned(owner):
+        for entry in self.owned_entries(owner):
             del self.entries[entry.entry_id]
 
     # Storage
 
     def quota_bytes(self, owner: str) -> int:
         account = self.accounts[owner]
-        running = [one for one in account.purchases if one.begins_at_s <= self.now_s < one.ends_at_s]
-        return account.base_quota_bytes + sum(one.storage_bytes for one in running if not one.is_refunded)
+        current = [
+            purchase for purchase in account.purchases if purchase.begins_at_s <= self.now_s < purchase.ends_at_s
+        ]
+        return account.base_quota_bytes + sum(
+            purchase.storage_bytes for purchase in current if not purchase.is_refunded
+        )
 
     def used_bytes(self, owner: str) -> tuple[int, int]:
         """Return the minimum and maximum storage usage. The gap is the versions that the server may delete."""
-        versions = [version for entry in self.owned(owner) for version in entry.versions]
+        versions = [version for entry in self.owned_entries(owner) for version in entry.versions]
         min_bytes = sum(len(version.content) for version in versions if version.is_promised)
         max_bytes = sum(len(version.content) for version in versions)
         return min_bytes, max_bytes
@@ -258,25 +262,25 @@ class Model:
 
     # Access
 
-    def is_open(self, grant: Grant) -> bool:
+    def is_open(self, grant: ModelGrant) -> bool:
         """Return whether a grant currently allows any access."""
         owner = self.accounts.get(grant.owner)
         if owner is None or not owner.is_active:
             return False
-        if grant.is_for_member and grant.reader not in self.active():
+        if grant.is_for_member and grant.reader not in self.active_users():
             return False
         if grant.is_ended or grant.is_taken_down or grant.is_suspended or grant.ends_at_s <= self.now_s:
             return False
-        return grant.way is Way.SHARE or not owner.are_links_suspended
+        return grant.way is GrantKind.SHARE or not owner.are_links_suspended
 
-    def covered(self, grant: Grant) -> list[Entry]:
+    def covered_files(self, grant: ModelGrant) -> list[Entry]:
         """Return the files at or below a grant's entry, or an empty list if that entry is deleted."""
         top = self.entries.get(grant.entry_id)
         if top is None or not self.is_live(top):
             return []
-        return [entry for entry in self.below(top) if not entry.is_folder]
+        return [entry for entry in self.subtree(top) if not entry.is_folder]
 
-    def take_down(self, link: Grant) -> None:
+    def take_down(self, link: ModelGrant) -> None:
         """Record a takedown, which must block the reported content.
 
         It may also block the file's other versions, and the versions of any file that now has the same URL.
@@ -285,16 +289,16 @@ class Model:
         link.is_taken_down = True
         self.blocked.add(link.reported.content)
         self.suspect.update(content for _, file_id, content in self.given if file_id == link.reported.file_id)
-        for file in (self.entries.get(link.reported.file_id), self.at_address(link, link.reported.names)):
+        for file in (self.entries.get(link.reported.file_id), self.resolve_link_path(link, link.reported.names)):
             if file:
                 self.suspect.update(version.content for version in file.versions)
 
-    def names_below(self, link: Grant, file: Entry) -> tuple[str, ...]:
+    def relative_path(self, link: ModelGrant, file: Entry) -> tuple[str, ...]:
         """Return the path components from a link's entry to a file that the link covers."""
-        depth = len(self.chain(self.entries[link.entry_id]))
-        return tuple(one.name for one in reversed(self.chain(file)))[depth:]
+        depth = len(self.ancestry(self.entries[link.entry_id]))
+        return tuple(ancestor.name for ancestor in reversed(self.ancestry(file)))[depth:]
 
-    def at_address(self, link: Grant, names: tuple[str, ...]) -> Entry | None:
+    def resolve_link_path(self, link: ModelGrant, names: tuple[str, ...]) -> Entry | None:
         """Return the entry now at this path below a link, even if the link's folder is in the trash."""
         entry = self.entries.get(link.entry_id)
         for name in names:
@@ -302,27 +306,27 @@ class Model:
                 entry = self.child(link.owner, entry.entry_id, name)
         return entry
 
-    def note_given(self) -> None:
+    def record_shared_content(self) -> None:
         """Record that the owners intend to share everything their grants currently cover."""
         for grant in self.grants:
             if not grant.is_ended and not grant.is_taken_down and grant.ends_at_s > self.now_s:
-                self.given.update((grant.reader, file.entry_id, file.content) for file in self.covered(grant))
+                self.given.update((grant.reader, file.entry_id, file.content) for file in self.covered_files(grant))
 
-    def may_read(self, grant: Grant, file: Entry, content: bytes) -> bool:
+    def may_read(self, grant: ModelGrant, file: Entry, content: bytes) -> bool:
         """Return whether a grant that covers a file allows reading this version of it."""
         if not self.is_open(grant) or (grant.reader, file.entry_id, content) not in self.given:
             return False
-        if grant.withholds(file) or (grant.way is not Way.SHARE and content in self.blocked):
+        if grant.withholds(file) or (grant.way is not GrantKind.SHARE and content in self.blocked):
             return False
         return grant.is_for_member or content == file.content
 
-    def was_given(self, reader: str, file: Entry) -> bool:
+    def was_shared(self, reader: str, file: Entry) -> bool:
         return any((reader, file.entry_id, version.content) in self.given for version in file.versions)
 
-    def shares_over(self, entry: Entry, member: str) -> list[Grant]:
+    def shares_covering(self, entry: Entry, member: str) -> list[ModelGrant]:
         """Return a member's shares of a live entry and its ancestors, including inactive shares."""
-        theirs = [grant for grant in self.grants if grant.reader == member]
-        return [grant for grant in theirs if self.is_live(entry) and self.is_within(entry, grant.entry_id)]
+        shares = [grant for grant in self.grants if grant.reader == member]
+        return [grant for grant in shares if self.is_live(entry) and self.is_within(entry, grant.entry_id)]
 
     # Time
 
@@ -331,6 +335,6 @@ class Model:
         return [
             *(grant.ends_at_s for grant in self.grants),
             *(account.erased_at_s for account in self.accounts.values()),
-            *(one.ends_at_s for account in self.accounts.values() for one in account.purchases),
+            *(purchase.ends_at_s for account in self.accounts.values() for purchase in account.purchases),
             *(entry.trashed_at_s + TRASH_S for entry in self.entries.values() if entry.trashed_at_s is not None),
         ]

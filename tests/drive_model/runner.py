@@ -16,8 +16,8 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from drive_model import steps
-from drive_model.drive import BOXES, Drive, Finding
-from drive_model.history import History, Impossible, Step
+from drive_model.drive import NODE_IDS, Drive, InvariantViolation
+from drive_model.history import ModelHistory, ModelStep, StepNotApplicable
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
@@ -31,15 +31,15 @@ STEPS_PER_HISTORY = 150
 HISTORIES_PER_CLUSTER = 20
 
 
-def find_topics() -> dict[str, list[Step]]:
+def find_topics() -> dict[str, list[ModelStep]]:
     topics = {}
-    for found in pkgutil.iter_modules(steps.__path__):
-        module = importlib.import_module(f"{steps.__name__}.{found.name}")
-        topics[found.name] = [value for value in vars(module).values() if isinstance(value, Step)]
+    for module_info in pkgutil.iter_modules(steps.__path__):
+        module = importlib.import_module(f"{steps.__name__}.{module_info.name}")
+        topics[module_info.name] = [value for value in vars(module).values() if isinstance(value, ModelStep)]
     return topics
 
 
-class Runner:
+class ModelTestRunner:
     """Runs random histories against the program in the folder `checkout`."""
 
     def __init__(self, folder: Path, checkout: Path, postgres: Postgres | None = None) -> None:
@@ -69,7 +69,7 @@ class Runner:
 
     def _run_history(self, drive: Drive, seed: int, first_seed: int) -> None:
         focus = sorted(self.topics)[seed % len(self.topics)]
-        history = History(drive, seed)
+        history = ModelHistory(drive, seed)
         try:
             self._take_steps(history, focus)
             _finish(history)
@@ -78,30 +78,30 @@ class Runner:
                 f"{error}",
                 f"found after {self.step_count + len(history.said)} steps from SEED={first_seed}",
                 f"SEED={seed} STEPS=1 repeats only the last history, which focuses on {focus}:",
-                *(f"{number:4}  {words}" for number, words in enumerate(history.said, 1)),
+                *(f"{number:4}  {description}" for number, description in enumerate(history.said, 1)),
                 f"The logs are in {drive.cluster.logs}.",
             ]
-            raise Finding("\n".join(lines)) from error
+            raise InvariantViolation("\n".join(lines)) from error
         self.step_count += len(history.said)
         self.deliveries += history.invariants.deliveries
 
-    def _take_steps(self, history: History, focus: str) -> None:
-        choices = [one for topic in self.topics.values() for one in topic]
+    def _take_steps(self, history: ModelHistory, focus: str) -> None:
+        choices = [step for topic in self.topics.values() for step in topic]
         second_topic = history.dice.choice(list(self.topics.values()))
-        favoured = [*self.topics[focus], *(one for one in second_topic if one.weight)]
-        weights = [one.focused_weight if one in favoured else one.weight for one in choices]
+        favoured = [*self.topics[focus], *(step for step in second_topic if step.weight)]
+        weights = [step.focused_weight if step in favoured else step.weight for step in choices]
         while len(history.said) < STEPS_PER_HISTORY:
             (chosen,) = history.dice.choices(choices, weights)
-            with suppress(Impossible):
+            with suppress(StepNotApplicable):
                 chosen.take(history)
                 self.taken[chosen.take.__name__] += 1
 
 
-def _finish(history: History) -> None:
+def _finish(history: ModelHistory) -> None:
     """Run a full check and the gateway's consistency check, leaving all nodes running and no accounts."""
     drive = history.drive
     history.check(is_giving=False, is_full=True)
-    drive.start_boxes(*(box for box in BOXES if box not in drive.awake))
-    history.invariants.metadata_agree_with_the_boxes()
-    for user in drive.operate("ListAllUsers").users:
-        drive.operate("RemoveUser", user=user.email, confirmation=user.email)
+    drive.start_nodes(*(box for box in NODE_IDS if box not in drive.running_nodes))
+    history.invariants.check_cluster_consistency()
+    for user in drive.call_as_admin("ListAllUsers").users:
+        drive.call_as_admin("RemoveUser", user=user.email, confirmation=user.email)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from drive_model.runner import Runner
+from drive_model.runner import ModelTestRunner
 from drive_model.steps import timelines
 from support.program import ROOT
 
@@ -15,30 +15,30 @@ if TYPE_CHECKING:
 
 
 @pytest.mark.slow
-def test_a_history_with_lost_servers_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
-    runner = Runner(tmp_path, ROOT, postgres)
+def test_server_recovery_keeps_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = ModelTestRunner(tmp_path, ROOT, postgres)
     runner.run(first_seed=sorted(runner.topics).index("backups"), step_count=1)
     assert runner.taken["lose_server"]
 
 
 @pytest.mark.slow
-def test_a_history_with_damaged_backup_pieces_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
-    runner = Runner(tmp_path, ROOT, postgres)
-    runner.run(first_seed=sorted(runner.topics).index("worn_disks"), step_count=1)
+def test_damaged_backup_pieces_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = ModelTestRunner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("backup_corruption"), step_count=1)
     assert runner.taken["scrub_damaged_pieces"]
     assert runner.taken["lose_server_with_damaged_pieces"]
 
 
 @pytest.mark.slow
-def test_history_with_timelines_keeps_the_invariants_on_postgres(tmp_path: Path, postgres) -> None:
-    runner = Runner(tmp_path, ROOT, postgres)
+def test_forked_timelines_keep_invariants_on_postgres(tmp_path: Path, postgres) -> None:
+    runner = ModelTestRunner(tmp_path, ROOT, postgres)
     runner.run(first_seed=sorted(runner.topics).index("timelines"), step_count=1)
     assert runner.taken["fork_timeline"] >= len(timelines.SCENARIOS)
 
 
 @pytest.mark.release
-def test_a_history_of_deliveries_to_two_gateways_keeps_the_invariants(tmp_path: Path, postgres) -> None:
-    runner = Runner(tmp_path, ROOT, postgres)
-    runner.run(first_seed=sorted(runner.topics).index("deliveries"), step_count=1)
+def test_sms_delivery_to_two_gateways_keeps_invariants(tmp_path: Path, postgres) -> None:
+    runner = ModelTestRunner(tmp_path, ROOT, postgres)
+    runner.run(first_seed=sorted(runner.topics).index("forwarded_sms"), step_count=1)
     assert runner.taken["deliver_to_two_gateways"]
     assert runner.taken["lose_server_between_deliveries"]

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from apps.test_chunking import Parts
-from backups.test_lost_gateway import lose_the_gateway
+from apps.test_chunking import ChunkedUploadFolder
+from backups.test_lost_gateway import lose_gateway
 from cloudgrpc.actions.leases import lease_us
 from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
@@ -21,28 +21,28 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from encryption.test_encryption_at_rest import restart_gateway
 from support.clients.admin_cli import admin, admin_json
-from support.clients.app_client import App
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import CHUNK, MIB, Unfinished, content, digest, prose, someone
+from support.clients.app_client import SyncAppClient
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import CHUNK, MIB, PartialUpload, compressible_content, content, digest, new_user
 from support.clients.grpc_user import CALL_S, small_file
-from support.settings import CALM
-from uploads.test_http_uploads import Upload
+from support.settings import IDLE
+from uploads.test_http_uploads import TusClientUpload
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
     from support.metadata.meta_database import Meta
     from support.servers.postgres import Database
 
-NOTE, BOOK = prose(20_000), prose(CHUNK + 100_000)
+NOTE, BOOK = compressible_content(20_000), compressible_content(CHUNK + 100_000)
 
 
 @pytest.fixture
-def ada(anna: User) -> User:
+def ada(anna: GrpcUser) -> GrpcUser:
     """Return a user, once the gateway has detected that no older gateway is running."""
     anna.cluster.wait(
         lambda: not anna.cluster.database or anna.cluster.rows("SELECT 1 FROM lease WHERE name LIKE 'z%'")
@@ -50,7 +50,7 @@ def ada(anna: User) -> User:
     return anna
 
 
-def on_disk(user: User, name: str) -> int:
+def stored_size(user: GrpcUser, name: str) -> int:
     """Return the stored size of one copy of a file, after checking it against the database."""
     cluster, total = user.cluster, 0
     for chunk_id in cluster.chunks_of(user.resolve(f"/{name}").file.file_id):
@@ -60,51 +60,53 @@ def on_disk(user: User, name: str) -> int:
     return total
 
 
-def send_in_parts(app: App, name: str, data: bytes, cut: int, announced: int | None) -> None:
-    parts = Parts(app, name).begin(f"/{name}", **({"OC_Total_Length": str(announced)} if announced else {}))
+def send_in_parts(app: SyncAppClient, name: str, data: bytes, cut: int, announced: int | None) -> None:
+    parts = ChunkedUploadFolder(app, name).begin(
+        f"/{name}", **({"OC_Total_Length": str(announced)} if announced else {})
+    )
     parts.put(1, data[:cut])
     parts.put(2, data[cut:])
     parts.finish(f"/{name}", OC_Total_Length=str(len(data)))
 
 
-def test_text_is_compressed_by_every_way_up_and_the_quota_counts_its_own_size(ada: User) -> None:
-    app = App(ada)
+def test_every_upload_method_compresses_text_and_quota_counts_original_size(ada: GrpcUser) -> None:
+    app = SyncAppClient(ada)
     ada.upload("stream", BOOK)
     ada.upload_small(small_file("batch", NOTE))
-    resumed = Unfinished(ada, "resumed", BOOK)
+    resumed = PartialUpload(ada, "resumed", BOOK)
     resumed.put(1, 1)
     assert resumed.status().stored_bytes == len(BOOK) - CHUNK
     resumed.put(0, 1)
     resumed.finish()
-    tus = Upload(Browser(ada), BOOK, "tus")
+    tus = TusClientUpload(CookieClient(ada), BOOK, "tus")
     tus.send(0, MIB)
     tus.send(MIB)
     app("PUT", "/webdav", 201, BOOK)
     send_in_parts(app, "parts", BOOK, 3 * MIB, len(BOOK))
     files = {**dict.fromkeys(["stream", "resumed", "tus", "webdav", "parts"], BOOK), "batch": NOTE}
     for name, data in files.items():
-        assert on_disk(ada, name) < len(data) * 0.6, name
+        assert stored_size(ada, name) < len(data) * 0.6, name
         assert ada.download(ada.resolve(f"/{name}").file.file_id) == data
     assert ada.storage().used_bytes == sum(map(len, files.values()))
 
 
-def test_a_compressed_file_comes_down_by_every_way_and_in_ranges(ada: User) -> None:
-    folder, dav = ada.mkdir("f"), Dav(ada)
+def test_compressed_file_downloads_by_every_method_and_in_ranges(ada: GrpcUser) -> None:
+    folder, dav = ada.mkdir("f"), DavClient(ada)
     book = ada.upload("book", BOOK, folder=folder).file_id
-    notes = [one.file_id for one in ada.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
+    notes = [file.file_id for file in ada.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
     request = pb.DownloadFilesRequest(session_token=ada.token, file_ids=notes)
-    assert [one.content for one in ada.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
+    assert [file.content for file in ada.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
     assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough files to trigger read-ahead
     for start, stop in ((0, 1), (MIB - 1, MIB + 1), (CHUNK - 3, CHUNK + 3), (len(BOOK) - 9, len(BOOK))):
         assert dav("GET", "/f/book", 206, Range=f"bytes={start}-{stop - 1}").content == BOOK[start:stop]
-    assert Browser(ada).get(f"/files/{book}/book").content == BOOK
-    with zipfile.ZipFile(io.BytesIO(Browser(ada).get("/zip", params={"id": folder}).content)) as archive:
+    assert CookieClient(ada).get(f"/files/{book}/book").content == BOOK
+    with zipfile.ZipFile(io.BytesIO(CookieClient(ada).get("/zip", params={"id": folder}).content)) as archive:
         assert (archive.read("f/book"), archive.read("f/n7")) == (BOOK, NOTE)
     assert hashlib.sha1(BOOK, usedforsecurity=False).hexdigest() in dav.checksums("/f")["book"]
 
 
-def test_copies_versions_and_duplicates_share_the_compressed_chunks(ada: User) -> None:
-    cluster, friend = ada.cluster, someone(ada.cluster)
+def test_copies_versions_and_duplicates_share_compressed_chunks(ada: GrpcUser) -> None:
+    cluster, friend = ada.cluster, new_user(ada.cluster)
     book = ada.upload("book", BOOK).file_id
     chunks = cluster.chunks_of(book)
     ada.upload("book", b"shorter")
@@ -121,16 +123,16 @@ def test_copies_versions_and_duplicates_share_the_compressed_chunks(ada: User) -
         assert (cluster.chunks_of(file_id), user.download(file_id)) == (chunks, BOOK)
 
 
-def test_a_file_that_clients_fetch_with_tickets_is_not_compressed_even_if_it_was_announced_as_short(ada: User) -> None:
-    long = prose(2 * CHUNK + 5000)
+def test_file_fetched_with_tickets_is_not_compressed_even_if_announced_as_small(ada: GrpcUser) -> None:
+    long = compressible_content(2 * CHUNK + 5000)
     ada.upload("long", long)
-    send_in_parts(App(ada), "grown", long, CHUNK, CHUNK)
-    assert on_disk(ada, "long") == on_disk(ada, "grown") == len(long)
+    send_in_parts(SyncAppClient(ada), "grown", long, CHUNK, CHUNK)
+    assert stored_size(ada, "long") == stored_size(ada, "grown") == len(long)
     assert ada.download(ada.resolve("/grown").file.file_id) == long
 
 
-def test_an_abandoned_upload_leaves_chunks_of_their_stored_length(ada: User) -> None:
-    upload = Unfinished(ada, "book", BOOK)
+def test_aborted_upload_records_compressed_chunk_length(ada: GrpcUser) -> None:
+    upload = PartialUpload(ada, "book", BOOK)
     upload.put(0, 1)
     upload.cancel()
     ((chunk_id, length),) = ada.cluster.rows(f"SELECT chunk_id, length FROM chunk WHERE account_id = '{ada.user_id}'")
@@ -138,7 +140,9 @@ def test_an_abandoned_upload_leaves_chunks_of_their_stored_length(ada: User) -> 
 
 
 @pytest.mark.slow
-def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(make_cluster: Callable[..., Cluster]) -> None:
+def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(
+    make_cluster: Callable[..., LocalCluster],
+) -> None:
     cluster = make_cluster(nodes=2, cluster_secret="known to all processes of this cluster")
     ada = cluster.enroll("ada@example.org")
     book = ada.upload("book", BOOK).file_id
@@ -147,11 +151,11 @@ def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(make_clust
     whole = path.read_bytes()
     path.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
     admin(cluster, "scrub", "--yes")
-    cluster.wait(lambda: bytes_if_any(path) == whole, what="the repair")
+    cluster.wait(lambda: read_bytes_or_empty(path) == whole, what="the repair")
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM copy WHERE state <> 'good'"), what="its record")
     admin(cluster, "check")
     admin(cluster, "backup", cluster.folder / "drive.backup")
-    lose_the_gateway(cluster, None)
+    lose_gateway(cluster, None)
     admin(cluster, "restore", cluster.folder / "drive.backup", "--yes")
     cluster.start_nodes("node1", "node2")
     cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="every node looked at")
@@ -159,39 +163,39 @@ def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(make_clust
     assert cluster.login(ada.email).download(book) == BOOK
 
 
-def bytes_if_any(path: Path) -> bytes:
+def read_bytes_or_empty(path: Path) -> bytes:
     with suppress(FileNotFoundError):
         return path.read_bytes()
     return b""
 
 
 @pytest.mark.slow
-def test_the_setting_stops_compression_and_leaves_files_readable_and_their_saving_shown(
-    make_cluster: Callable[..., Cluster],
+def test_disabling_compression_keeps_old_files_readable_and_reports_savings(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, **CALM)
+    cluster = make_cluster(nodes=2, **IDLE)
     ada = cluster.enroll("ada@example.org")
     before = ada.upload("before", NOTE).file_id
     restart_gateway(cluster, encryption_compress=False)
     ada.upload("stream", NOTE)
     ada.upload_small(small_file("batch", NOTE))
-    assert on_disk(ada, "before") < on_disk(ada, "stream") == on_disk(ada, "batch") == len(NOTE)
+    assert stored_size(ada, "before") < stored_size(ada, "stream") == stored_size(ada, "batch") == len(NOTE)
     assert ada.download(before) == NOTE
-    saved = 2 * (len(NOTE) - on_disk(ada, "before"))
+    saved = 2 * (len(NOTE) - stored_size(ada, "before"))
     cluster.wait(lambda: admin_json(cluster, "--status")["disk"]["saved_bytes"] == saved, what="the saving")
     assert f"{format_size(saved)} saved" in admin(cluster, "--status")
 
 
 @pytest.mark.slow
 def test_nothing_is_compressed_while_an_older_gateway_runs(
-    make_cluster: Callable[..., Cluster], postgres_database: Database
+    make_cluster: Callable[..., LocalCluster], postgres_database: Database
 ) -> None:
     cluster = make_cluster(nodes=2, database=postgres_database)
     ada = cluster.enroll("ada@example.org")
 
     def is_compressed() -> bool:
         ada.upload("note", NOTE)
-        return on_disk(ada, "note") < len(NOTE)
+        return stored_size(ada, "note") < len(NOTE)
 
     def is_plain_after_a_renewal() -> bool:
         # A lease longer than a gateway would take is treated as a clock error and expired.
@@ -206,9 +210,9 @@ def test_nothing_is_compressed_while_an_older_gateway_runs(
     cluster.wait(is_compressed)
 
 
-def test_an_older_gateway_is_noticed_also_under_the_same_address(database: Meta) -> None:
+def test_older_gateway_is_detected_even_at_same_address(database: Meta) -> None:
     hour_us = 3600 * 10**6
-    assert database.run(nodes.list_gateway, "a", hour_us) == ([], False)
-    assert database.run(nodes.list_gateway, "b", hour_us) == (["a"], False)
-    database.run(nodes.hold_leases, [f"{nodes.GATEWAY_LEASE}b"], "b", 2 * hour_us)
-    assert database.run(nodes.list_gateway, "b", hour_us) == (["a"], True)
+    assert database.run(nodes.announce_gateway, "a", hour_us) == ([], False)
+    assert database.run(nodes.announce_gateway, "b", hour_us) == (["a"], False)
+    database.run(nodes.acquire_leases, [f"{nodes.GATEWAY_LEASE}b"], "b", 2 * hour_us)
+    assert database.run(nodes.announce_gateway, "b", hour_us) == (["a"], True)

@@ -14,52 +14,52 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import CHUNK, Unfinished, content, digest, someone
-from support.clients.grpc_user import CALL_S, User
-from support.settings import CALM
-from uploads.test_upload_sessions import fresh_channel
+from support.clients.file_transfers import CHUNK, PartialUpload, content, digest, new_user
+from support.clients.grpc_user import CALL_S, GrpcUser
+from support.settings import IDLE
+from uploads.test_upload_sessions import reset_channel
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 NODES = ["node1", "node2"]
 MARKER = b"a sentence that nobody but its owner may read; "
-OPEN = b"what was stored before anything was encrypted; "
+PLAINTEXT_MARKER = b"what was stored before anything was encrypted; "
 LETTER = MARKER * 40  # a small file, stored as one chunk
 FILM = MARKER * (CHUNK // len(MARKER) + 9)  # two chunks
 
 
 @pytest.fixture(scope="module")
-def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start two nodes, so that both store every chunk. Closed accounts are deleted immediately."""
-    settings = {**CALM, "upkeep_round_s": 0.3, "upkeep_closed_account_s": 0.01}
+    settings = {**IDLE, "upkeep_round_s": 0.3, "upkeep_closed_account_s": 0.01}
     return make_shared_cluster(nodes=2, capacity_gb=20, encryption_compress=False, **settings)
 
 
 @pytest.fixture
-def alice(cluster: Cluster) -> User:
-    return someone(cluster)
+def alice(cluster: LocalCluster) -> GrpcUser:
+    return new_user(cluster)
 
 
-def restart_gateway(cluster: Cluster, **settings: object) -> None:
+def restart_gateway(cluster: LocalCluster, **settings: object) -> None:
     cluster.stop_gateway()
     cluster.start_gateway(**settings)
-    fresh_channel(cluster)
+    reset_channel(cluster)
 
 
-def files_with(cluster: Cluster, words: bytes) -> list[Path]:
+def find_files_containing(cluster: LocalCluster, words: bytes) -> list[Path]:
     """Return all the gateway and node files that contain the given bytes."""
-    found = []
+    matches = []
     for path in cluster.data.rglob("*"):
         with suppress(FileNotFoundError):  # temporary files can disappear during the scan
-            found += [path] if path.is_file() and words in path.read_bytes() else []
-    return found
+            matches += [path] if path.is_file() and words in path.read_bytes() else []
+    return matches
 
 
-def refusal(user: User, file_id: str) -> tuple[bytes, str]:
+def download_until_error(user: GrpcUser, file_id: str) -> tuple[bytes, str]:
     """Start a download that must fail. Return the bytes received before the failure, and the error code."""
     received = b""
     try:
@@ -70,73 +70,75 @@ def refusal(user: User, file_id: str) -> tuple[bytes, str]:
     raise AssertionError("the download succeeded")
 
 
-def swap(cluster: Cluster, first: str, second: str) -> None:
+def swap_chunks(cluster: LocalCluster, first: str, second: str) -> None:
     """Swap two chunks' contents on every node and their checksums in the database, so no node can detect it."""
     for node in NODES:
         files = cluster.chunk_files_and_pieces(node)
-        one, other = (files[chunk_id].read_bytes() for chunk_id in (first, second))
-        files[first].write_bytes(other)
-        files[second].write_bytes(one)
+        first_data, second_data = (files[chunk_id].read_bytes() for chunk_id in (first, second))
+        files[first].write_bytes(second_data)
+        files[second].write_bytes(first_data)
     query = "SELECT checksum FROM chunk WHERE chunk_id = '{}'"
-    sums = [cluster.rows(query.format(chunk_id))[0][0] for chunk_id in (first, second)]
-    for chunk_id, checksum in zip((second, first), sums, strict=True):
+    checksums = [cluster.rows(query.format(chunk_id))[0][0] for chunk_id in (first, second)]
+    for chunk_id, checksum in zip((second, first), checksums, strict=True):
         cluster.change(f"UPDATE chunk SET checksum = '{checksum}' WHERE chunk_id = '{chunk_id}'")
 
 
-def test_neither_disks_nor_the_database_tell_what_a_file_is(cluster: Cluster, alice: User) -> None:
+def test_disks_and_database_reveal_neither_content_nor_digest(cluster: LocalCluster, alice: GrpcUser) -> None:
     letter, film = alice.upload("letter", LETTER).file_id, alice.upload("film", FILM).file_id
-    upload = Unfinished(alice, "resumed", FILM)
+    upload = PartialUpload(alice, "resumed", FILM)
     upload.put(1, 1)
     upload.put(0, 1)
     resumed = upload.finish().file_id
-    assert [alice.download(one) for one in (letter, film, resumed)] == [LETTER, FILM, FILM]
-    assert files_with(cluster, MARKER) == []
+    assert [alice.download(file_id) for file_id in (letter, film, resumed)] == [LETTER, FILM, FILM]
+    assert find_files_containing(cluster, MARKER) == []
     for data in (LETTER, FILM):
-        assert files_with(cluster, digest(data).removeprefix("blake3:").encode()) == [], "nor which known file it is"
-    assert {path.name.removesuffix("-wal") for path in files_with(cluster, b"resumed")} == {"metadata.sqlite3"}
+        assert find_files_containing(cluster, digest(data).removeprefix("blake3:").encode()) == [], (
+            "nor which known file it is"
+        )
+    assert {path.name.removesuffix("-wal") for path in find_files_containing(cluster, b"resumed")} == {
+        "metadata.sqlite3"
+    }
     for node in NODES:
         sizes = sorted(path.stat().st_size - HEADER.size - TAG_BYTES for path in cluster.chunk_files(node).values())
         assert sum(sizes) >= len(LETTER) + 2 * len(FILM), "though it is all there"
 
 
-def test_the_digest_is_plain_for_its_owner_and_sealed_in_the_database(cluster: Cluster, alice: User) -> None:
-    answer = alice.upload("letter", LETTER)
-    assert answer.checksum == digest(LETTER) == alice.metadata(answer.file_id).checksum
+def test_digest_is_shown_to_owner_but_encrypted_in_database(cluster: LocalCluster, alice: GrpcUser) -> None:
+    response = alice.upload("letter", LETTER)
+    assert response.checksum == digest(LETTER) == alice.metadata(response.file_id).checksum
     assert [entry.checksum for entry in alice.ls().files] == [digest(LETTER)]
-    of_alice = f"WHERE account_id = '{alice.user_id}'"
-    kept = cluster.rows(
-        f"SELECT digest FROM version JOIN entry USING (entry_id) {of_alice} UNION ALL "
-        f"SELECT digest FROM upload {of_alice} AND state = 'committed'"
+    where_alice = f"WHERE account_id = '{alice.user_id}'"
+    stored = cluster.rows(
+        f"SELECT digest FROM version JOIN entry USING (entry_id) {where_alice} UNION ALL "
+        f"SELECT digest FROM upload {where_alice} AND state = 'committed'"
     )
-    assert {digest.partition(":")[0] for (digest,) in kept} == {"sealed"}
+    assert {digest.partition(":")[0] for (digest,) in stored} == {"sealed"}
 
 
-def test_any_part_of_a_file_is_what_it_is(alice: User) -> None:
+def test_range_downloads_of_encrypted_file_return_correct_bytes(alice: GrpcUser) -> None:
     film = content(2 * CHUNK + 77)
     file_id = alice.upload("film", film).file_id
     for start, end in ((0, 1), (CHUNK - 1, CHUNK + 1), (CHUNK, 2 * CHUNK), (2 * CHUNK + 3, len(film)), (17, 17)):
         request = pb.DownloadFileRequest(session_token=alice.token, file_id=file_id, offset=start, length=end - start)
-        answer = alice.cluster.files.DownloadFile(request, timeout=CALL_S)
-        assert b"".join(piece.chunk_data for piece in answer) == film[start:end]
+        response = alice.cluster.files.DownloadFile(request, timeout=CALL_S)
+        assert b"".join(piece.chunk_data for piece in response) == film[start:end]
 
 
-def test_two_chunks_of_a_file_that_changed_places_everywhere_are_lost_and_never_mistaken(
-    cluster: Cluster, alice: User
-) -> None:
+def test_swapped_chunks_within_file_are_reported_as_data_lost(cluster: LocalCluster, alice: GrpcUser) -> None:
     file_id = alice.upload("film", content(2 * CHUNK)).file_id
-    swap(cluster, *cluster.chunks_of(file_id))
-    assert refusal(alice, file_id) == (b"", "data_lost")
+    swap_chunks(cluster, *cluster.chunks_of(file_id))
+    assert download_until_error(alice, file_id) == (b"", "data_lost")
 
 
-def test_two_files_that_changed_places_everywhere_are_lost_and_never_mistaken(cluster: Cluster, alice: User) -> None:
+def test_swapped_chunks_between_files_are_reported_as_data_lost(cluster: LocalCluster, alice: GrpcUser) -> None:
     files = [alice.upload(f"letter{n}", os.urandom(1000)).file_id for n in range(2)]
     (first,), (second,) = (cluster.chunks_of(file_id) for file_id in files)
-    swap(cluster, first, second)
-    assert [refusal(alice, file_id) for file_id in files] == [(b"", "data_lost")] * 2
+    swap_chunks(cluster, first, second)
+    assert [download_until_error(alice, file_id) for file_id in files] == [(b"", "data_lost")] * 2
 
 
-def test_a_version_that_was_given_the_chunks_of_another_is_lost_and_never_mistaken(
-    cluster: Cluster, alice: User
+def test_version_pointing_to_another_files_chunks_is_reported_as_data_lost(
+    cluster: LocalCluster, alice: GrpcUser
 ) -> None:
     mine, other = (alice.upload(f"letter{n}", os.urandom(1000)).file_id for n in range(2))
     (chunk_id,) = cluster.chunks_of(other)
@@ -144,12 +146,12 @@ def test_a_version_that_was_given_the_chunks_of_another_is_lost_and_never_mistak
         f"UPDATE extent SET chunk_id = '{chunk_id}' WHERE version_id = "
         f"(SELECT version_id FROM entry WHERE entry_id = '{mine}')"
     )
-    assert refusal(alice, mine) == (b"", "data_lost")
+    assert download_until_error(alice, mine) == (b"", "data_lost")
     assert len(alice.download(other)) == 1000
 
 
-def test_a_copy_of_a_shared_file_is_readable_after_its_owner_is_gone(cluster: Cluster, alice: User) -> None:
-    owner = someone(cluster)
+def test_copy_of_shared_file_is_readable_after_owner_is_deleted(cluster: LocalCluster, alice: GrpcUser) -> None:
+    owner = new_user(cluster)
     folder = owner.mkdir("shared")
     film = owner.upload("film", FILM, folder=folder).file_id
     owner.share(folder, alice.email)
@@ -158,7 +160,7 @@ def test_a_copy_of_a_shared_file_is_readable_after_its_owner_is_gone(cluster: Cl
         request = pb.CopyFileRequest(session_token=alice.token, file_id=what, new_name=name)
         copies.append(cluster.files.CopyFile(request, timeout=CALL_S).file_id)
     before = set(cluster.chunk_files("node1"))
-    token = cluster.prove(owner.email)
+    token = cluster.verify_email(owner.email)
     cluster.auth.CloseAccount(
         pb.CloseAccountRequest(session_token=owner.token, verification_token=token), timeout=CALL_S
     )
@@ -170,37 +172,39 @@ def test_a_copy_of_a_shared_file_is_readable_after_its_owner_is_gone(cluster: Cl
     assert set(cluster.chunk_files("node1")) == before, "no byte travelled"
 
 
-def test_what_was_stored_before_is_read_beside_what_is_sealed(cluster: Cluster, alice: User) -> None:
+def test_unencrypted_and_encrypted_files_stay_readable_when_setting_changes(
+    cluster: LocalCluster, alice: GrpcUser
+) -> None:
     restart_gateway(cluster, encryption_at_rest=False, encryption_background_mib_s=0.001)
-    letter, film = (data.replace(MARKER, OPEN) for data in (LETTER, FILM))
+    letter, film = (data.replace(MARKER, PLAINTEXT_MARKER) for data in (LETTER, FILM))
     plain = alice.upload("plain", letter).file_id
-    upload = Unfinished(alice, "begun plain", film)
+    upload = PartialUpload(alice, "begun plain", film)
     upload.put(0, 1)
-    assert files_with(cluster, OPEN)
+    assert find_files_containing(cluster, PLAINTEXT_MARKER)
     restart_gateway(cluster, encryption_background_mib_s=0.001)
     sealed = alice.upload("sealed", letter).file_id
     upload.put(1, 1)
     begun = upload.finish().file_id
     restart_gateway(cluster, encryption_at_rest=False)
-    assert [alice.download(one) for one in (plain, sealed, begun)] == [letter, letter, film]
+    assert [alice.download(file_id) for file_id in (plain, sealed, begun)] == [letter, letter, film]
     restart_gateway(cluster, encryption_background_mib_s=0.001)
-    assert [alice.download(one) for one in (plain, sealed, begun)] == [letter, letter, film]
+    assert [alice.download(file_id) for file_id in (plain, sealed, begun)] == [letter, letter, film]
 
 
-def test_without_its_master_key_a_gateway_refuses_to_start_and_says_what_to_do(cluster: Cluster, alice: User) -> None:
+def test_missing_master_key_stops_gateway_startup_with_instructions(cluster: LocalCluster, alice: GrpcUser) -> None:
     file_id = alice.upload("letter", LETTER).file_id
     key_file, aside = cluster.data / "secrets" / "master.key", cluster.folder / "master.key"
     (key_id,) = {key.partition(":")[0] for (key,) in cluster.rows("SELECT wrapped_key FROM account") if key}
     cluster.stop_gateway()
     key_file.rename(aside)
-    told_before = len(cluster.gateway.err.read_text())
+    log_offset = len(cluster.gateway.err.read_text())
     program = cluster.start_gateway(ready=False)
     assert program.wait() == Exit.NOT_NOW
-    told = program.err.read_text()[told_before:]
-    assert f"Master key {key_id} is missing" in told
-    assert "cloudgrpc secrets add master --from FILE" in told
+    output = program.err.read_text()[log_offset:]
+    assert f"Master key {key_id} is missing" in output
+    assert "cloudgrpc secrets add master --from FILE" in output
     assert not key_file.exists(), "a new one would be in the way of the old"
     aside.rename(key_file)
     cluster.start_gateway()
-    fresh_channel(cluster)
+    reset_channel(cluster)
     assert alice.download(file_id) == LETTER

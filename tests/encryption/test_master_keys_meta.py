@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.encryption.rewrapping import KeyRewrapping
+from cloudgrpc.actions.encryption.rewrapping import KeyRewrapper
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.errors import MasterKeyElsewhere, MasterKeyMissing
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.encryption import claims, master_keys, sealing
-from cloudgrpc.meta.encryption.master_keys import KeyUse
+from cloudgrpc.meta.encryption import key_agreement, master_keys, sealing
+from cloudgrpc.meta.encryption.master_keys import MasterKeyUsage
 from cloudgrpc.meta.nodes import nodes
 from support.metadata.meta_database import HOUR, sealing_with
 
@@ -25,127 +25,138 @@ pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 OLD, NEW = {"11111111": b"\x01" * 32}, {"22222222": b"\x02" * 32}
 
 
-def give_key(database: Meta, keys: MasterKeys) -> None:
+def create_account_with_key(database: Meta, keys: MasterKeys) -> None:
     """Create an account whose key is encrypted with the current master key of `keys`."""
     with sealing_with(keys):
         database.run(sealing.account_key, database.enroll().account_id)
 
 
-def uses(database: Meta, keys: MasterKeys | None) -> list[KeyUse]:
+def read_key_uses(database: Meta, keys: MasterKeys | None) -> list[MasterKeyUsage]:
     with sealing_with(keys):
-        return database.read(master_keys.uses)
+        return database.read(master_keys.list_usage)
 
 
-def test_a_key_that_nobody_needs_yet_is_told_too(database: Meta) -> None:
+def test_unused_master_key_is_listed(database: Meta) -> None:
     database.enroll()  # an account has no key until it stores encrypted content
-    assert uses(database, MasterKeys(OLD, "11111111")) == [KeyUse("11111111", 0, True, True)]
-    assert uses(database, None) == []
+    assert read_key_uses(database, MasterKeys(OLD, "11111111")) == [MasterKeyUsage("11111111", 0, True, True)]
+    assert read_key_uses(database, None) == []
 
 
-def test_accounts_are_counted_by_the_key_that_wraps_theirs_the_current_first(database: Meta) -> None:
+def test_key_uses_count_accounts_per_master_key_with_current_key_first(database: Meta) -> None:
     for _ in range(3):
-        give_key(database, MasterKeys(OLD, "11111111"))
+        create_account_with_key(database, MasterKeys(OLD, "11111111"))
     both = MasterKeys({**OLD, **NEW}, "22222222")
-    give_key(database, both)
-    assert uses(database, both) == [KeyUse("22222222", 1, True, True), KeyUse("11111111", 3, False, True)]
+    create_account_with_key(database, both)
+    assert read_key_uses(database, both) == [
+        MasterKeyUsage("22222222", 1, True, True),
+        MasterKeyUsage("11111111", 3, False, True),
+    ]
     alone = MasterKeys(NEW, "22222222")
-    assert uses(database, alone) == [KeyUse("22222222", 1, True, True), KeyUse("11111111", 3, False, False)]
+    assert read_key_uses(database, alone) == [
+        MasterKeyUsage("22222222", 1, True, True),
+        MasterKeyUsage("11111111", 3, False, False),
+    ]
 
 
 # One master key for all gateways
 
 
-def begin(database: Meta, keys: MasterKeys) -> None:
+def claim_at_startup(database: Meta, keys: MasterKeys) -> None:
     """Agree on the cluster's master key, as a gateway does when it starts."""
     with sealing_with(keys):
         database.run(sealing.claim)
 
 
-def claimed(database: Meta) -> str:
+def claimed_key_id(database: Meta) -> str:
     ((key_id,),) = database.rows("SELECT master_key_id FROM cluster")
     return str(key_id)
 
 
-ONE, OTHER = MasterKeys(OLD, "11111111"), MasterKeys(NEW, "22222222")
-BOTH, SWAPPED = MasterKeys({**OLD, **NEW}, "11111111"), MasterKeys({**OLD, **NEW}, "22222222")
+OLD_ONLY, NEW_ONLY = MasterKeys(OLD, "11111111"), MasterKeys(NEW, "22222222")
+BOTH_OLD_CURRENT, BOTH_NEW_CURRENT = MasterKeys({**OLD, **NEW}, "11111111"), MasterKeys({**OLD, **NEW}, "22222222")
 
 
-def test_of_two_gateways_that_begin_with_a_key_each_one_is_refused(database: Meta) -> None:
+def test_second_gateway_with_different_master_key_is_rejected(database: Meta) -> None:
     database.run(schema.cluster_id)
-    with sealing_with(ONE):
+    with sealing_with(OLD_ONLY):
         database.run(sealing.claim)
-        database.run(nodes.hold_leases, ["upkeep"], "the first", HOUR)
+        database.run(nodes.acquire_leases, ["upkeep"], "the first", HOUR)
     if database.is_postgres:
         with pytest.raises(MasterKeyElsewhere, match="11111111"):
-            begin(database, OTHER)
+            claim_at_startup(database, NEW_ONLY)
         with sealing_with(None), pytest.raises(MasterKeyElsewhere):
-            database.read(sealing.check_may_make)
-        assert claimed(database) == "11111111"
-    begin(database, BOTH)
-    begin(database, SWAPPED)
-    assert claimed(database) == "11111111"
+            database.read(sealing.check_can_create_key)
+        assert claimed_key_id(database) == "11111111"
+    claim_at_startup(database, BOTH_OLD_CURRENT)
+    claim_at_startup(database, BOTH_NEW_CURRENT)
+    assert claimed_key_id(database) == "11111111"
 
 
-def test_of_many_that_begin_at_once_one_key_is_the_clusters(database: Meta) -> None:
+def test_concurrent_gateway_startups_agree_on_one_master_key(database: Meta) -> None:
     database.run(schema.cluster_id)
     ids = [f"{number}" * 8 for number in range(1, 7)]
-    answers = database.race(
-        [partial(claims.claim_master_key, frozenset({key_id}), key_id, is_beginning=True) for key_id in ids]
+    results = database.race(
+        [partial(key_agreement.claim_master_key, frozenset({key_id}), key_id, is_beginning=True) for key_id in ids]
     )
     if database.is_postgres:  # SQLite has only one gateway, which can use any key
-        assert [type(each) for each in answers].count(type(None)) == 1
-        assert [type(each) for each in answers].count(MasterKeyElsewhere) == 5
-    assert claimed(database) in ids
+        assert [type(result) for result in results].count(type(None)) == 1
+        assert [type(result) for result in results].count(MasterKeyElsewhere) == 5
+    assert claimed_key_id(database) in ids
 
 
-def test_a_gateway_whose_key_was_never_used_and_that_is_gone_is_in_nobodys_way(database: Meta) -> None:
+def test_unused_master_key_of_stopped_gateway_does_not_block_another(database: Meta) -> None:
     database.run(schema.cluster_id)
-    begin(database, ONE)
+    claim_at_startup(database, OLD_ONLY)
     database.age("lease", "until_at", HOUR)
-    begin(database, OTHER)
-    assert claimed(database) == "22222222"
+    claim_at_startup(database, NEW_ONLY)
+    assert claimed_key_id(database) == "22222222"
     # If the first gateway comes back, or never really stopped, it can't encrypt anything.
     if database.is_postgres:
         with pytest.raises(MasterKeyElsewhere):
-            give_key(database, ONE)
-    with sealing_with(ONE):
-        asyncio.run(KeyRewrapping(database.database).round())  # finds no key to rewrap
-    assert claimed(database) == "22222222"
-    give_key(database, OTHER)
+            create_account_with_key(database, OLD_ONLY)
+    with sealing_with(OLD_ONLY):
+        asyncio.run(KeyRewrapper(database.database).round())  # finds no key to rewrap
+    assert claimed_key_id(database) == "22222222"
+    create_account_with_key(database, NEW_ONLY)
     with pytest.raises(MasterKeyMissing):
-        begin(database, ONE)
+        claim_at_startup(database, OLD_ONLY)
     with pytest.raises(MasterKeyMissing):
-        give_key(database, ONE)
+        create_account_with_key(database, OLD_ONLY)
 
 
-def test_after_a_change_of_the_master_key_the_one_before_is_needed_by_no_gateway(database: Meta) -> None:
+def test_old_master_key_is_not_needed_after_rotation(database: Meta) -> None:
     database.run(schema.cluster_id)
-    begin(database, ONE)
-    give_key(database, ONE)
-    database.run(nodes.hold_leases, ["upkeep"], "a gateway", HOUR)
+    claim_at_startup(database, OLD_ONLY)
+    create_account_with_key(database, OLD_ONLY)
+    database.run(nodes.acquire_leases, ["upkeep"], "a gateway", HOUR)
     with pytest.raises(MasterKeyMissing):
-        begin(database, OTHER)
-    with sealing_with(SWAPPED):
-        asyncio.run(KeyRewrapping(database.database).round())
-    assert claimed(database) == "22222222"
-    begin(database, OTHER)
-    give_key(database, OTHER)
+        claim_at_startup(database, NEW_ONLY)
+    with sealing_with(BOTH_NEW_CURRENT):
+        asyncio.run(KeyRewrapper(database.database).round())
+    assert claimed_key_id(database) == "22222222"
+    claim_at_startup(database, NEW_ONLY)
+    create_account_with_key(database, NEW_ONLY)
     with pytest.raises(MasterKeyMissing):
-        begin(database, ONE)
+        claim_at_startup(database, OLD_ONLY)
 
 
-def test_a_master_key_may_be_changed_and_forgotten_before_anybody_needed_it(database: Meta) -> None:
+def test_unused_master_key_can_be_replaced_and_removed(database: Meta) -> None:
     database.run(schema.cluster_id)
-    here = [ONE]
-    with sealing_with(ONE):
-        sealing.bind(lambda: here[0])
+    current_keys = [OLD_ONLY]
+    with sealing_with(OLD_ONLY):
+        sealing.bind(lambda: current_keys[0])
         database.run(sealing.claim)
-        here[0] = OTHER
-        asyncio.run(KeyRewrapping(database.database).round())
-    assert claimed(database) == "22222222"
-    give_key(database, OTHER)
+        current_keys[0] = NEW_ONLY
+        asyncio.run(KeyRewrapper(database.database).round())
+    assert claimed_key_id(database) == "22222222"
+    create_account_with_key(database, NEW_ONLY)
 
 
-def test_another_digest_key_is_told(database: Meta) -> None:
+def test_changed_digest_key_is_detected(database: Meta) -> None:
     database.run(schema.cluster_id)
-    assert [database.run(claims.note_digest_key, key) for key in ("aa", "aa", "bb", "bb")] == [True, True, False, True]
+    assert [database.run(key_agreement.record_digest_key, key) for key in ("aa", "aa", "bb", "bb")] == [
+        True,
+        True,
+        False,
+        True,
+    ]

@@ -19,15 +19,15 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import CALL_S
-from support.faults.backdating import end_leases, wait_collected
+from support.faults.backdating import delete_leases, wait_collected
 from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = [
     pytest.mark.slow,
@@ -37,16 +37,16 @@ NODES = ("node1", "node2")
 MARKER = b"what nobody but its owner may read"
 FILES = 20
 CHUNK = 4 << 20
-PLAIN = "SELECT count(*) FROM chunk WHERE NOT is_sealed AND unreferenced_at IS NULL"
-SEALED = "SELECT count(*) FROM chunk WHERE is_sealed"
-NO_KEY = "SELECT count(*) FROM version WHERE wrapped_key = ''"
+COUNT_UNENCRYPTED_SQL = "SELECT count(*) FROM chunk WHERE NOT is_sealed AND unreferenced_at IS NULL"
+COUNT_ENCRYPTED_SQL = "SELECT count(*) FROM chunk WHERE is_sealed"
+COUNT_KEYLESS_SQL = "SELECT count(*) FROM version WHERE wrapped_key = ''"
 TRANSIENT = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.ABORTED, grpc.StatusCode.DEADLINE_EXCEEDED}
 
-Known = list[tuple["User", str, bytes]]
+KnownFiles = list[tuple["GrpcUser", str, bytes]]
 
 
 @pytest.fixture
-def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
+def cluster(make_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start two nodes that both store every chunk. Frequent inventories find unused files quickly."""
     return make_cluster(
         nodes=2,
@@ -57,19 +57,19 @@ def cluster(make_cluster: Callable[..., Cluster]) -> Cluster:
     )
 
 
-class Readers:
+class BackgroundReaders:
     """Background users who keep downloading all the files, and retry while the gateway is down."""
 
-    def __init__(self, cluster: Cluster, known: Known) -> None:
+    def __init__(self, cluster: LocalCluster, known: KnownFiles) -> None:
         self._cluster = cluster
         self._known = known
         self._over = threading.Event()
         self.is_gateway_up = True
         self.read = 0
         self.wrong: list[str] = []
-        self._threads = [threading.Thread(target=self._go, args=(seed,)) for seed in range(2)]
+        self._threads = [threading.Thread(target=self._read_until_stopped, args=(seed,)) for seed in range(2)]
 
-    def __enter__(self) -> Readers:
+    def __enter__(self) -> BackgroundReaders:
         for thread in self._threads:
             thread.start()
         return self
@@ -79,13 +79,13 @@ class Readers:
         for thread in self._threads:
             thread.join()
 
-    def _go(self, seed: int) -> None:
-        dice = random.Random(seed)
+    def _read_until_stopped(self, seed: int) -> None:
+        rng = random.Random(seed)
         while not self._over.is_set():
-            person, file_id, content = dice.choice(self._known)
+            user, file_id, content = rng.choice(self._known)
             was_up = self.is_gateway_up
             try:
-                if person.download(file_id) != content:
+                if user.download(file_id) != content:
                     self.wrong.append(f"{file_id} reads otherwise")
                 self.read += 1
                 self._over.wait(0.02)
@@ -95,29 +95,31 @@ class Readers:
                 self._over.wait(0.1)
 
 
-def secrets(data: Path, *words: object) -> str:
-    told = io.StringIO()
-    with redirect_stdout(told), redirect_stderr(told):
-        left = cli.run(["secrets", "--data-dir", str(data), *map(str, words)])
-    assert left == Exit.OK, told.getvalue()
-    return told.getvalue()
+def run_secrets(data: Path, *words: object) -> str:
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
+        exit_code = cli.run(["secrets", "--data-dir", str(data), *map(str, words)])
+    assert exit_code == Exit.OK, output.getvalue()
+    return output.getvalue()
 
 
-def master_keys(data: Path) -> list[str]:
+def list_master_keys(data: Path) -> list[str]:
     return next(
-        each["fingerprints"] for each in json.loads(secrets(data, "list", "--json")) if each["name"] == "master"
+        secret["fingerprints"]
+        for secret in json.loads(run_secrets(data, "list", "--json"))
+        if secret["name"] == "master"
     )
 
 
-def stored(cluster: Cluster) -> Known:
+def upload_files(cluster: LocalCluster) -> KnownFiles:
     """Upload files for two users. Some of the files share chunks."""
     alice, bob = cluster.enroll("alice@example.org"), cluster.enroll("bob@example.org")
-    dice = random.Random(7)
-    known: Known = []
+    rng = random.Random(7)
+    known: KnownFiles = []
     for number in range(FILES):
-        content = dice.randbytes(700) + MARKER + dice.randbytes(number)
+        content = rng.randbytes(700) + MARKER + rng.randbytes(number)
         known.append((alice, alice.upload(f"{number}.txt", content).file_id, content))
-    large = MARKER + dice.randbytes(CHUNK)
+    large = MARKER + rng.randbytes(CHUNK)
     large_id = alice.upload(
         "large.bin", [large[at : at + (1 << 20)] for at in range(0, len(large), 1 << 20)], size=len(large)
     ).file_id
@@ -128,12 +130,12 @@ def stored(cluster: Cluster) -> Known:
     return [*known, (alice, large_id, large), (bob, copy_id, large)]
 
 
-def count(cluster: Cluster, query: str) -> int:
-    ((found,),) = cluster.rows(query)
-    return int(found)
+def count(cluster: LocalCluster, query: str) -> int:
+    ((total,),) = cluster.rows(query)
+    return int(total)
 
 
-def is_anywhere(cluster: Cluster, marker: bytes) -> bool:
+def is_on_any_node(cluster: LocalCluster, marker: bytes) -> bool:
     for node_id in NODES:
         for path in cluster.node_folder(node_id).rglob("*"):
             with suppress(FileNotFoundError, IsADirectoryError):  # deleted or renamed during the scan
@@ -142,41 +144,45 @@ def is_anywhere(cluster: Cluster, marker: bytes) -> bool:
     return False
 
 
-def kinds(cluster: Cluster) -> set[str]:
+def event_kinds(cluster: LocalCluster) -> set[str]:
     return {kind for (kind,) in cluster.rows("SELECT DISTINCT kind FROM event")}
 
 
-def encryption(cluster: Cluster) -> dict[str, Any]:
-    told: dict[str, Any] = admin_json(cluster, "--status")["encryption"]
-    return told
+def encryption_status(cluster: LocalCluster) -> dict[str, Any]:
+    status: dict[str, Any] = admin_json(cluster, "--status")["encryption"]
+    return status
 
 
-def test_what_was_stored_plain_is_sealed_while_it_is_read_and_then_the_master_key_is_changed(cluster: Cluster) -> None:
-    known = stored(cluster)
-    assert is_anywhere(cluster, MARKER)
-    cluster.wait(lambda: encryption(cluster)["chunks_left"] == FILES + 2, what="the plain chunks counted")
-    assert encryption(cluster)["at_rest"] is False
+def test_background_encryption_and_key_rotation_survive_reads_and_crash(cluster: LocalCluster) -> None:
+    known = upload_files(cluster)
+    assert is_on_any_node(cluster, MARKER)
+    cluster.wait(lambda: encryption_status(cluster)["chunks_left"] == FILES + 2, what="the plain chunks counted")
+    assert encryption_status(cluster)["at_rest"] is False
     old = cluster.chunks_of(known[-1][1])
     cluster.stop_gateway()
     # Throttle encryption so that it takes several seconds.
     cluster.start_gateway(encryption_at_rest="true", encryption_background_mib_s=2.5)
-    with Readers(cluster, known) as readers:
-        cluster.wait(lambda: count(cluster, SEALED) >= 3, what="the first chunks sealed")
+    with BackgroundReaders(cluster, known) as readers:
+        cluster.wait(lambda: count(cluster, COUNT_ENCRYPTED_SQL) >= 3, what="the first chunks sealed")
         readers.is_gateway_up = False
         cluster.kill_gateway()
-        assert count(cluster, PLAIN), "it was to be killed in the middle"
-        secrets(cluster.data, "add", "master")
-        first, second = master_keys(cluster.data)
-        end_leases(cluster)
+        assert count(cluster, COUNT_UNENCRYPTED_SQL), "it was to be killed in the middle"
+        run_secrets(cluster.data, "add", "master")
+        first, second = list_master_keys(cluster.data)
+        delete_leases(cluster)
         cluster.start_gateway(encryption_at_rest="true")
         grpc.channel_ready_future(cluster.channel).result(PATIENCE_S)
         readers.is_gateway_up = True
-        cluster.wait(lambda: not count(cluster, PLAIN) and not count(cluster, NO_KEY), seconds=40, what="all sealed")
-        cluster.wait(lambda: {"sealing.begun", "sealing.done"} <= kinds(cluster), what="its end told")
-        secrets(cluster.data, "use", "master", second)
-        cluster.wait(lambda: "master_key.rewrapped" in kinds(cluster), what="accounts' keys wrapped anew")
-        secrets(cluster.data, "--gateway", cluster.address, "remove", "master", first)
-        wait_collected(cluster, lambda: not is_anywhere(cluster, MARKER), "the old chunks collected")
+        cluster.wait(
+            lambda: not count(cluster, COUNT_UNENCRYPTED_SQL) and not count(cluster, COUNT_KEYLESS_SQL),
+            seconds=40,
+            what="all sealed",
+        )
+        cluster.wait(lambda: {"sealing.begun", "sealing.done"} <= event_kinds(cluster), what="its end told")
+        run_secrets(cluster.data, "use", "master", second)
+        cluster.wait(lambda: "master_key.rewrapped" in event_kinds(cluster), what="accounts' keys wrapped anew")
+        run_secrets(cluster.data, "--gateway", cluster.address, "remove", "master", first)
+        wait_collected(cluster, lambda: not is_on_any_node(cluster, MARKER), "the old chunks collected")
         before = readers.read
         cluster.wait(lambda: readers.read > before + 10, what="files read by the new master key")
     assert readers.wrong == []
@@ -186,10 +192,10 @@ def test_what_was_stored_plain_is_sealed_while_it_is_read_and_then_the_master_ke
         assert person.download(file_id) == content
     assert {wrapped for (wrapped,) in cluster.rows("SELECT substr(wrapped_key, 1, 8) FROM account")} == {second}
     assert re.search(r"Encrypted +all data", admin(cluster, "--status"))
-    assert encryption(cluster) == {"at_rest": True, "chunks_left": 0, "bytes_left": 0}
+    assert encryption_status(cluster) == {"at_rest": True, "chunks_left": 0, "bytes_left": 0}
     wait_collected(cluster, partial(is_clean, cluster), "metadata and nodes at one")
 
 
-def is_clean(cluster: Cluster) -> bool:
+def is_clean(cluster: LocalCluster) -> bool:
     """Return whether the consistency check finds no unknown files, which a crash can leave behind for a while."""
     return "unreferenced file" not in admin(cluster, "check", "--verbose")

@@ -9,12 +9,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, Keyring, Seal, master_id
+from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, ContentCipher, Keyring, master_id
 from cloudgrpc.errors import ChunkCorrupt, KeyDamaged, MasterKeyMissing
 
 pytestmark = pytest.mark.quick
 
-ONE, OTHER = "0123456789abcdef" * 2, "fedcba9876543210" * 2
+CHUNK_ID, OTHER_CHUNK_ID = "0123456789abcdef" * 2, "fedcba9876543210" * 2
 KEY = bytes(range(KEY_BYTES))
 DATA = b"a letter" * 1000
 DIGEST = "blake3:" + "ab" * 32
@@ -25,13 +25,13 @@ def keyring(**keys: int) -> Keyring:
     return Keyring({key_id: bytes([byte]) * KEY_BYTES for key_id, byte in keys.items()}, next(iter(keys)))
 
 
-def closed(seal: Seal, *parts: bytes, chunk_id: str = ONE, position: int = 0) -> bytes:
+def encrypt(seal: ContentCipher, *parts: bytes, chunk_id: str = CHUNK_ID, position: int = 0) -> bytes:
     buffer = bytearray(sum(map(len, parts)) + TAG_BYTES)
     seal.close(chunk_id, position, parts, memoryview(buffer))
     return bytes(buffer)
 
 
-def opened(seal: Seal, sealed: bytes, chunk_id: str = ONE, position: int = 0) -> bytes:
+def opened(seal: ContentCipher, sealed: bytes, chunk_id: str = CHUNK_ID, position: int = 0) -> bytes:
     buffer = bytearray(max(len(sealed) - TAG_BYTES, 0))
     seal.open(chunk_id, position, sealed, memoryview(buffer))
     return bytes(buffer)
@@ -41,95 +41,95 @@ def opened(seal: Seal, sealed: bytes, chunk_id: str = ONE, position: int = 0) ->
 
 
 @given(st.lists(st.binary(max_size=100)), st.integers(0, 1 << 40))
-def test_a_chunk_opens_whatever_the_parts_were_that_it_came_in(parts: list[bytes], position: int) -> None:
-    sealed = closed(Seal(KEY), *parts, position=position)
-    assert opened(Seal(KEY), sealed, position=position) == b"".join(parts)
-    assert sealed == closed(Seal(KEY), b"".join(parts), position=position)
+def test_chunk_encryption_is_independent_of_how_input_is_split(parts: list[bytes], position: int) -> None:
+    sealed = encrypt(ContentCipher(KEY), *parts, position=position)
+    assert opened(ContentCipher(KEY), sealed, position=position) == b"".join(parts)
+    assert sealed == encrypt(ContentCipher(KEY), b"".join(parts), position=position)
 
 
 @given(st.integers(0, len(DATA)), st.integers(0, len(DATA)), st.integers(0, (len(DATA) + TAG_BYTES) * 8 - 1))
-def test_a_chunk_opens_into_several_buffers_and_one_flipped_bit_is_corruption_there_too(
-    one: int, other: int, bit: int
-) -> None:
-    sealed = bytearray(closed(Seal(KEY), DATA))
+def test_decrypting_into_multiple_buffers_works_and_detects_flipped_bit(one: int, other: int, bit: int) -> None:
+    sealed = bytearray(encrypt(ContentCipher(KEY), DATA))
     bounds = [0, *sorted((one, other)), len(DATA)]
     buffers = [bytearray(end - start) for start, end in itertools.pairwise(bounds)]
-    Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, buffers))
+    ContentCipher(KEY).open(CHUNK_ID, 0, bytes(sealed), *map(memoryview, buffers))
     assert b"".join(buffers) == DATA
     sealed[bit // 8] ^= 1 << bit % 8
     with pytest.raises(ChunkCorrupt):
-        Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, buffers))
+        ContentCipher(KEY).open(CHUNK_ID, 0, bytes(sealed), *map(memoryview, buffers))
 
 
-def test_what_is_cut_off_opens_into_no_buffers_at_all() -> None:
+def test_decrypting_into_no_buffers_rejects_truncated_chunk() -> None:
     for length in range(TAG_BYTES + 1):
         with pytest.raises(ChunkCorrupt):
-            Seal(KEY).open(ONE, 0, closed(Seal(KEY), DATA)[:length])
-    Seal(KEY).open(ONE, 0, closed(Seal(KEY)))
+            ContentCipher(KEY).open(CHUNK_ID, 0, encrypt(ContentCipher(KEY), DATA)[:length])
+    ContentCipher(KEY).open(CHUNK_ID, 0, encrypt(ContentCipher(KEY)))
 
 
-def test_what_is_sealed_shows_nothing_of_what_it_is() -> None:
-    sealed = closed(Seal(KEY), DATA)
+def test_ciphertext_reveals_nothing_about_plaintext() -> None:
+    sealed = encrypt(ContentCipher(KEY), DATA)
     assert len({sealed[start : start + 8] for start in range(0, len(DATA), 8)}) == 1000
     assert b"letter" not in sealed
-    assert closed(Seal(KEY), DATA, chunk_id=OTHER)[:64] != sealed[:64], "each chunk has its own nonce"
+    assert encrypt(ContentCipher(KEY), DATA, chunk_id=OTHER_CHUNK_ID)[:64] != sealed[:64], (
+        "each chunk has its own nonce"
+    )
 
 
-def test_a_chunk_in_the_place_of_another_or_at_another_position_is_corrupt() -> None:
-    seal = Seal(KEY)
-    sealed = closed(seal, DATA, position=1)
-    for chunk_id, position in ((OTHER, 1), (ONE, 0), (ONE, 2), (ONE[:-1] + "e", 1)):
+def test_chunk_with_wrong_id_or_position_is_corrupt() -> None:
+    seal = ContentCipher(KEY)
+    sealed = encrypt(seal, DATA, position=1)
+    for chunk_id, position in ((OTHER_CHUNK_ID, 1), (CHUNK_ID, 0), (CHUNK_ID, 2), (CHUNK_ID[:-1] + "e", 1)):
         with pytest.raises(ChunkCorrupt):
             opened(seal, sealed, chunk_id, position)
 
 
 @given(st.integers(0, (len(DATA) + TAG_BYTES) * 8 - 1))
-def test_one_flipped_bit_is_corruption(bit: int) -> None:
-    sealed = bytearray(closed(Seal(KEY), DATA))
+def test_chunk_with_flipped_bit_is_corrupt(bit: int) -> None:
+    sealed = bytearray(encrypt(ContentCipher(KEY), DATA))
     sealed[bit // 8] ^= 1 << bit % 8
     with pytest.raises(ChunkCorrupt):
-        opened(Seal(KEY), bytes(sealed))
+        opened(ContentCipher(KEY), bytes(sealed))
 
 
 @pytest.mark.parametrize("length", [0, 1, TAG_BYTES - 1, TAG_BYTES, len(DATA)])
-def test_what_is_cut_off_is_corrupt(length: int) -> None:
+def test_truncated_chunk_is_corrupt(length: int) -> None:
     with pytest.raises(ChunkCorrupt):
-        opened(Seal(KEY), closed(Seal(KEY), DATA)[:length])
+        opened(ContentCipher(KEY), encrypt(ContentCipher(KEY), DATA)[:length])
 
 
-def test_the_key_of_another_content_opens_nothing() -> None:
-    other = Seal(os.urandom(KEY_BYTES))
+def test_wrong_data_key_decrypts_neither_chunk_nor_digest() -> None:
+    other = ContentCipher(os.urandom(KEY_BYTES))
     with pytest.raises(ChunkCorrupt):
-        opened(other, closed(Seal(KEY), DATA))
+        opened(other, encrypt(ContentCipher(KEY), DATA))
     with pytest.raises(KeyDamaged):
-        other.open_digest(Seal(KEY).close_digest(DIGEST))
+        other.decrypt_digest(ContentCipher(KEY).encrypt_digest(DIGEST))
 
 
-def test_plain_bytes_do_not_open() -> None:
+def test_decrypting_unencrypted_bytes_fails() -> None:
     with pytest.raises(ChunkCorrupt):
-        opened(Seal(KEY), DATA)
+        opened(ContentCipher(KEY), DATA)
 
 
 # Digests
 
 
-def test_a_digest_opens_and_its_text_does_not_show_it() -> None:
-    sealed = Seal(KEY).close_digest(DIGEST)
+def test_encrypted_digest_round_trips_and_hides_plaintext() -> None:
+    sealed = ContentCipher(KEY).encrypt_digest(DIGEST)
     assert sealed.startswith("sealed:")
     assert DIGEST not in sealed
-    assert Seal(KEY).open_digest(sealed) == DIGEST
+    assert ContentCipher(KEY).decrypt_digest(sealed) == DIGEST
 
 
 @pytest.mark.parametrize("text", ["", DIGEST, "sealed:", "sealed:not base64", "sealed:" + "A" * 200])
-def test_what_is_no_sealed_digest_does_not_open(text: str) -> None:
+def test_malformed_encrypted_digest_is_rejected(text: str) -> None:
     with pytest.raises(KeyDamaged):
-        Seal(KEY).open_digest(text)
+        ContentCipher(KEY).decrypt_digest(text)
 
 
 # Keys
 
 
-def test_an_account_key_opens_with_the_master_key_that_wrapped_it_whichever_is_in_use() -> None:
+def test_account_key_unwraps_with_original_master_key_after_rotation() -> None:
     wrapped = keyring(old=1).make_account_key(KEY)
     assert master_id(wrapped) == "old"
     data_key = os.urandom(KEY_BYTES)
@@ -137,7 +137,7 @@ def test_an_account_key_opens_with_the_master_key_that_wrapped_it_whichever_is_i
     assert keyring(new=2, old=1).account_key(wrapped).unwrap(text) == data_key
 
 
-def test_rewrapping_changes_the_master_key_and_not_the_account_key() -> None:
+def test_rewrap_changes_master_key_but_not_account_key() -> None:
     old = keyring(old=1).make_account_key(KEY)
     new = keyring(new=2, old=1).rewrap(old)
     assert master_id(new) == "new"
@@ -145,20 +145,20 @@ def test_rewrapping_changes_the_master_key_and_not_the_account_key() -> None:
     assert keyring(new=2).account_key(new).unwrap(text) == KEY
 
 
-def test_a_missing_master_key_is_named() -> None:
+def test_missing_master_key_error_includes_key_id() -> None:
     wrapped = keyring(old=1).make_account_key(KEY)
-    for work in (keyring(new=2).account_key, keyring(new=2).rewrap, Keyring({}, "").account_key):
+    for operation in (keyring(new=2).account_key, keyring(new=2).rewrap, Keyring({}, "").account_key):
         with pytest.raises(MasterKeyMissing, match="Master key old is missing"):
-            work(wrapped)
+            operation(wrapped)
 
 
-def test_another_key_of_the_same_name_is_noticed() -> None:
+def test_different_master_key_with_same_id_is_detected() -> None:
     with pytest.raises(KeyDamaged):
         keyring(old=2).account_key(keyring(old=1).make_account_key(KEY))
 
 
 @pytest.mark.parametrize("text", ["", "?", "AAAA", "A" * 55, "A" * 56])
-def test_what_is_no_wrapped_key_does_not_open(text: str) -> None:
+def test_malformed_wrapped_key_is_rejected(text: str) -> None:
     ring = keyring(now=1)
     with pytest.raises(KeyDamaged):
         ring.account_key(f"now:{text}")
@@ -166,8 +166,8 @@ def test_what_is_no_wrapped_key_does_not_open(text: str) -> None:
         ring.account_key(ring.make_account_key(KEY)).unwrap(text)
 
 
-def test_the_data_key_of_one_account_does_not_open_with_the_key_of_another() -> None:
+def test_data_key_cannot_be_unwrapped_by_another_account() -> None:
     ring = keyring(now=1)
-    one, other = (ring.account_key(ring.make_account_key(os.urandom(KEY_BYTES))) for _ in range(2))
+    first, second = (ring.account_key(ring.make_account_key(os.urandom(KEY_BYTES))) for _ in range(2))
     with pytest.raises(KeyDamaged):
-        other.unwrap(one.wrap(KEY))
+        second.unwrap(first.wrap(KEY))

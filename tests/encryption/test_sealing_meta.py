@@ -11,29 +11,29 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.chunks.sealed import build_chunk
+from cloudgrpc.chunks.sealed_store import build_chunk
 from cloudgrpc.core.encryption.rotation import MasterKeys
-from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal, master_id
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher, master_id
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.database import restoring
-from cloudgrpc.meta.encryption import claims, sealing
-from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, files, folder_lists, searching, versions
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.encryption import key_agreement, sealing
+from cloudgrpc.meta.files import changes, chunk_lists, copying, descriptions, file_search, files, folder_lists, versions
+from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.meta.files.file_search import SearchFilter
 from cloudgrpc.meta.files.models import Version
-from cloudgrpc.meta.files.searching import SearchFilter
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.replication.models import Chunk
 from cloudgrpc.meta.sharing import sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import beginning, committing, small_downloads, upload_sessions, uploads
-from cloudgrpc.meta.transfers.beginning import Opened
-from cloudgrpc.meta.transfers.uploads import Answer, Planned
-from support.metadata.backups import another, back_up, restore
+from cloudgrpc.meta.transfers import small_downloads, upload_commit, upload_sessions, upload_start, uploads
+from cloudgrpc.meta.transfers.upload_start import StartedUpload
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, UploadResult
+from support.metadata.backups import another_database, back_up, restore
 from support.metadata.meta_database import (
     HOUR,
     KEEP,
@@ -53,7 +53,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-PLAIN = "blake3:00"  # the digest of every file that the tests store
+PLAIN_DIGEST = "blake3:00"  # the digest of every file that the tests store
 OTHER_KEYS = MasterKeys({"0b0b0b0b": b"\x0b" * 32}, "0b0b0b0b")
 BOTH_KEYS = MasterKeys({**OTHER_KEYS.keys, **MASTER_KEYS.keys}, "0b0b0b0b")
 
@@ -62,20 +62,20 @@ def account_key(database: Meta, person: Caller) -> str:
     return str(database.run(Account.get_by_id, person.account_id).wrapped_key)
 
 
-def rows_of(database: Meta, file_id: str) -> list[Version]:
+def version_rows(database: Meta, file_id: str) -> list[Version]:
     return database.run(lambda: list(Version.select().where(Version.entry == file_id).order_by(Version.number)))
 
 
-def chunk(database: Meta, chunk_id: str) -> Chunk:
-    found: Chunk = database.run(Chunk.get_by_id, chunk_id)
-    return found
+def get_chunk(database: Meta, chunk_id: str) -> Chunk:
+    row: Chunk = database.run(Chunk.get_by_id, chunk_id)
+    return row
 
 
-def file_of(database: Meta, person: Caller, file_id: str) -> descriptions.File:
+def find_file(database: Meta, person: Caller, file_id: str) -> descriptions.File:
     return database.read(files.find_file, person, file_id)
 
 
-def mark(seal: Seal | None) -> bytes:
+def key_fingerprint(seal: ContentCipher | None) -> bytes:
     """Return a fingerprint that matches for two seals only if they use the same key."""
     assert seal is not None
     return bytes(build_chunk(seal, "00" * 16, 0, [b"mark"]).data)
@@ -89,141 +89,145 @@ def remove(database: Meta, person: Caller) -> None:
 # Beginning an upload
 
 
-def test_each_content_has_a_key_of_its_own_and_an_account_one_for_them_all(database: Meta, alice: Caller) -> None:
+def test_each_upload_gets_own_data_key_under_one_account_key(database: Meta, alice: Caller) -> None:
     assert account_key(database, alice) == ""
-    one, other = database.put(alice, "one", 10), database.put(alice, "other", 10)
+    first, second = database.put(alice, "one", 10), database.put(alice, "other", 10)
     assert master_id(account_key(database, alice)) == MASTER_KEYS.current
-    assert mark(file_of(database, alice, one).seal) != mark(file_of(database, alice, other).seal)
-    (row,), (another_row,) = rows_of(database, one), rows_of(database, other)
+    assert key_fingerprint(find_file(database, alice, first).seal) != key_fingerprint(
+        find_file(database, alice, second).seal
+    )
+    (row,), (another_row,) = version_rows(database, first), version_rows(database, second)
     assert row.wrapped_key != another_row.wrapped_key
 
 
-def test_first_uploads_at_once_make_one_account_key(database: Meta, alice: Caller) -> None:
-    works = [
-        partial(beginning.begin, new_id(), upload_request(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS)
+def test_concurrent_first_uploads_create_one_account_key(database: Meta, alice: Caller) -> None:
+    operations = [
+        partial(
+            upload_start.begin, new_id(), upload_request(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS
+        )
         for n in range(6)
     ]
-    begun = database.race(works)
-    assert all(isinstance(one, Opened) and one.seal for one in begun), begun
+    begun = database.race(operations)
+    assert all(isinstance(upload, StartedUpload) and upload.seal for upload in begun), begun
     keys = database.rows("SELECT wrapped_key FROM upload")
     owner = account_key(database, alice)
-    opened = database.run(lambda: [mark(sealing.seal_of(owner, key)) for (key,) in keys])
-    assert sorted(opened) == sorted(mark(one.seal) for one in begun)
+    opened = database.run(lambda: [key_fingerprint(sealing.get_seal(owner, key)) for (key,) in keys])
+    assert sorted(opened) == sorted(key_fingerprint(upload.seal) for upload in begun)
 
 
-def test_what_is_begun_opens_as_what_is_committed(database: Meta, alice: Caller) -> None:
+def test_committed_file_uses_key_assigned_at_upload_start(database: Meta, alice: Caller) -> None:
     upload_id = new_id()
-    begun = database.run(beginning.begin, upload_id, upload_request(alice, "a", 10), [], HOUR, LIMITS)
-    assert isinstance(begun, Opened)
+    begun = database.run(upload_start.begin, upload_id, upload_request(alice, "a", 10), [], HOUR, LIMITS)
+    assert isinstance(begun, StartedUpload)
     chunk_id = database.send(upload_id, 0, 10)
     file_id = database.commit(upload_id).file_id
-    file = file_of(database, alice, file_id)
-    (piece,) = database.read(chunk_lists.pieces, file.version_id, -1, 10, file.seal)
-    assert mark(begun.seal) == mark(file.seal) == mark(piece.seal)
+    file = find_file(database, alice, file_id)
+    (piece,) = database.read(chunk_lists.list_chunks, file.version_id, -1, 10, file.seal)
+    assert key_fingerprint(begun.seal) == key_fingerprint(file.seal) == key_fingerprint(piece.seal)
     assert (piece.chunk_id, piece.length) == (chunk_id, 10)
 
 
-def test_every_stream_of_a_session_has_the_same_key(database: Meta, alice: Caller) -> None:
+def test_upload_session_streams_share_one_key(database: Meta, alice: Caller) -> None:
     upload_id, request = new_id(), upload_request(alice, "a", 20, request_id="r")
     begun = database.run(upload_sessions.begin, upload_id, request, "", HOUR, LIMITS, quorum=1)
     again = database.run(upload_sessions.begin, new_id(), request, "", HOUR, LIMITS, quorum=1)
     found = database.read(upload_sessions.find, alice, upload_id, 1)
-    assert mark(begun.seal) == mark(again.seal) == mark(found.seal)
+    assert key_fingerprint(begun.seal) == key_fingerprint(again.seal) == key_fingerprint(found.seal)
 
 
-def test_a_grantees_upload_is_sealed_for_the_owner(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_upload_to_shared_folder_is_encrypted_with_owners_key(database: Meta, alice: Caller, bob: Caller) -> None:
     folder = database.mkdir(alice, "shared")
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     file_id = database.put(bob, "from bob", 10, parent_id=folder)
     assert account_key(database, bob) == ""
-    assert mark(file_of(database, alice, file_id).seal) == mark(file_of(database, bob, file_id).seal)
+    assert key_fingerprint(find_file(database, alice, file_id).seal) == key_fingerprint(
+        find_file(database, bob, file_id).seal
+    )
     remove(database, bob)
-    assert file_of(database, alice, file_id).digest == PLAIN
+    assert find_file(database, alice, file_id).digest == PLAIN_DIGEST
 
 
 # Stored lengths and digests
 
 
-def test_a_chunks_row_tells_of_the_sealed_bytes_and_the_version_of_the_plain_ones(
-    database: Meta, alice: Caller
-) -> None:
+def test_chunk_stores_encrypted_length_and_version_stores_original_size(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 10, 20)
-    first, second = (chunk(database, chunk_id) for chunk_id in database.chunks_of(file_id))
+    first, second = (get_chunk(database, chunk_id) for chunk_id in database.chunks_of(file_id))
     assert (first.length, second.length) == (10 + TAG_BYTES, 20 + TAG_BYTES)
     assert first.is_sealed
     assert second.is_sealed
-    assert file_of(database, alice, file_id).size_bytes == 30
+    assert find_file(database, alice, file_id).size_bytes == 30
     assert database.used(alice.account_id) == (30, 0)
 
 
-def test_what_is_left_of_an_abandoned_upload_is_as_long_as_it_is_on_disk(database: Meta, alice: Caller) -> None:
-    upload_id, planned = database.begin(alice, "a", CHUNK_BYTES + 20), Planned(1, new_id())
+def test_aborted_upload_records_encrypted_chunk_lengths(database: Meta, alice: Caller) -> None:
+    upload_id, planned = database.begin(alice, "a", CHUNK_BYTES + 20), PlannedChunk(1, new_id())
     sent = database.send(upload_id, 0, 10)
     database.run(plan, upload_id, planned)
-    database.run(uploads.abandon, upload_id)
-    assert chunk(database, sent).length == 10 + TAG_BYTES
-    assert chunk(database, planned.chunk_id).length == 20 + TAG_BYTES, "it may have been sent without a receipt"
+    database.run(uploads.abort, upload_id)
+    assert get_chunk(database, sent).length == 10 + TAG_BYTES
+    assert get_chunk(database, planned.chunk_id).length == 20 + TAG_BYTES, "it may have been sent without a receipt"
 
 
-def test_a_chunk_that_is_sent_again_leaves_the_first_as_long_as_it_is_on_disk(database: Meta, alice: Caller) -> None:
+def test_resending_chunk_records_encrypted_length_of_first_attempt(database: Meta, alice: Caller) -> None:
     upload_id = database.begin(alice, "a", 20)
     sent = database.send(upload_id, 0, 10)
-    database.run(uploads.receive, upload_id, [], [Planned(0, new_id())], HOUR)
-    assert (chunk(database, sent).length, bool(chunk(database, sent).is_sealed)) == (10 + TAG_BYTES, True)
+    database.run(uploads.record_progress, upload_id, [], [PlannedChunk(0, new_id())], HOUR)
+    assert (get_chunk(database, sent).length, bool(get_chunk(database, sent).is_sealed)) == (10 + TAG_BYTES, True)
 
 
-def test_a_digest_is_plain_for_everybody_who_asks_and_sealed_in_the_tables(database: Meta, alice: Caller) -> None:
+def test_digest_is_decrypted_in_all_responses_but_encrypted_in_database(database: Meta, alice: Caller) -> None:
     request = upload_request(alice, "a", 10, request_id="r")
     upload_id = new_id()
-    database.run(beginning.begin, upload_id, request, [], HOUR, LIMITS)
+    database.run(upload_start.begin, upload_id, request, [], HOUR, LIMITS)
     database.send(upload_id, 0, 10)
-    answer = database.commit(upload_id)
-    again = database.run(beginning.begin, new_id(), request, [], HOUR, LIMITS)
-    assert isinstance(again, Answer)
-    file_id = answer.file_id
+    result = database.commit(upload_id)
+    again = database.run(upload_start.begin, new_id(), request, [], HOUR, LIMITS)
+    assert isinstance(again, UploadResult)
+    file_id = result.file_id
     everything = SearchFilter(None, "file", "", None, None)
-    (found,), _ = database.read(searching.search, alice, "", everything, "", 10)
-    (content,), _ = database.read(versions.page, alice, file_id, None, 10)
+    (found,), _ = database.read(file_search.search, alice, "", everything, "", 10)
+    (content,), _ = database.read(versions.list_page, alice, file_id, None, 10)
     (exported,), _ = database.read(exports.versions, alice, None, 10)
-    page = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
+    page = database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=10)
     resolved = database.read(files.resolve, alice, "", ["a"])
-    trashed = database.read(files.find_with_trash, alice, file_id)
-    told = [answer.digest, again.digest, page.files[0].digest, content.digest, exported["checksum"], trashed.digest]
-    assert {*told, found.entry.digest, resolved.entry.digest} == {PLAIN}  # type: ignore[union-attr]
-    kept = {digest for table in ("version", "upload") for (digest,) in database.rows(f"SELECT digest FROM {table}")}
-    assert all(one.startswith("sealed:") and PLAIN not in one for one in kept), kept
+    trashed = database.read(files.find_including_trash, alice, file_id)
+    reported = [result.digest, again.digest, page.files[0].digest, content.digest, exported["checksum"], trashed.digest]
+    assert {*reported, found.entry.digest, resolved.entry.digest} == {PLAIN_DIGEST}  # type: ignore[union-attr]
+    stored = {digest for table in ("version", "upload") for (digest,) in database.rows(f"SELECT digest FROM {table}")}
+    assert all(value.startswith("sealed:") and PLAIN_DIGEST not in value for value in stored), stored
 
 
-def test_a_finished_session_answers_with_the_plain_digest(database: Meta, alice: Caller) -> None:
+def test_finished_upload_session_returns_decrypted_digest(database: Meta, alice: Caller) -> None:
     upload_id = new_id()
     request = upload_request(alice, "a", 10)
     database.run(upload_sessions.begin, upload_id, request, "", HOUR, LIMITS, quorum=1)
     database.send(upload_id, 0, 10)
     database.commit(upload_id)
-    session_then = database.read(upload_sessions.find, alice, upload_id, 1)
-    assert session_then.answer is not None
-    assert session_then.answer.digest == PLAIN
+    finished_session = database.read(upload_sessions.find, alice, upload_id, 1)
+    assert finished_session.answer is not None
+    assert finished_session.answer.digest == PLAIN_DIGEST
 
 
 # Copies
 
 
-def test_a_copy_in_the_same_account_has_the_same_wrapped_key(database: Meta, alice: Caller) -> None:
+def test_copy_within_account_keeps_same_wrapped_key(database: Meta, alice: Caller) -> None:
     file_id, folder = database.put(alice, "a", 10), database.mkdir(alice, "folder")
-    copied = database.run(copying.copy, alice, file_id, CopyTo(folder), LIMITS, KEEP)
-    (row,), (its,) = rows_of(database, file_id), rows_of(database, copied.entry_id)
-    assert (its.wrapped_key, its.digest) == (row.wrapped_key, row.digest)
+    copied = database.run(copying.copy, alice, file_id, CopyTarget(folder), LIMITS, KEEP)
+    (row,), (copy_row,) = version_rows(database, file_id), version_rows(database, copied.entry_id)
+    assert (copy_row.wrapped_key, copy_row.digest) == (row.wrapped_key, row.digest)
 
 
 @pytest.mark.parametrize("way", ["file", "folder", "replacing"])
-def test_what_was_copied_out_of_a_share_outlives_the_owners_account(
+def test_copy_from_share_is_readable_after_owner_is_removed(
     database: Meta, alice: Caller, bob: Caller, way: str
 ) -> None:
     folder = database.mkdir(alice, "shared")
     file_id = database.put(alice, "a", 10, 20, parent_id=folder)
-    before = mark(file_of(database, alice, file_id).seal)
+    before = key_fingerprint(find_file(database, alice, file_id).seal)
     database.run(sharing.share, alice, folder, bob.email, Terms("read", None))
-    to = CopyTo("", "mine", replace=way == "replacing")
+    to = CopyTarget("", "mine", replace=way == "replacing")
     if way == "replacing":
         database.put(bob, "mine", 1)
     copied = database.run(copying.copy, bob, folder if way == "folder" else file_id, to, LIMITS, KEEP)
@@ -231,38 +235,40 @@ def test_what_was_copied_out_of_a_share_outlives_the_owners_account(
     names = ["mine", "a"] if way == "folder" else ["mine"]
     mine = database.read(files.resolve, bob, "", names).entry
     assert isinstance(mine, descriptions.File)
-    assert mine.digest == PLAIN
-    pieces = database.read(chunk_lists.pieces, mine.version_id, -1, 10)
-    assert [mark(piece.seal) for piece in pieces] == [before, before], "also where the page finds the key itself"
+    assert mine.digest == PLAIN_DIGEST
+    pieces = database.read(chunk_lists.list_chunks, mine.version_id, -1, 10)
+    assert [key_fingerprint(piece.seal) for piece in pieces] == [before, before], (
+        "also where the page finds the key itself"
+    )
     assert copied.files == 1
-    assert rows_of(database, mine.file_id)[-1].wrapped_key != rows_of(database, file_id)[0].wrapped_key
+    assert version_rows(database, mine.file_id)[-1].wrapped_key != version_rows(database, file_id)[0].wrapped_key
 
 
-def test_a_copy_of_what_is_not_sealed_has_no_key(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_copy_of_unencrypted_file_has_no_key(database: Meta, alice: Caller, bob: Caller) -> None:
     folder = database.mkdir(alice, "shared")
     with sealing_with(None):
         file_id = database.put(alice, "a", 10, parent_id=folder)
     database.run(sharing.share, alice, folder, bob.email, Terms("read", None))
-    for what in (file_id, folder):
-        database.run(copying.copy, bob, what, CopyTo(""), LIMITS, KEEP)
-    assert database.rows("SELECT DISTINCT wrapped_key, digest FROM version") == [("", PLAIN)]
+    for entry_id in (file_id, folder):
+        database.run(copying.copy, bob, entry_id, CopyTarget(""), LIMITS, KEEP)
+    assert database.rows("SELECT DISTINCT wrapped_key, digest FROM version") == [("", PLAIN_DIGEST)]
 
 
-def test_a_version_made_the_newest_again_has_the_key_it_had(database: Meta, alice: Caller) -> None:
+def test_restored_version_keeps_its_key(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 10)
     upload_id = database.begin(alice, "a", 5)
     database.send(upload_id, 0, 5)
-    database.run(committing.commit, upload_id, [], "blake3:11", 1, KEEP)
+    database.run(upload_commit.commit, upload_id, [], "blake3:11", 1, KEEP)
     assert database.run(versions.restore, alice, file_id, 1, None, KEEP) == 3
-    first, _, third = rows_of(database, file_id)
+    first, _, third = version_rows(database, file_id)
     assert (third.wrapped_key, third.digest) == (first.wrapped_key, first.digest)
-    assert file_of(database, alice, file_id).digest == PLAIN
+    assert find_file(database, alice, file_id).digest == PLAIN_DIGEST
 
 
-def test_contents_are_compared_by_what_they_are_not_by_how_they_are_sealed(database: Meta, alice: Caller) -> None:
+def test_version_restore_compares_decrypted_digests(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 10)
     database.put(alice, "a", 10)
-    first, second = rows_of(database, file_id)
+    first, second = version_rows(database, file_id)
     assert first.digest != second.digest
     assert database.run(versions.restore, alice, file_id, 1, None, KEEP) == 2, "it is the newest already"
 
@@ -270,107 +276,108 @@ def test_contents_are_compared_by_what_they_are_not_by_how_they_are_sealed(datab
 # Unencrypted contents, and encryption turned off
 
 
-def test_what_was_stored_plain_is_read_plain(database: Meta, alice: Caller) -> None:
+def test_unencrypted_file_is_read_without_key(database: Meta, alice: Caller) -> None:
     with sealing_with(None):
         file_id = database.put(alice, "a", 10)
-    file = file_of(database, alice, file_id)
-    (piece,) = database.read(chunk_lists.pieces, file.version_id, -1, 10)
-    assert (file.seal, piece.seal, file.digest) == (None, None, PLAIN)
+    file = find_file(database, alice, file_id)
+    (piece,) = database.read(chunk_lists.list_chunks, file.version_id, -1, 10)
+    assert (file.seal, piece.seal, file.digest) == (None, None, PLAIN_DIGEST)
     (chunk_id,) = database.chunks_of(file_id)
-    assert (chunk(database, chunk_id).length, bool(chunk(database, chunk_id).is_sealed)) == (10, False)
+    assert (get_chunk(database, chunk_id).length, bool(get_chunk(database, chunk_id).is_sealed)) == (10, False)
 
 
-def test_a_reader_who_came_before_the_key_gets_it_with_the_page_that_needs_it(database: Meta, alice: Caller) -> None:
+def test_reader_started_before_encryption_gets_key_with_chunk_page(database: Meta, alice: Caller) -> None:
     """Unencrypted chunks are encrypted one by one, even while someone is reading the file."""
     file_id = database.put(alice, "a", 10, 20)
     first, _ = database.chunks_of(file_id)
     database.sql(f"UPDATE chunk SET is_sealed = FALSE WHERE chunk_id = '{first}'")
-    file = file_of(database, alice, file_id)
-    plain, sealed = database.read(chunk_lists.pieces, file.version_id, -1, 10, None)
+    file = find_file(database, alice, file_id)
+    plain, sealed = database.read(chunk_lists.list_chunks, file.version_id, -1, 10, None)
     assert plain.seal is None
-    assert mark(sealed.seal) == mark(file.seal)
+    assert key_fingerprint(sealed.seal) == key_fingerprint(file.seal)
 
 
-def test_with_sealing_turned_off_new_contents_are_plain_and_sealed_ones_open(database: Meta, alice: Caller) -> None:
+def test_disabling_encryption_affects_only_new_files(database: Meta, alice: Caller) -> None:
     sealed = database.put(alice, "sealed", 10)
     sealing.bind(lambda: MASTER_KEYS, seals_new=False)
     plain = database.put(alice, "plain", 10)
-    assert (file_of(database, alice, sealed).digest, file_of(database, alice, plain).digest) == (PLAIN, PLAIN)
-    assert file_of(database, alice, sealed).seal is not None
-    assert rows_of(database, plain)[0].wrapped_key == ""
+    assert (find_file(database, alice, sealed).digest, find_file(database, alice, plain).digest) == (
+        PLAIN_DIGEST,
+        PLAIN_DIGEST,
+    )
+    assert find_file(database, alice, sealed).seal is not None
+    assert version_rows(database, plain)[0].wrapped_key == ""
 
 
 # Master keys
 
 
-def test_a_master_key_that_is_missing_is_named_wherever_it_is_needed(
+def test_missing_master_key_error_includes_key_id_in_every_operation(
     database: Meta, alice: Caller, bob: Caller
 ) -> None:
     file_id = database.put(alice, "a", 10)
-    assert database.read(claims.needed_master_keys) == {MASTER_KEYS.current}
+    assert database.read(key_agreement.find_required_master_keys) == {MASTER_KEYS.current}
     with sealing_with(OTHER_KEYS):
         for work in (
             sealing.check_master_keys,
             partial(files.find_file, alice, file_id),
-            partial(beginning.begin, new_id(), upload_request(alice, "b", 1), [], HOUR, LIMITS),
+            partial(upload_start.begin, new_id(), upload_request(alice, "b", 1), [], HOUR, LIMITS),
             # This must not create a key for Bob, because the other gateways couldn't decrypt it.
-            partial(beginning.begin, new_id(), upload_request(bob, "b", 1), [], HOUR, LIMITS),
+            partial(upload_start.begin, new_id(), upload_request(bob, "b", 1), [], HOUR, LIMITS),
         ):
             with pytest.raises(MasterKeyMissing, match=MASTER_KEYS.current):
                 database.run(work)
     with sealing_with(BOTH_KEYS):
         database.put(bob, "b", 1)
         database.run(sealing.check_master_keys)
-        assert database.read(claims.needed_master_keys) == set(BOTH_KEYS.keys)
-        assert file_of(database, alice, file_id).digest == PLAIN
+        assert database.read(key_agreement.find_required_master_keys) == set(BOTH_KEYS.keys)
+        assert find_file(database, alice, file_id).digest == PLAIN_DIGEST
 
 
-def test_master_keys_are_looked_up_at_every_use(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_master_keys_are_looked_up_on_every_use(database: Meta, alice: Caller, bob: Caller) -> None:
     now = [MASTER_KEYS]
     sealing.bind(lambda: now[0])
     first = database.put(alice, "a", 10)
     now[0] = BOTH_KEYS
     database.put(bob, "b", 10)
-    assert file_of(database, alice, first).digest == PLAIN
-    masters = [master_id(account_key(database, person)) for person in (alice, bob)]
+    assert find_file(database, alice, first).digest == PLAIN_DIGEST
+    masters = [master_id(account_key(database, user)) for user in (alice, bob)]
     assert masters == [MASTER_KEYS.current, BOTH_KEYS.current]
 
 
-def test_wrapped_keys_are_in_a_backup_and_without_their_master_key_it_is_refused(
+def test_backup_contains_wrapped_keys_and_restore_requires_master_key(
     database: Meta, alice: Caller, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     file_id = database.put(alice, "a", 10)
-    key, data = mark(file_of(database, alice, file_id).seal), back_up(database)
+    key, data = key_fingerprint(find_file(database, alice, file_id).seal), back_up(database)
     assert MASTER_KEYS.keys[MASTER_KEYS.current] not in data
-    with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path) as meta:
         with sealing_with(OTHER_KEYS), pytest.raises(MasterKeyMissing, match=MASTER_KEYS.current):
             restore(meta, data)
         meta.run(restoring.check_empty)
         restore(meta, data)
-        assert mark(meta.read(files.find_file, alice, file_id).seal) == key
+        assert key_fingerprint(meta.read(files.find_file, alice, file_id).seal) == key
 
 
 # Removing an account
 
 
-def test_with_an_account_its_key_goes_and_its_rows_are_swept_without_it(database: Meta, alice: Caller) -> None:
+def test_removing_account_deletes_its_key_and_sweep_still_works(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 10, 20)
     trashed = database.put(alice, "trashed", 10)
     database.run(changes.trash, alice, trashed)
-    (row,) = rows_of(database, file_id)
+    (row,) = version_rows(database, file_id)
     owner = account_key(database, alice)
     remove(database, alice)
     assert account_key(database, alice) == ""
     with pytest.raises(Missing):
-        database.run(sealing.seal_of, "", row.wrapped_key)
+        database.run(sealing.get_seal, "", row.wrapped_key)
     assert owner not in str(database.digest())
     database.sweep()
     assert database.rows("SELECT COUNT(*) FROM version") == [(0,)]
 
 
-def test_a_grantee_asks_in_vain_what_became_of_an_upload_to_an_account_that_is_gone(
-    database: Meta, alice: Caller, bob: Caller
-) -> None:
+def test_upload_session_in_removed_owners_folder_is_not_found(database: Meta, alice: Caller, bob: Caller) -> None:
     folder = database.mkdir(alice, "shared")
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     upload_id = new_id()
@@ -383,75 +390,71 @@ def test_a_grantee_asks_in_vain_what_became_of_an_upload_to_an_account_that_is_g
         database.read(upload_sessions.find, bob, upload_id, 1)
 
 
-def test_an_address_enrolled_anew_begins_with_a_fresh_key(database: Meta, alice: Caller) -> None:
+def test_re_enrolled_email_gets_new_account_key(database: Meta, alice: Caller) -> None:
     database.put(alice, "a", 10)
     key = account_key(database, alice)
     remove(database, alice)
-    proof = database.prove(alice.email)
+    proof = database.verify_email(alice.email)
     again = database.run(accounts.enroll, alice.email, "Again", proof, session(), OvercommitPolicy(1 << 30, 1, 1.0))
     database.put(again, "a", 10)
     assert account_key(database, again) not in {"", key}
 
 
-def test_a_key_of_another_accounts_content_does_not_open(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_data_key_from_another_account_cannot_be_decrypted(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id, other = database.put(alice, "a", 10), database.put(bob, "b", 10)
-    (row,) = rows_of(database, other)
+    (row,) = version_rows(database, other)
     database.sql(f"UPDATE version SET wrapped_key = '{row.wrapped_key}' WHERE entry_id = '{file_id}'")
     with pytest.raises(KeyDamaged):
-        file_of(database, alice, file_id)
+        find_file(database, alice, file_id)
 
 
-def test_a_damaged_key_does_not_fail_the_read_ahead_of_another_file(database: Meta, alice: Caller) -> None:
+def test_damaged_key_does_not_break_read_ahead_for_another_file(database: Meta, alice: Caller) -> None:
     intact = database.put(alice, "a", 10)
     damaged = database.put(alice, "b", 10)
     database.sql(f"UPDATE version SET wrapped_key = 'AAAA' WHERE entry_id = '{damaged}'")
-    pieces = database.read(small_downloads.chunks_from, file_of(database, alice, intact), 10)
+    pieces = database.read(small_downloads.first_chunks_from, find_file(database, alice, intact), 10)
     assert {piece.chunk_id for piece in pieces} == {*database.chunks_of(intact), *database.chunks_of(damaged)}
 
 
-def test_a_file_whose_key_is_damaged_is_listed_without_its_checksum_and_hides_no_other(
-    database: Meta, alice: Caller
-) -> None:
+def test_file_with_damaged_key_is_listed_without_checksum_alongside_others(database: Meta, alice: Caller) -> None:
     file_id, other = database.put(alice, "a", 10), database.put(alice, "b", 10)
     database.sql(f"UPDATE version SET wrapped_key = 'AAAA' WHERE entry_id = '{file_id}'")
-    page = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
-    assert [(file.file_id, file.digest) for file in page.files] == [(file_id, ""), (other, PLAIN)]
-    contents, _ = database.read(versions.page, alice, file_id, None, 10)
+    page = database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=10)
+    assert [(file.file_id, file.digest) for file in page.files] == [(file_id, ""), (other, PLAIN_DIGEST)]
+    contents, _ = database.read(versions.list_page, alice, file_id, None, 10)
     assert [content.digest for content in contents] == [""]
-    told, _ = database.read(exports.versions, alice, None, 10)
-    assert {one["file_id"]: one["checksum"] for one in told} == {file_id: "", other: PLAIN}
-    found = database.read(files.resolve, alice, "", ["a"])
-    assert found.entry.digest == ""
+    exported, _ = database.read(exports.versions, alice, None, 10)
+    assert {row["file_id"]: row["checksum"] for row in exported} == {file_id: "", other: PLAIN_DIGEST}
+    resolved = database.read(files.resolve, alice, "", ["a"])
+    assert resolved.entry.digest == ""
     with pytest.raises(KeyDamaged):
         database.read(files.find_file, alice, file_id)
-    page_of_check = database.read(consistency.versions, "")
-    assert ["can't be decrypted" in fault.message for fault in page_of_check.faults] == [True]
+    check_page = database.read(consistency.check_versions, "")
+    assert ["can't be decrypted" in fault.message for fault in check_page.faults] == [True]
     # A new version can still be uploaded.
     database.put(alice, "a", 20)
-    assert file_of(database, alice, file_id).digest == PLAIN
+    assert find_file(database, alice, file_id).digest == PLAIN_DIGEST
 
 
-def test_an_unfinished_upload_whose_key_is_damaged_hides_no_other_and_can_be_ended(
-    database: Meta, alice: Caller
-) -> None:
+def test_upload_with_damaged_key_is_listed_and_can_be_cancelled(database: Meta, alice: Caller) -> None:
     def begin(name: str) -> str:
         request = upload_request(alice, name, 10)
         return database.run(upload_sessions.begin, new_id(), request, "", HOUR, LIMITS, quorum=1).upload_id
 
     damaged, other = begin("a"), begin("b")
     database.sql(f"UPDATE upload SET wrapped_key = 'AAAA' WHERE upload_id = '{damaged}'")
-    listed = database.read(upload_sessions.page, alice, "", 10, 1)
-    assert {one.upload_id for one in listed} == {damaged, other}
+    listed = database.read(upload_sessions.list_unfinished, alice, "", 10, 1)
+    assert {upload.upload_id for upload in listed} == {damaged, other}
     with pytest.raises(KeyDamaged):
         database.read(upload_sessions.find, alice, damaged, 1)
     database.run(upload_sessions.cancel, alice, damaged)
-    assert [one.upload_id for one in database.read(upload_sessions.page, alice, "", 10, 1)] == [other]
+    assert [upload.upload_id for upload in database.read(upload_sessions.list_unfinished, alice, "", 10, 1)] == [other]
 
 
 # Number of SQL statements
 
 
-def test_a_sealed_file_takes_not_one_statement_more_than_a_plain_one(
+def test_encrypted_file_needs_no_extra_sql_statements(
     database: Meta, alice: Caller, caplog: pytest.LogCaptureFixture
 ) -> None:
     """An account's first file needs two extra statements, to check that the master key is the cluster's."""
@@ -462,9 +465,9 @@ def test_a_sealed_file_takes_not_one_statement_more_than_a_plain_one(
         caplog.clear()
         with caplog.at_level("DEBUG", logger="peewee"):
             file_id = database.put(alice, name, 10)
-            file = file_of(database, alice, file_id)
-            database.read(chunk_lists.pieces, file.version_id, -1, 10, file.seal)
-            database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=10)
+            file = find_file(database, alice, file_id)
+            database.read(chunk_lists.list_chunks, file.version_id, -1, 10, file.seal)
+            database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=10)
         return len([record for record in caplog.records if record.name == "peewee"])
 
     first, plain, sealed = (statements(name, is_sealed=name != "plain") for name in ("first", "plain", "sealed"))

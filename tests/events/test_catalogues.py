@@ -9,11 +9,11 @@ import pytest
 
 from cloudgrpc.api.grpc.services import payment_serializers
 from cloudgrpc.core import event_kinds
-from cloudgrpc.core.accounts import notices
+from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.errors import MobileMoneyDown, PaymentRefused
-from cloudgrpc.languages.placeholders import PLACE
+from cloudgrpc.languages.placeholders import PLACEHOLDER
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
@@ -22,35 +22,38 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-def facts_in(words: str) -> set[str]:
-    return {name for name, _ in PLACE.findall(words)}
+def find_placeholders(words: str) -> set[str]:
+    return {name for name, _ in PLACEHOLDER.findall(words)}
 
 
-@pytest.mark.parametrize("catalogue", [event_kinds.Event, notices.Notice, reasons.Failure, reasons.Attention])
-def test_english_words_use_only_the_facts_of_their_entry(catalogue: type[Entry]) -> None:
+@pytest.mark.parametrize(
+    "catalogue",
+    [event_kinds.ClusterEvent, notifications.Notification, reasons.PaymentFailureReason, reasons.PaymentReviewReason],
+)
+def test_english_templates_use_only_declared_facts(catalogue: type[Entry]) -> None:
     assert not [
         code
         for code, entry in catalogue.entries().items()
-        if facts_in("".join([entry.words, *entry.templates()])) - set(entry.fact_names)
+        if find_placeholders("".join([entry.words, *entry.templates()])) - set(entry.fact_names)
     ]
 
 
-def test_every_notice_has_a_subject_and_a_closing_in_two_languages() -> None:
-    for notice in notices.NOTICES.values():
+def test_every_notification_has_subject_and_closing_in_both_languages() -> None:
+    for notice in notifications.NOTIFICATION_TYPES.values():
         english = [notice.subject, notice.closing]
         assert len({*english, *map(Locale("fr").tr, english)} - {""}) == 4
 
 
-def test_a_fact_that_looks_like_a_placeholder_stays_text() -> None:
-    moved = event_kinds.Moved(source="/{path} [{source}]", path="/{source}", entry_id="e")
+def test_fact_that_looks_like_placeholder_is_not_substituted() -> None:
+    moved = event_kinds.EntryMoved(source="/{path} [{source}]", path="/{source}", entry_id="e")
     assert str(moved) == "/{path} [{source}] was moved to /{source}"
     assert json.loads(moved.coded()["facts"]) == {"source": "/{path} [{source}]", "path": "/{source}", "entry_id": "e"}
 
 
-def test_a_receipt_without_number_period_and_seller_leaves_them_out() -> None:
+def test_receipt_omits_missing_number_period_and_seller() -> None:
     facts = {"paid_at": 0, "tier_name": "Plus", "bytes": 1 << 30, "amount_xaf": 2500}
-    test = notices.Receipt(number=0, from_at=0, until_at=0, seller="", **facts)
-    real = notices.Receipt(number=7, from_at=60_000_000, until_at=120_000_000, seller="Shop", **facts)
+    test = notifications.PaymentReceipt(number=0, from_at=0, until_at=0, seller="", **facts)
+    real = notifications.PaymentReceipt(number=7, from_at=60_000_000, until_at=120_000_000, seller="Shop", **facts)
     assert str(test) == "Test · 1970-01-01 00:00 UTC · Plus, 1.0 GB · forever · 2,500\u00a0FCFA"
     assert str(real).startswith("No. 7 · ")
     assert str(real).endswith("00:01 UTC to 1970-01-01 00:02 UTC · 2,500\u00a0FCFA · Shop")
@@ -66,13 +69,13 @@ def test_a_receipt_without_number_period_and_seller_leaves_them_out() -> None:
         ("The request to Campay failed", "failed"),
     ],
 )
-def test_the_reason_that_campay_reports_gets_its_code(said: str, code: str) -> None:
-    assert reasons.reported(said).code == code
+def test_campay_failure_reason_maps_to_code(said: str, code: str) -> None:
+    assert reasons.from_campay_reason(said).code == code
 
 
-def test_a_refused_request_gets_the_code_of_its_error() -> None:
+def test_rejected_payment_request_maps_to_error_code() -> None:
     errors = [MobileMoneyDown(reason="low balance"), PaymentRefused(reason="low balance"), PaymentRefused(reason="no")]
-    assert [reasons.of_refusal(error).code for error in errors] == ["unreached", "no_money", "refused"]
+    assert [reasons.from_error(error).code for error in errors] == ["unreached", "no_money", "refused"]
 
 
 @pytest.mark.parametrize(
@@ -85,13 +88,13 @@ def test_a_refused_request_gets_the_code_of_its_error() -> None:
         ("paid back in cash", ""),
     ],
 )
-def test_a_payment_that_failed_before_codes_were_stored_gets_its_code(reason: str, code: str) -> None:
+def test_legacy_failed_payment_gets_code_from_its_reason(reason: str, code: str) -> None:
     assert payment_serializers.record(Payment(state="failed", reason=reason, storage_bytes=1)).failure.code == code
 
 
-def test_a_payment_that_was_flagged_before_codes_were_stored_gets_code_and_facts() -> None:
-    flag = reasons.Mismatch(difference=reasons.OtherCurrency(currency="EUR"))
+def test_legacy_flagged_payment_gets_code_and_facts_from_its_text() -> None:
+    flag = reasons.CampayRecordMismatch(difference=reasons.CurrencyMismatch(currency="EUR"))
     stored = "Campay's record does not match: it is in 'EUR', not in XAF"
     payment = Payment(state="processing", attention=stored, storage_bytes=1, email="", account_id="")
-    found = payment_serializers.full_record(payment)
-    assert {"code": found.attention_coded.code, "facts": found.attention_coded.facts} == flag.coded()
+    record = payment_serializers.admin_record(payment)
+    assert {"code": record.attention_coded.code, "facts": record.attention_coded.facts} == flag.coded()

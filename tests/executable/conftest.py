@@ -6,17 +6,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.executable import Demo
+from support.executable import ExecutableDemoCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
 
 @pytest.fixture(scope="module")
-def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
+def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ExecutableDemoCluster]:
     """Start a demo cluster with two nodes from the one-file executable, in an empty folder."""
-    demo = Demo(tmp_path_factory.mktemp("demo"))
+    demo = ExecutableDemoCluster(tmp_path_factory.mktemp("demo"))
     try:
-        yield demo.started()
+        yield demo.launch()
     finally:
         demo.close()

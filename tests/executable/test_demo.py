@@ -13,35 +13,35 @@ from grpc_health.v1 import health_pb2, health_pb2_grpc
 from grpc_reflection.v1alpha import reflection_pb2, reflection_pb2_grpc
 
 from cloudgrpc.errors import Exit
-from support.clients.terminal_screen import Screen
-from support.executable import CHILDREN, NODES, maps, wait
+from support.clients.terminal_screen import TerminalScreen
+from support.executable import CHILD_PROCESSES, NODES, loaded_libraries, wait
 from support.program import ROOT
-from support.statement_files import pdf
+from support.statement_files import build_pdf
 
 if TYPE_CHECKING:
-    from support.executable import Demo
+    from support.executable import ExecutableDemoCluster
 
 pytestmark = pytest.mark.executable
 
 
-def test_its_screen_says_what_to_type_as_it_was_typed(demo: Demo) -> None:
+def test_demo_screen_shows_commands_with_program_name_as_typed(demo: ExecutableDemoCluster) -> None:
     assert f"  {demo.program} shell --gateway {demo.address} ls" in demo.screen
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
-def test_its_children_share_what_was_unpacked_once(demo: Demo) -> None:
+def test_child_processes_share_one_unpacked_folder(demo: ExecutableDemoCluster) -> None:
     (folder,) = demo.folders()
     children = demo.main.children()
-    assert len(children) == CHILDREN
-    assert all(f"/{folder}/libpython" in maps(child) for child in children)
+    assert len(children) == CHILD_PROCESSES
+    assert all(f"/{folder}/libpython" in loaded_libraries(child) for child in children)
     gateway = next(child for child in children if child.cmdline()[1] == "gateway")
-    wait(lambda: "/uvloop/" in maps(gateway), "uvloop")
+    wait(lambda: "/uvloop/" in loaded_libraries(gateway), "uvloop")
     assert "LD_LIBRARY_PATH" not in demo.run("shell", "help").stderr
 
 
-def test_a_person_enrolls_uploads_completes_words_and_interrupts_at_a_terminal(demo: Demo) -> None:
+def test_interactive_shell_supports_enroll_upload_completion_and_ctrl_c(demo: ExecutableDemoCluster) -> None:
     (demo.folder / "holiday.txt").write_text("sun")
-    screen = Screen(demo.terminal("shell", "--gateway", demo.address))
+    screen = TerminalScreen(demo.terminal("shell", "--gateway", demo.address))
     try:
         screen.wait("not signed in>")
         screen.terminal.send('enroll alice@example.com "Alice Abena"\r')
@@ -60,28 +60,28 @@ def test_a_person_enrolls_uploads_completes_words_and_interrupts_at_a_terminal(d
         screen.type("ls nowhere", "nowhere")
         screen.enter("nowhere")
         screen.terminal.send("\x04")
-        assert screen.terminal.left() == Exit.OK
+        assert screen.terminal.wait_for_exit() == Exit.OK
     finally:
         screen.terminal._process.kill()
     again = demo.shell("ls", "--json")
     assert [entry["name"] for entry in json.loads(again.stdout)] == ["holiday.txt"]
 
 
-def test_ctrl_c_ends_a_command_with_130(demo: Demo) -> None:
+def test_ctrl_c_exits_command_with_130(demo: ExecutableDemoCluster) -> None:
     terminal = demo.terminal("shell", "--gateway", demo.address, "enroll", "nobody@example.com", "Nobody")
     try:
         terminal.expect_exact("Code:")
         terminal.send("\x03")
-        assert terminal.left() == Exit.INTERRUPTED
+        assert terminal.wait_for_exit() == Exit.INTERRUPTED
     finally:
         terminal._process.kill()
     assert len(demo.folders()) == 1
 
 
-def test_storage_is_bought_from_the_sandbox(demo: Demo) -> None:
-    signing_in = demo.start("shell", "--gateway", demo.address, "enroll", "buyer@example.com", "Buyer")
-    said, _ = signing_in.communicate(f"{demo.code('buyer@example.com')}\n", timeout=60)
-    assert signing_in.returncode == Exit.OK, said
+def test_storage_can_be_bought_from_payment_sandbox(demo: ExecutableDemoCluster) -> None:
+    enroll_process = demo.start("shell", "--gateway", demo.address, "enroll", "buyer@example.com", "Buyer")
+    output, _ = enroll_process.communicate(f"{demo.code('buyer@example.com')}\n", timeout=60)
+    assert enroll_process.returncode == Exit.OK, output
     bought = demo.run(
         "pay", "--gateway", demo.address, "buy", "--tier", "starter", "--phone", "237670000001", "--yes", "--json"
     )
@@ -89,41 +89,41 @@ def test_storage_is_bought_from_the_sandbox(demo: Demo) -> None:
     assert json.loads(bought.stdout)["quota_bytes"] == (1024 + 250) << 20
 
 
-def test_its_confined_decoder_reads_a_workbook_and_a_pdf(demo: Demo) -> None:
+def test_confined_decoder_reads_excel_and_pdf_statements(demo: ExecutableDemoCluster) -> None:
     row = ["ULTABCQZXM", "2026-12-28 09:12:00", "Funds received from - PAYER", "Completed", "150.00", "", "950.00"]
-    (demo.folder / "statement.pdf").write_bytes(pdf([row], password=""))
-    words = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
+    (demo.folder / "statement.pdf").write_bytes(build_pdf([row], password=""))
+    args = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
     for statement in (ROOT / "tests/payments/statements/orange_report.xls", demo.folder / "statement.pdf"):
-        added = demo.run(*words, "transactions", "add", str(statement))
+        added = demo.run(*args, "transactions", "add", str(statement))
         assert "New incoming transactions: 1." in added.stdout, added.stderr
 
 
-def test_the_dashboard_takes_the_whole_screen_and_gives_it_back(demo: Demo) -> None:
-    words = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
-    screen = Screen(demo.terminal(*words))
+def test_dashboard_runs_full_screen_and_quits_cleanly(demo: ExecutableDemoCluster) -> None:
+    args = ["admin", "--data-dir", str(demo.folder / "cloudgrpc-data"), "--gateway", demo.address]
+    screen = TerminalScreen(demo.terminal(*args))
     try:
         screen.wait("HEALTHY")
         screen.wait(f"node{NODES}")
         screen.terminal.send("n")
         screen.wait("Latency")
         screen.terminal.send("q")
-        assert screen.terminal.left() == Exit.OK
+        assert screen.terminal.wait_for_exit() == Exit.OK
     finally:
         screen.terminal._process.kill()
 
 
-def test_health_and_reflection_answer(demo: Demo) -> None:
+def test_health_and_reflection_services_respond(demo: ExecutableDemoCluster) -> None:
     with grpc.insecure_channel(demo.address) as channel:
-        asked = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest())
-        assert asked.status == health_pb2.HealthCheckResponse.SERVING
-        listed = reflection_pb2_grpc.ServerReflectionStub(channel).ServerReflectionInfo(
+        health = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest())
+        assert health.status == health_pb2.HealthCheckResponse.SERVING
+        responses = reflection_pb2_grpc.ServerReflectionStub(channel).ServerReflectionInfo(
             iter([reflection_pb2.ServerReflectionRequest(list_services="")])
         )
-        names = [service.name for service in next(iter(listed)).list_services_response.service]
+        names = [service.name for service in next(iter(responses)).list_services_response.service]
     assert any(name.endswith("FileService") for name in names)
 
 
-def test_one_ctrl_c_stops_it_in_order(demo: Demo) -> None:
+def test_single_ctrl_c_stops_cluster_gracefully(demo: ExecutableDemoCluster) -> None:
     """The cluster receives Ctrl-C twice: from the terminal and from its loader.
 
     The second signal must not interrupt the graceful shutdown.
@@ -134,7 +134,7 @@ def test_one_ctrl_c_stops_it_in_order(demo: Demo) -> None:
         terminal.expect_exact("Press Ctrl-C to stop the cluster.")
         terminal.send("\x03")
         terminal.expect_exact("Stopping")
-        assert terminal.left() == Exit.OK
+        assert terminal.wait_for_exit() == Exit.OK
     finally:
         terminal._process.kill()
     assert demo.folders() == []

@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from support.executable import FILE
-from support.exports import export, exported, fill_family
-from support.servers.remote_nodes import keep_code
+from support.exports import add_family_files, export, exported_digests
+from support.servers.remote_nodes import set_up_recovery_code
 
 pytestmark = pytest.mark.executable
 
@@ -20,12 +20,12 @@ NOBODY = 65534
 WITHOUT_NETWORK_OR_ROOT = ["unshare", "--net", f"--setuid={NOBODY}", f"--setgid={NOBODY}"]
 
 
-def test_the_running_drive_and_one_of_its_disks_give_what_was_stored(make_cluster, tmp_path):
+def test_export_from_running_server_or_single_disk_matches_stored_files(make_cluster, tmp_path):
     cluster = make_cluster(nodes=2, production=True)
-    code = keep_code(cluster)
-    stored = fill_family(cluster)
+    code = set_up_recovery_code(cluster)
+    stored = add_family_files(cluster)
     export(cluster, tmp_path / "running")
-    assert exported(tmp_path / "running") == stored
+    assert exported_digests(tmp_path / "running") == stored
     cluster.stop_gateway()
     cluster.close()
 
@@ -39,4 +39,4 @@ def test_the_running_drive_and_one_of_its_disks_give_what_was_stored(make_cluste
             subprocess.run(["chown", "-R", str(NOBODY), home], check=True)
             command = [*WITHOUT_NETWORK_OR_ROOT, *command]
         subprocess.run(command, cwd=home, env={"HOME": name}, input=f"{code.lower()}\n", text=True, check=True)
-        assert exported(home / "rescued") == stored
+        assert exported_digests(home / "rescued") == stored

@@ -24,8 +24,8 @@ def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Install the program, delete its source, and return the path of the `cloudgrpc` command."""
     folder = tmp_path_factory.mktemp("installed")
     source, venv = folder / "source", folder / "venv"
-    listed = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    for name in subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\0"):
+    list_command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    for name in subprocess.run(list_command, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\0"):
         if name and os.path.lexists(ROOT / name):
             (source / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / name, source / name, follow_symlinks=False)
@@ -50,25 +50,25 @@ def run(program: Path, folder: Path, *words: str) -> subprocess.CompletedProcess
 
 
 @pytest.mark.timeout(1200)  # includes the installation time
-def test_the_self_test_passes_in_an_empty_folder(program: Path, tmp_path: Path) -> None:
-    done = run(program, tmp_path, "demo-cluster", "--self-test")
-    assert done.returncode == Exit.OK, done.stdout + done.stderr
-    assert "verified every byte again with" in done.stdout
+def test_self_test_passes_in_empty_folder(program: Path, tmp_path: Path) -> None:
+    result = run(program, tmp_path, "demo-cluster", "--self-test")
+    assert result.returncode == Exit.OK, result.stdout + result.stderr
+    assert "verified every byte again with" in result.stdout
 
 
-def test_a_wrong_setting_names_a_command_that_explains_all_of_them(program: Path, tmp_path: Path) -> None:
+def test_invalid_setting_error_suggests_config_command(program: Path, tmp_path: Path) -> None:
     (tmp_path / "config.toml").write_text("[gateway]\nprot = 1\n")
-    refused = run(program, tmp_path, "gateway")
-    assert refused.returncode == Exit.USAGE
-    assert refused.stderr.endswith("run: cloudgrpc config\n")
+    rejected = run(program, tmp_path, "gateway")
+    assert rejected.returncode == Exit.USAGE
+    assert rejected.stderr.endswith("run: cloudgrpc config\n")
     assert run(program, tmp_path, "config").stdout == (ROOT / "config.toml").read_text(encoding="utf-8")
 
 
-def test_the_licences_are_there(program: Path, tmp_path: Path) -> None:
-    told = run(program, tmp_path, "version", "--licences")
-    assert told.returncode == Exit.OK, told.stderr
-    assert (ROOT / "LICENSE").read_text(encoding="utf-8").strip() in told.stdout
+def test_installed_package_includes_licences(program: Path, tmp_path: Path) -> None:
+    result = run(program, tmp_path, "version", "--licences")
+    assert result.returncode == Exit.OK, result.stderr
+    assert (ROOT / "LICENSE").read_text(encoding="utf-8").strip() in result.stdout
 
 
-def test_it_speaks_french(program: Path, tmp_path: Path) -> None:
+def test_installed_package_includes_french_translations(program: Path, tmp_path: Path) -> None:
     assert "par défaut" in run(program, tmp_path, "setup", "--language", "fr", "--help").stdout

@@ -12,12 +12,12 @@ from datetime import UTC, datetime
 import pytest
 
 from cloudgrpc import __version__
-from support.clients.authenticator import Authenticator, challenge_in
+from support.clients.authenticator import Authenticator, parse_challenge
 from support.clients.remote_browser import RemoteBrowser
 from support.executable import ARCHIVE, RELEASE_0_4_0, RELEASE_0_5_0, released_archive
-from support.installed import installed
+from support.installed_programs import installed
 from support.servers.drive import EMAIL, Drive
-from support.servers.world import ACME, World
+from support.servers.world import ACME, SetupEnvironment
 
 pytestmark = [pytest.mark.executable, pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(2700)]
 
@@ -29,9 +29,9 @@ PAYING_PHONE = "237670000001"
 SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60 --set cache.size_mb=0"
 SIZES = {"empty": 0, "film": 9 << 20, "notes": 700, "shared": 2000, "linked": 3000, "abuse": 4000}
 TRASHED_BYTES = 300
-OLDER_NOTES_BYTES = 500
+PREVIOUS_NOTES_BYTES = 500
 VIDEO_BYTES = 5 << 20
-RECEIPT = ("paymentId", "status", "amountXaf", "storageBytes", "transactionRef", "completedAt", "receiptNumber")
+RECEIPT_FIELDS = ("paymentId", "status", "amountXaf", "storageBytes", "transactionRef", "completedAt", "receiptNumber")
 
 
 def content(size_bytes):
@@ -49,7 +49,7 @@ def unpack(archive, machine):
     return f"/srv/{archive.name.removesuffix('.tar.gz')}/cloudgrpc"
 
 
-class ReleasedDrive(Drive):
+class ReleasedDeployment(Drive):
     """A cluster that runs the release at `commit`, sells storage, and has only two nodes, both remote."""
 
     def __init__(self, world, commit):
@@ -59,9 +59,9 @@ class ReleasedDrive(Drive):
         program = unpack(released_archive(commit), self.server)
         self.server.sh(f"sudo {program} setup {world.setup_flags(self.server)} {world.open_campay()} {SETTINGS}")
         self.server.put(f"/srv/{ARCHIVE.name}", ARCHIVE.read_bytes())
-        self.boxes = {"home": self.box(), "shop": self.box()}
-        for node_id, box in self.boxes.items():
-            box.sh(self.invite(node_id, "--line"))
+        self.boxes = {"home": self.add_remote_machine(), "shop": self.add_remote_machine()}
+        for node_id, remote_node in self.boxes.items():
+            remote_node.sh(self.invite(node_id, "--line"))
         self.add_customer()
         self.server.sh(f"cloudgrpc admin user add {FRIEND} Bob --no-mail --yes")
         self.alice = RemoteBrowser(world, "alice")
@@ -104,20 +104,20 @@ class ReleasedDrive(Drive):
     def quota_bytes(self):
         return int(self.alice.call("StorageService/GetStorageInfo")["allocatedBytes"])
 
-    def books(self):
+    def billing_state(self):
         """Return the customer's receipts and quota, and the admin's revenue."""
         payments = self.alice.call("PaymentService/GetPaymentHistory")["payments"]
-        receipts = [{key: payment[key] for key in RECEIPT} for payment in payments]
+        receipts = [{key: payment[key] for key in RECEIPT_FIELDS} for payment in payments]
         totals = json.loads(self.server.sh("cloudgrpc admin --payments --json"))["totals"]
         return receipts, self.quota_bytes(), totals["revenue_xaf"]
 
 
-class Belongings:
+class UpgradeSampleData:
     """Creates one of everything that an upgrade must preserve, and later checks that it all still works."""
 
     def __init__(self, drive):
         self.drive = drive
-        drive.upload("notes", OLDER_NOTES_BYTES)
+        drive.upload("notes", PREVIOUS_NOTES_BYTES)
         for name, size_bytes in SIZES.items():
             drive.upload(name, size_bytes)
         drive.upload("trashed", TRASHED_BYTES)
@@ -130,8 +130,8 @@ class Belongings:
         self.ended_key = drive.alice.call("AuthService/AddAccessKey", options={"name": "stolen"})["key"]
         drive.server.sh(f"cloudgrpc admin access-key end {EMAIL} stolen --yes")
         self.passkey = Authenticator(EMAIL)
-        challenge = challenge_in(drive.alice.call("AuthService/ListPasskeys")["options"])
-        drive.alice.call("AuthService/AddPasskey", passkey=self.passkey.created(challenge))
+        challenge = parse_challenge(drive.alice.call("AuthService/ListPasskeys")["options"])
+        drive.alice.call("AuthService/AddPasskey", passkey=self.passkey.create_credential(challenge))
 
         self.link = drive.link("linked")
         self.link_to_end = drive.alice.call("SharingService/CreateLink", fileId=self.shared_id)["link"]
@@ -140,7 +140,7 @@ class Belongings:
         drive.server.sh(f"cloudgrpc admin reports take-down {self.link_taken_down} --reason Phishing")
 
         drive.buy()
-        self.books = drive.books()
+        self.books = drive.billing_state()
 
     def add(self, name):
         """Make a payment, and upload a video with this name and unique content."""
@@ -148,7 +148,7 @@ class Belongings:
         quota_bytes = drive.quota_bytes()
         drive.buy()
         assert drive.quota_bytes() > quota_bytes
-        self.books = drive.books()
+        self.books = drive.billing_state()
         drive.upload(name, VIDEO_BYTES + sum(name.encode()))
 
     def end_link(self):
@@ -165,25 +165,27 @@ class Belongings:
         self._check_files()
         self._check_credentials()
         self._check_links()
-        assert self.drive.books() == self.books
+        assert self.drive.billing_state() == self.books
 
     def _check_files(self):
         drive = self.drive
         drive.check_files()
         for name, size_bytes in drive.sizes.items():
             assert drive.fetch(drive.url(name), drive.key) == (200, sha256(size_bytes)), name
-        assert drive.alice.sha256_of(f"/files/{drive.file_id('notes')}/notes?version=1") == sha256(OLDER_NOTES_BYTES)
+        assert drive.alice.download_sha256(f"/files/{drive.file_id('notes')}/notes?version=1") == sha256(
+            PREVIOUS_NOTES_BYTES
+        )
         assert [entry["fileId"] for entry in drive.alice.call("HistoryService/ListTrash")["entries"]] == [
             self.trashed_id
         ]
-        assert drive.bob.sha256_of(f"/files/{self.shared_id}/shared") == sha256(SIZES["shared"])
+        assert drive.bob.download_sha256(f"/files/{self.shared_id}/shared") == sha256(SIZES["shared"])
 
     def _check_credentials(self):
         drive = self.drive
         assert drive.fetch(drive.url("first"), self.ended_key)[0] == 401
         phone = RemoteBrowser(drive.world, "phone")
         options = phone.call("AuthService/BeginPasskey")["options"]
-        phone.call("AuthService/Login", passkey=self.passkey.answer_to(options))
+        phone.call("AuthService/Login", passkey=self.passkey.sign_challenge(options))
         assert phone.call("AuthService/WhoAmI")["email"] == EMAIL
         phone.call("AuthService/Logout")
 
@@ -204,7 +206,7 @@ def drive(request, tmp_path):
         (pytest.fail if os.environ.get("CI") else pytest.skip)("needs the executable: scripts/build.py --onedir")
     installed("wget")
     with ExitStack() as stack:
-        yield ReleasedDrive(World(stack, tmp_path), request.param)
+        yield ReleasedDeployment(SetupEnvironment(stack, tmp_path), request.param)
 
 
 def wait_for_versions(drive, gateway, nodes):
@@ -213,7 +215,7 @@ def wait_for_versions(drive, gateway, nodes):
         drive.wait_for_node(node_id, version=nodes, status="online")
 
 
-def check_refusal_of_a_broken_setting(server):
+def check_upgrade_rejects_malformed_setting(server):
     """Check that the upgrade reports a malformed setting that 0.4.0 ignored, then remove the setting."""
     server.sh(f"cat >> {DOTENV}", 'CLOUDGRPC_SITE_JOIN="closed\n')
     assert "unclosed quote" in server.sh(f"sudo cloudgrpc upgrade {ARCHIVE.name} --yes || true")
@@ -227,10 +229,10 @@ def upgrade_server(drive):
     assert drive.status()["version"] == __version__
 
 
-def upgrade_boxes(drive):
+def upgrade_remote_nodes(drive):
     with drive.uploading():
-        said = drive.server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
-    assert f"Nodes running {__version__}: 2 of 2" in said
+        output = drive.server.sh("timeout 900 cloudgrpc admin node upgrade --wait --yes")
+    assert f"Nodes running {__version__}: 2 of 2" in output
     # A remote node's own program and services are only updated by pasting the invitation command.
     drive.boxes["home"].sh(drive.invite("home", "--line"))
     assert __version__ in drive.boxes["home"].sh("cloudgrpc --version")
@@ -238,17 +240,17 @@ def upgrade_boxes(drive):
 
 
 @pytest.mark.parametrize("drive", [RELEASE_0_4_0], ids=["0.4.0"], indirect=True)
-def test_an_upgrade_from_the_built_release_keeps_every_file_key_passkey_takedown_and_payment(drive):
-    belongings = Belongings(drive)
+def test_upgrade_from_release_keeps_files_keys_passkeys_takedowns_and_payments(drive):
+    belongings = UpgradeSampleData(drive)
     wait_for_versions(drive, gateway="0.4.0", nodes="0.4.0")
     belongings.check()
 
-    check_refusal_of_a_broken_setting(drive.server)
+    check_upgrade_rejects_malformed_setting(drive.server)
     upgrade_server(drive)
     wait_for_versions(drive, gateway=__version__, nodes="0.4.0")
     belongings.check()
 
-    upgrade_boxes(drive)
+    upgrade_remote_nodes(drive)
     belongings.check()
 
     belongings.restore_from_trash()
@@ -263,16 +265,16 @@ def make_recovery_code(server):
     return code
 
 
-def go_back(drive, earlier_names):
+def roll_back(drive, earlier_names):
     """Export all files, then roll back the upgrade.
 
     Return the files that the rollback dropped, as expected: the names of the small files, and the sizes of the others
     by name.
     """
     drive.server.sh("cloudgrpc export before-going-back --yes")
-    said = drive.server.sh("cloudgrpc upgrade --back --yes")
-    assert "LOSE all changes" in said
-    assert "work again" not in said
+    output = drive.server.sh("cloudgrpc upgrade --back --yes")
+    assert "LOSE all changes" in output
+    assert "work again" not in output
     wait_for_versions(drive, gateway="0.5.0", nodes=__version__)
     drive.sign_in()
 
@@ -286,7 +288,7 @@ def go_back(drive, earlier_names):
     return dropped_names, dropped_sizes
 
 
-def regain(drive, dropped_names, dropped_sizes):
+def restore_dropped_files(drive, dropped_names, dropped_sizes):
     """Import the export as a folder, move the missing files out of it as the customer, and delete the rest."""
     drive.server.sh(f"cloudgrpc admin import before-going-back/{EMAIL} --to {EMAIL} --yes")
     for name in [*dropped_names, *dropped_sizes]:
@@ -301,13 +303,13 @@ def lose_server_and_recover(drive, code):
     """Kill the server without a final backup, and recover it from the remote nodes and the recovery code."""
     world = drive.world
     drive.wait_for_change_log()
-    world.burn(drive.server)
+    world.destroy_server(drive.server)
 
     drive.server = world.machine(world.rented)
     program = unpack(ARCHIVE, drive.server)
     drive.server.sh("base64 -d > recovery.sealed", drive.boxes["shop"].sh(f"base64 {DATA}/*/recovery.sealed"))
-    said = drive.server.sh(f"sudo {program} setup --recover recovery.sealed --yes {ACME}", code)
-    assert "was restored to its state on" in said, said
+    output = drive.server.sh(f"sudo {program} setup --recover recovery.sealed --yes {ACME}", code)
+    assert "was restored to its state on" in output, output
     drive.sign_in()
 
 
@@ -323,8 +325,8 @@ def check_export(drive, machine, flags="", code=""):
 
 
 @pytest.mark.parametrize("drive", [RELEASE_0_5_0], ids=["0.5.0"], indirect=True)
-def test_every_file_is_exported_after_an_upgrade_the_way_back_a_second_upgrade_and_a_lost_server(drive):
-    belongings = Belongings(drive)
+def test_export_has_all_files_after_upgrade_rollback_reupgrade_and_server_loss(drive):
+    belongings = UpgradeSampleData(drive)
     wait_for_versions(drive, gateway="0.5.0", nodes="0.5.0")
     belongings.check()
     earlier_names = {*drive.stored, *drive.sizes}
@@ -333,17 +335,17 @@ def test_every_file_is_exported_after_an_upgrade_the_way_back_a_second_upgrade_a
     wait_for_versions(drive, gateway=__version__, nodes="0.5.0")
     belongings.check()
     code = make_recovery_code(drive.server)
-    upgrade_boxes(drive)
+    upgrade_remote_nodes(drive)
     belongings.add("upgraded")
     belongings.end_link()
     belongings.check()
 
-    dropped = go_back(drive, earlier_names)
+    dropped = roll_back(drive, earlier_names)
     belongings.check()
     belongings.add("taken-back")
 
     upgrade_server(drive)
-    regain(drive, *dropped)
+    restore_dropped_files(drive, *dropped)
     belongings.check()
     belongings.add("upgraded-again")
 

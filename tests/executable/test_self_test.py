@@ -14,7 +14,7 @@ from support.executable import FILE
 pytestmark = pytest.mark.executable
 
 
-def test_the_self_test_passes_in_an_empty_folder_without_any_environment(tmp_path: Path) -> None:
+def test_self_test_passes_in_empty_folder_without_environment_variables(tmp_path: Path) -> None:
     process = subprocess.Popen(
         [str(FILE), "demo-cluster", "--self-test"],
         cwd=tmp_path,
@@ -24,8 +24,8 @@ def test_the_self_test_passes_in_an_empty_folder_without_any_environment(tmp_pat
         stderr=subprocess.STDOUT,
         text=True,
     )
-    said, _ = process.communicate(timeout=300)
-    assert process.returncode == Exit.OK, said
-    assert "verified every byte again" in said
+    output, _ = process.communicate(timeout=300)
+    assert process.returncode == Exit.OK, output
+    assert "verified every byte again" in output
     assert list(tmp_path.iterdir()) == []
     assert list(Path(tempfile.gettempdir()).glob(f"_MEI{process.pid:08x}*")) == []

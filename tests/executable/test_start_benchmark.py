@@ -9,7 +9,7 @@ from support.benchmarks import run_tiny
 pytestmark = pytest.mark.executable
 
 
-def test_the_benchmark_of_starts_times_each_form_of_the_program() -> None:
+def test_start_benchmark_times_each_form_of_the_program() -> None:
     table = run_tiny("--only", "start")
     for command in ("help", "ls", "gateway"):
         (row,) = (line for line in table.splitlines() if f" {command} " in line)

@@ -11,7 +11,7 @@ import pytest
 from cloudgrpc.errors import Exit, QuotaExceeded, ServerSecretsNeeded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
-from support.clients.admin_cli import admin, admin_json, admin_key, admin_words
+from support.clients.admin_cli import admin, admin_args, admin_json, admin_key
 from support.clients.file_transfers import MIB, content
 from support.exports import export, tree
 
@@ -29,25 +29,25 @@ def write(folder, files):
     return folder
 
 
-def import_words(user, folder):
-    return admin_words(user.cluster, "import", folder, "--to", user.email)
+def import_args(user, folder):
+    return admin_args(user.cluster, "import", folder, "--to", user.email)
 
 
 def run_import(user, folder, flag="--yes", exit_code=Exit.OK):
-    done = user.cluster.run(*import_words(user, folder), "--json", flag)
-    assert done.returncode == exit_code, done.stdout + done.stderr
-    return json.loads(done.stdout)
+    result = user.cluster.run(*import_args(user, folder), "--json", flag)
+    assert result.returncode == exit_code, result.stdout + result.stderr
+    return json.loads(result.stdout)
 
 
-def stored(user, folder_id=""):
+def read_tree(user, folder_id=""):
     listing = user.ls(folder_id)
     files = {file.filename: user.download(file.file_id) for file in listing.files}
     for folder in listing.folders:
-        files |= {f"{folder.folder_name}/{name}": data for name, data in stored(user, folder.folder_id).items()}
+        files |= {f"{folder.folder_name}/{name}": data for name, data in read_tree(user, folder.folder_id).items()}
     return files
 
 
-def test_an_old_disk_arrives_without_leftovers_and_a_second_run_adds_only_what_is_missing(anna, tmp_path):
+def test_import_skips_system_files_and_rerun_adds_only_missing_files(anna, tmp_path):
     plain = {"film": content(9 * MIB), "a/same": b"twice", "same": b"twice", "empty": b"", "été": b"UTF-8"}
     odd = {b"F\xeates/No\xebl.jpg": b"tree", b"\xe9t\xe9": b"Latin-1", "a\nb": b"line", b"\xe9" * 200 + b".c": b"long"}
     repaired = {"Fêtes/Noël.jpg": b"tree", "été (2)": b"Latin-1", "a_b": b"line", "é" * 126 + ".c": b"long"}
@@ -61,7 +61,7 @@ def test_an_old_disk_arrives_without_leftovers_and_a_second_run_adds_only_what_i
     assert (preview["files_to_copy"], len(preview["skipped"]), anna.names()) == (9, 8, [])
     assert run_import(anna, disk)["equal"] == [["a/same", "same"]]
     top = anna.resolve("/Old").folder.folder_id
-    assert stored(anna, top) == plain | repaired
+    assert read_tree(anna, top) == plain | repaired
     assert anna.resolve("/Old/film").file.attributes.modified_ns == OLD_NS
     assert "to import the folder Old" in str(anna.history())
     assert tree(disk) == before
@@ -71,14 +71,14 @@ def test_an_old_disk_arrives_without_leftovers_and_a_second_run_adds_only_what_i
     write(disk, {"new/file": b"new"})
     assert [run_import(anna, disk)["files_copied"] for _ in range(2)] == [2, 0]
     added = {"same": b"hers!", "same (2)": b"twice", "new": b"her file", "new (2)/file": b"new"}
-    assert stored(anna, top) == plain | repaired | added
+    assert read_tree(anna, top) == plain | repaired | added
     assert not anna.cluster.rows("SELECT 1 FROM session WHERE client = 'cloudgrpc admin import'")
 
 
-def test_changes_after_the_question_overwrite_nothing_leak_nothing_and_stop_nothing(user, tmp_path):
+def test_changes_after_import_prompt_cause_no_overwrite_leak_or_abort(user, tmp_path):
     disk = write(tmp_path / "Old", dict.fromkeys(["fine", "gone", "inner/secret", "raced"], b"old"))
     top = user.mkdir("Old")
-    command = ["-m", "cloudgrpc", *import_words(user, disk), "--language", "fr"]
+    command = ["-m", "cloudgrpc", *import_args(user, disk), "--language", "fr"]
     with closing(pexpect.spawn(sys.executable, command, encoding="utf-8", timeout=120)) as screen:
         screen.expect("Tout tient.*Continuer")
         user.upload("raced", b"hers", folder=top)
@@ -87,17 +87,17 @@ def test_changes_after_the_question_overwrite_nothing_leak_nothing_and_stop_noth
         (disk / "inner").symlink_to(write(tmp_path / "private", {"secret": b"secret"}))
         screen.sendline("o")
         screen.expect(pexpect.EOF)
-    assert stored(user, top) == {"fine": b"old", "raced": b"hers"}
+    assert read_tree(user, top) == {"fine": b"old", "raced": b"hers"}
     assert screen.exitstatus == Exit.FAILED
     assert all(f"Old/{name}" in screen.before for name in ("gone", "inner/secret", "raced"))
 
 
-def test_an_import_that_does_not_fit_or_lacks_the_servers_secrets_copies_nothing(user, tmp_path):
+def test_import_copies_nothing_if_over_quota_or_without_server_secrets(user, tmp_path):
     cluster = user.cluster
     disk = write(tmp_path / "Old", {"small": b"x", "large": content(2 * MIB)})
     remote = ["admin", "--gateway", cluster.address, "import", str(disk), "--to", user.email, "--yes"]
-    done = cluster.run(*remote, admin_key=admin_key(cluster), gateway_digest_key="that of another drive")
-    assert done.returncode == ServerSecretsNeeded.exit_code, done.stderr
+    result = cluster.run(*remote, admin_key=admin_key(cluster), gateway_digest_key="that of another drive")
+    assert result.returncode == ServerSecretsNeeded.exit_code, result.stderr
     admin(cluster, "quota", user.email, "1MB", "--yes")
     assert not run_import(user, disk, exit_code=QuotaExceeded.exit_code)["fits"]
     assert user.names() == []
@@ -108,7 +108,7 @@ def test_an_import_that_does_not_fit_or_lacks_the_servers_secrets_copies_nothing
     assert run_import(user, disk, "--dry-run")["fits"]
 
 
-def test_an_export_brings_its_albums_favourites_and_dates_into_another_drive(user, make_cluster, tmp_path):
+def test_import_of_export_restores_albums_favourites_and_dates(user, make_cluster, tmp_path):
     def set_date(person, file_id, year):
         request = pb.SetPhotoDateRequest(
             session_token=person.token, file_id=file_id, taken_at=f"{year}-05-01T10:00:00Z"
@@ -138,13 +138,13 @@ def test_an_export_brings_its_albums_favourites_and_dates_into_another_drive(use
     choices = user.cluster.files.GetOnThisDayChoices(pb.GetOnThisDayChoicesRequest(session_token=user.token)).choices
     assert choices.hidden_days == ["2020-02-02"]
     hidden = user.cluster.files.ListHidden(pb.ListHiddenRequest(session_token=user.token))
-    assert ([one.file.filename for one in hidden.found], hidden.hides_screenshots) == (["b.jpg"], True)
+    assert ([item.file.filename for item in hidden.found], hidden.hides_screenshots) == (["b.jpg"], True)
 
     set_date(user, photo.file_id, 1988)
     run_import(user, tmp_path / "out" / old.email)
     assert user.resolve(f"/{old.email}/a.jpg").file.media.taken_at.startswith("1988")
     requests = [pb.OpenAlbumRequest(session_token=user.token, album_id=album.album_id) for album in user.albums()]
-    albums = [[found.file.filename for found in user.cluster.sharing.OpenAlbum(one).found] for one in requests]
+    albums = [[member.file.filename for member in user.cluster.sharing.OpenAlbum(item).found] for item in requests]
     assert albums == [["b.jpg", "a.jpg"], ["her own"]]
 
 
@@ -153,20 +153,20 @@ def test_an_export_brings_its_albums_favourites_and_dates_into_another_drive(use
     [((0.1, 3), "isn't enough space on the nodes"), ((3, 0.1), "The rest will have fewer copies")],
     ids=["uploads need the small disk", "uploads go on without it"],
 )
-def test_a_large_disk_does_not_hide_that_its_mirror_is_too_small(make_cluster, tmp_path, capacities_gb, verdict):
+def test_import_warns_when_mirror_of_large_disk_is_too_small(make_cluster, tmp_path, capacities_gb, verdict):
     cluster = make_cluster(nodes=0, drive_overcommit=100)
     for number, capacity_gb in enumerate(capacities_gb, start=1):
         cluster.start_node(f"node{number}", capacity_gb=capacity_gb)
     cluster.wait(lambda: admin_json(cluster, "--status")["chunks"]["copies_wanted"] == 2)
     disk = write(tmp_path / "Old", {"film": b""})
     os.truncate(disk / "film", 200 * MIB)
-    assert verdict in cluster.run(*import_words(cluster.enroll("anna@example.org"), disk), "--dry-run").stdout
+    assert verdict in cluster.run(*import_args(cluster.enroll("anna@example.org"), disk), "--dry-run").stdout
 
 
-def test_a_wrong_address_or_folder_is_refused_in_french(user, tmp_path):
+def test_import_rejects_unknown_email_or_folder_in_french(user, tmp_path):
     def refusal(folder, email):
-        words = admin_words(user.cluster, "import", folder, "--to", email, "--yes", "--language", "fr")
-        return user.cluster.run(*words).stderr
+        args = admin_args(user.cluster, "import", folder, "--to", email, "--yes", "--language", "fr")
+        return user.cluster.run(*args).stderr
 
     assert "Le compte personne@example.org n’existe pas" in refusal(tmp_path, "personne@example.org")
     assert "ce fichier ou dossier n’existe pas" in refusal(tmp_path / "absent", user.email)

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.client.transfers.disk_names import folded, windows_fault
+from cloudgrpc.client.transfers.disk_names import fold_name, windows_name_error
 from cloudgrpc.export.names import NameRules
 
 pytestmark = pytest.mark.quick
@@ -14,16 +14,16 @@ NAMES = st.lists(st.lists(PARTS, max_size=4).map("".join), unique=True)
 
 
 @given(NAMES, st.sampled_from([143, 255]))
-def test_portable_names_are_allowed_short_and_distinct(names, max_bytes):
-    substitutes = NameRules(is_portable=True, max_bytes=max_bytes).substitutes(names)
+def test_portable_names_are_valid_short_and_unique(names, max_bytes):
+    substitutes = NameRules(is_portable=True, max_bytes=max_bytes).choose_substitutes(names)
     on_disk = [substitutes.get(name, name) for name in names]
-    assert len(set(map(folded, on_disk))) == len(names)
+    assert len(set(map(fold_name, on_disk))) == len(names)
     for name in on_disk:
-        assert not windows_fault(name)
+        assert not windows_name_error(name)
         assert not {"/", "\0"} & set(name)
         assert 0 < len(name.encode()) <= max_bytes
 
 
-def test_a_disk_of_linux_keeps_all_names_that_stay_in_their_folder():
+def test_linux_disk_changes_only_names_that_would_escape_their_folder():
     names = ["a", "A", "10:30", "..", "../x"]
-    assert NameRules(is_portable=False).substitutes(names) == {"..": ".._", "../x": ".._x"}
+    assert NameRules(is_portable=False).choose_substitutes(names) == {"..": ".._", "../x": ".._x"}

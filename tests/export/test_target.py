@@ -4,15 +4,15 @@ from contextlib import closing
 
 import pytest
 
-from cloudgrpc.export.target import Target
+from cloudgrpc.export.target import ExportTarget
 from support.exports import tree
 
 pytestmark = pytest.mark.quick
 
 
-def test_a_path_that_is_set_aside_twice_keeps_both_contents(tmp_path):
-    with closing(Target(tmp_path)) as target:
+def test_setting_aside_same_path_twice_keeps_both_files(tmp_path):
+    with closing(ExportTarget(tmp_path)) as target:
         for content in (b"first", b"second"):
             (tmp_path / "a.jpg").write_bytes(content)
-            target.set_aside("a.jpg")
+            target.archive("a.jpg")
     assert tree(tmp_path / target.dated_folder) == {"a.jpg": b"first", "a (2).jpg": b"second"}

@@ -6,37 +6,37 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import someone
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_webdav_listing_shrinks_to_a_tenth_for_clients_that_accept_gzip(calm: Cluster) -> None:
-    dav = Dav(someone(calm))
+def test_webdav_listing_shrinks_tenfold_when_client_accepts_gzip(idle_cluster: LocalCluster) -> None:
+    dav = DavClient(new_user(idle_cluster))
     for number in range(120):
         dav.user.mkdir(f"folder {number}")
     plain = dav("PROPFIND", "/", 207, Depth="1", Accept_Encoding="identity")
-    packed = dav("PROPFIND", "/", 207, Depth="1", Accept_Encoding="gzip")
-    assert (plain.headers.get("Content-Encoding"), packed.headers.get("Content-Encoding")) == (None, "gzip")
-    assert packed.content == plain.content
+    compressed = dav("PROPFIND", "/", 207, Depth="1", Accept_Encoding="gzip")
+    assert (plain.headers.get("Content-Encoding"), compressed.headers.get("Content-Encoding")) == (None, "gzip")
+    assert compressed.content == plain.content
     with (
-        dav.connect("PROPFIND /dav/ HTTP/1.0\r\nDepth: 1\r\nAccept-Encoding: gzip") as line,
-        line.makefile("rb") as sent,
+        dav.connect("PROPFIND /dav/ HTTP/1.0\r\nDepth: 1\r\nAccept-Encoding: gzip") as connection,
+        connection.makefile("rb") as stream,
     ):
-        assert len(sent.read()) < len(plain.content) / 10
+        assert len(stream.read()) < len(plain.content) / 10
 
 
-def test_a_json_listing_is_compressed_unless_it_holds_links(calm: Cluster) -> None:
-    user = someone(calm)
+def test_json_listing_is_compressed_unless_it_contains_links(idle_cluster: LocalCluster) -> None:
+    user = new_user(idle_cluster)
     for number in range(20):
         user.link(user.mkdir(f"folder {number}"))
     files, links = (
-        Browser(user).post(f"/api/{method}", json={})
+        CookieClient(user).post(f"/api/{method}", json={})
         for method in ("FileService/ListFiles", "SharingService/ListLinks")
     )
     assert (len(files.json()["folders"]), files.headers.get("Content-Encoding")) == (20, "gzip")

@@ -14,17 +14,17 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_stat
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import changes, copying, folder_lists, purging, storage_use, trash, tree, versions
-from cloudgrpc.meta.files.changes import Move, Removal
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.models import Extent
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication.models import Chunk
 from cloudgrpc.meta.sharing import shared_versions, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import beginning, committing, uploads
-from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
-from support.metadata.drive_model import Model
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
+from support.metadata.drive_model import ReferenceDriveModel
 from support.metadata.meta_database import HOUR, MIME, Meta
 
 if TYPE_CHECKING:
@@ -34,23 +34,23 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-LIMITS = tree.Limits(max_depth=3, max_path_bytes=24)
+LIMITS = tree.DriveLimits(max_depth=3, max_path_bytes=24)
 KEEP = 3
 QUOTA = 200
 PEOPLE = ["alice", "bob", "carol"]
 PERSON = st.sampled_from(PEOPLE)
 NAME = st.sampled_from(["a", "b", "c.txt", "é (2)"])
 NEW_NAME = st.sampled_from(["", "a", "b", "c.txt"])
-ANY = st.integers(0, 1 << 30)  # selects one of the existing entries
-EXPECTED = st.sampled_from([None, None, None, 0, 1, 2])
+ENTRY_INDEX = st.integers(0, 1 << 30)  # selects one of the existing entries
+EXPECTED_VERSION = st.sampled_from([None, None, None, 0, 1, 2])
 
 
-class Drives(RuleBasedStateMachine):
+class DriveStateMachine(RuleBasedStateMachine):
     database: Meta
 
     def __init__(self) -> None:
         super().__init__()
-        self.model = Model(LIMITS, KEEP)
+        self.model = ReferenceDriveModel(LIMITS, KEEP)
         self.people: dict[str, Caller] = {}
         self.contents = 0
         for person in PEOPLE:
@@ -58,62 +58,64 @@ class Drives(RuleBasedStateMachine):
             self.model.join(person, self.people[person].root_id, QUOTA)
         self.known = list(self.model.things)  # every ID that ever existed, except those of copies
 
-    def pick(self, which: int) -> str:
+    def pick_entry(self, which: int) -> str:
         """Return the ID of a live, trashed or deleted entry."""
         ids = [*self.known, *self.model.things, *self.model.things]
         return ids[which % len(ids)]
 
-    def both(self, modelled: Callable[[], Any], real: Callable[[], Any]) -> tuple[Any, Any]:
+    def run_on_both(self, modelled: Callable[[], Any], real: Callable[[], Any]) -> tuple[Any, Any]:
         """Run a step on both the model and the database, and return both results.
 
         Both must succeed, or both must fail with the same error.
         """
-        expected, found = (_outcome(functools.partial(self.database.run, real)), _outcome(modelled))[::-1]
-        if isinstance(expected, CloudError) or isinstance(found, CloudError):
-            assert type(found) is type(expected), (found, expected)
+        expected, actual = (_result_or_error(functools.partial(self.database.run, real)), _result_or_error(modelled))[
+            ::-1
+        ]
+        if isinstance(expected, CloudError) or isinstance(actual, CloudError):
+            assert type(actual) is type(expected), (actual, expected)
             return None, None
-        return expected, found
+        return expected, actual
 
-    @rule(person=PERSON, parent=ANY, name=NAME)
+    @rule(person=PERSON, parent=ENTRY_INDEX, name=NAME)
     def make_folder(self, person: str, parent: int, name: str) -> None:
-        parent_id = self.pick(parent)
-        made, folder = self.both(
+        parent_id = self.pick_entry(parent)
+        apply_to_model, folder = self.run_on_both(
             lambda: self.model.make_folder(person, parent_id, name),
             lambda: changes.make_folder(self.people[person], parent_id, name, LIMITS),
         )
-        if made:
-            made(folder.folder_id)
+        if apply_to_model:
+            apply_to_model(folder.folder_id)
             self.known.append(folder.folder_id)
 
-    @rule(person=PERSON, parent=ANY, name=NAME, size=st.integers(0, 40), expected=EXPECTED)
+    @rule(person=PERSON, parent=ENTRY_INDEX, name=NAME, size=st.integers(0, 40), expected=EXPECTED_VERSION)
     def upload(self, person: str, parent: int, name: str, size: int, expected: int | None) -> None:
-        self.write(person, self.pick(parent), name, size, expected)
+        self.write(person, self.pick_entry(parent), name, size, expected)
 
     def write(self, person: str, parent_id: str, name: str, size: int, expected: int | None) -> None:
         self.contents += 1
         content = (f"blake3:{self.contents}", size)
         request = UploadRequest(self.people[person], parent_id, name, size, MIME, "", expected)
-        made, answer = self.both(
+        apply_to_model, result = self.run_on_both(
             lambda: self.model.upload(person, parent_id, name, content, expected),
             lambda: _upload(request, content[0]),
         )
-        if made:
-            made(answer.file_id)
-            self.known.append(answer.file_id)
+        if apply_to_model:
+            apply_to_model(result.file_id)
+            self.known.append(result.file_id)
 
-    @rule(file=ANY, grantee=PERSON, times=st.integers(1, KEEP + 1))
-    def let_write_over(self, file: int, grantee: str, times: int) -> None:
+    @rule(file=ENTRY_INDEX, grantee=PERSON, times=st.integers(1, KEEP + 1))
+    def overwrite_as_grantee(self, file: int, grantee: str, times: int) -> None:
         """Let another user overwrite a file up to `KEEP` + 1 times.
 
         If versions were pruned by count alone, this would delete all of the owner's versions.
         """
-        ids = [one.entry_id for one in self.model.things.values() if not one.is_folder]
+        ids = [entry.entry_id for entry in self.model.things.values() if not entry.is_folder]
         if not ids:
             return
         file_id = ids[file % len(ids)]
         owner = self.model.things[file_id].owner
         if grantee != owner:
-            self.both(
+            self.run_on_both(
                 lambda: self.model.share(owner, file_id, grantee, "write"),
                 lambda: sharing.share(
                     self.people[owner], file_id, self.people[grantee].email, Terms("write", now() + HOUR)
@@ -122,65 +124,72 @@ class Drives(RuleBasedStateMachine):
         for _ in range(times):
             self.write(grantee, file_id, "any", 1, None)
 
-    @rule(person=PERSON, entry=ANY, folder=ANY, name=NEW_NAME, expected=EXPECTED)
+    @rule(person=PERSON, entry=ENTRY_INDEX, folder=ENTRY_INDEX, name=NEW_NAME, expected=EXPECTED_VERSION)
     def move(self, person: str, entry: int, folder: int, name: str, expected: int | None) -> None:
-        entry_id, folder_id = self.pick(entry), self.pick(folder)
-        self.both(
+        entry_id, folder_id = self.pick_entry(entry), self.pick_entry(folder)
+        self.run_on_both(
             lambda: self.model.move(person, entry_id, folder_id, name, expected),
-            lambda: changes.move(self.people[person], entry_id, Move(folder_id, name, expected), LIMITS),
+            lambda: changes.move(self.people[person], entry_id, MoveTarget(folder_id, name, expected), LIMITS),
         )
 
-    @rule(person=PERSON, entry=ANY, name=NAME)
+    @rule(person=PERSON, entry=ENTRY_INDEX, name=NAME)
     def rename(self, person: str, entry: int, name: str) -> None:
-        entry_id = self.pick(entry)
-        self.both(
+        entry_id = self.pick_entry(entry)
+        self.run_on_both(
             lambda: self.model.move(person, entry_id, None, name, None),
-            lambda: changes.move(self.people[person], entry_id, Move(None, name), LIMITS),
+            lambda: changes.move(self.people[person], entry_id, MoveTarget(None, name), LIMITS),
         )
 
-    @rule(person=PERSON, entry=ANY, folder=ANY, name=NEW_NAME, replace=st.booleans(), expected=EXPECTED)
+    @rule(
+        person=PERSON,
+        entry=ENTRY_INDEX,
+        folder=ENTRY_INDEX,
+        name=NEW_NAME,
+        replace=st.booleans(),
+        expected=EXPECTED_VERSION,
+    )
     def copy(self, person: str, entry: int, folder: int, name: str, replace: bool, expected: int | None) -> None:
-        entry_id, folder_id = self.pick(entry), self.pick(folder)
-        made, copied = self.both(
+        entry_id, folder_id = self.pick_entry(entry), self.pick_entry(folder)
+        apply_to_model, copied = self.run_on_both(
             lambda: self.model.copy(person, entry_id, folder_id, name, replace=replace, expected=expected),
             lambda: copying.copy(
-                self.people[person], entry_id, CopyTo(folder_id, name, replace, expected), LIMITS, KEEP
+                self.people[person], entry_id, CopyTarget(folder_id, name, replace, expected), LIMITS, KEEP
             ),
         )
-        if made:
-            self.database.run(made, _id_of)
+        if apply_to_model:
+            self.database.run(apply_to_model, _child_id)
             assert copied.entry_id in self.model.things
 
-    @rule(person=PERSON, entry=ANY, only_empty=st.booleans(), expected=EXPECTED)
+    @rule(person=PERSON, entry=ENTRY_INDEX, only_empty=st.booleans(), expected=EXPECTED_VERSION)
     def trash(self, person: str, entry: int, only_empty: bool, expected: int | None) -> None:
-        entry_id = self.pick(entry)
-        self.both(
+        entry_id = self.pick_entry(entry)
+        self.run_on_both(
             lambda: self.model.trash(person, entry_id, expected, only_empty=only_empty),
             lambda: changes.trash(
-                self.people[person], entry_id, Removal(expected_version=expected, only_empty=only_empty)
+                self.people[person], entry_id, DeleteConditions(expected_version=expected, only_empty=only_empty)
             ),
         )
 
-    @rule(person=PERSON, entry=ANY)
+    @rule(person=PERSON, entry=ENTRY_INDEX)
     def purge(self, person: str, entry: int) -> None:
-        entry_id = self.pick(entry)
-        self.both(
+        entry_id = self.pick_entry(entry)
+        self.run_on_both(
             lambda: self.model.purge(person, entry_id),
             lambda: changes.purge(self.people[person], entry_id),
         )
 
     @rule(
         person=PERSON,
-        entry=ANY,
-        folder=st.one_of(st.none(), ANY),
+        entry=ENTRY_INDEX,
+        folder=st.one_of(st.none(), ENTRY_INDEX),
         name=NEW_NAME,
         resolves_conflicts=st.booleans(),
     )
     def restore(self, person: str, entry: int, folder: int | None, name: str, resolves_conflicts: bool) -> None:
         trashed = self.model.restorable(person)
-        entry_id = trashed[entry % len(trashed)].entry_id if trashed and entry % 3 else self.pick(entry)
-        folder_id = None if folder is None else self.pick(folder)
-        self.both(
+        entry_id = trashed[entry % len(trashed)].entry_id if trashed and entry % 3 else self.pick_entry(entry)
+        folder_id = None if folder is None else self.pick_entry(folder)
+        self.run_on_both(
             lambda: self.model.restore(person, entry_id, folder_id, name, resolves_conflicts=resolves_conflicts),
             lambda: trash.restore(
                 self.people[person], entry_id, RestoreTarget(folder_id, name, resolves_conflicts), LIMITS
@@ -193,43 +202,47 @@ class Drives(RuleBasedStateMachine):
         caller, count = self.people[person], len(self.model.trash_of(person))
         if is_over:
             self.database.age("entry", "trashed_at", 2 * HOUR, f"account_id = '{caller.account_id}'")
-            assert self.database.run(trash.end, self.database.run(trash.due, HOUR, 100), HOUR) == count
+            assert (
+                self.database.run(trash.purge_expired, self.database.run(trash.find_expired, HOUR, 100), HOUR) == count
+            )
         else:
             assert self.database.run(trash.empty, caller, self.database.run(now), 100).entries == count
         self.model.empty_trash(person)
 
-    @rule(person=PERSON, file=ANY, number=st.integers(0, 5), expected=EXPECTED)
+    @rule(person=PERSON, file=ENTRY_INDEX, number=st.integers(0, 5), expected=EXPECTED_VERSION)
     def restore_version(self, person: str, file: int, number: int, expected: int | None) -> None:
-        file_id = self.pick(file)
-        who, first = self.people[person], 0
-        with suppress(Missing):  # sharing/test_only_what_was_meant.py tests the rules for these numbers
-            first = self.database.read(lambda: shared_versions.first_number(who, tree.reach_file(who, file_id)))
-        newest, told = self.both(
+        file_id = self.pick_entry(file)
+        caller, first = self.people[person], 0
+        with suppress(Missing):  # sharing/test_content_leaks.py tests the rules for these numbers
+            first = self.database.read(
+                lambda: shared_versions.first_visible_number(caller, tree.resolve_file(caller, file_id))
+            )
+        newest, actual = self.run_on_both(
             lambda: self.model.restore_version(person, file_id, number, expected, first),
             lambda: versions.restore(self.people[person], file_id, number, expected, KEEP),
         )
-        assert newest == told
+        assert newest == actual
 
-    @rule(person=PERSON, file=ANY, number=st.integers(0, 5))
+    @rule(person=PERSON, file=ENTRY_INDEX, number=st.integers(0, 5))
     def delete_version(self, person: str, file: int, number: int) -> None:
-        file_id = self.pick(file)
-        self.both(
+        file_id = self.pick_entry(file)
+        self.run_on_both(
             lambda: self.model.delete_version(person, file_id, number),
             lambda: versions.delete(self.people[person], file_id, number),
         )
 
-    @rule(person=PERSON, entry=ANY, grantee=PERSON, permission=st.sampled_from(["read", "write"]))
+    @rule(person=PERSON, entry=ENTRY_INDEX, grantee=PERSON, permission=st.sampled_from(["read", "write"]))
     def share(self, person: str, entry: int, grantee: str, permission: str) -> None:
-        entry_id = self.pick(entry)
+        entry_id = self.pick_entry(entry)
         if grantee != person:
-            self.both(
+            self.run_on_both(
                 lambda: self.model.share(person, entry_id, grantee, permission),
                 lambda: sharing.share(
                     self.people[person], entry_id, self.people[grantee].email, Terms(permission, now() + HOUR)
                 ),
             )
 
-    @rule(which=ANY, is_over=st.booleans())
+    @rule(which=ENTRY_INDEX, is_over=st.booleans())
     def unshare(self, which: int, is_over: bool) -> None:
         """Remove a share, either as its owner or because it has expired."""
         if not self.model.shares:
@@ -252,91 +265,93 @@ class Drives(RuleBasedStateMachine):
         self.database.run(check_chunks)
 
     @invariant()
-    def the_database_says_what_the_model_says(self) -> None:
+    def database_matches_model(self) -> None:
         self.database.run(self.check)
         self.database.check_totals()
 
     def check(self) -> None:
         for name, person in self.people.items():
             assert _listing(person, "") == self.listing(self.model.roots[name])
-            assert _rights(person, self.model.things) == self.rights(name)
-            tops, _ = trash.page(person, None, 100)
-            assert {one.entry_id for one in tops} == {one.entry_id for one in self.model.restorable(name)}
-            storage = storage_use.storage_usage(person.account_id)
+            assert _permissions(person, self.model.things) == self.permissions(name)
+            tops, _ = trash.list_page(person, None, 100)
+            assert {item.entry_id for item in tops} == {item.entry_id for item in self.model.restorable(name)}
+            storage = storage_use.get_summary(person.account_id)
             assert storage.used_bytes == self.model.used(name) <= QUOTA
-            usage = storage_use.usage(person)
+            usage = storage_use.get_breakdown(person)
             assert usage.live_bytes + usage.trash_bytes + usage.version_bytes == storage.used_bytes, "a recount"
-        for thing in self.model.things.values():
-            if thing.versions and (view := self.model.view(thing.owner, thing.entry_id)):
-                contents, _ = versions.page(self.people[view.thing.owner], thing.entry_id, None, 100)
-                told = {one.version: (one.digest, one.size_bytes) for one in contents}
-                assert told == thing.versions
-                assert [one.version for one in contents if one.is_newest] == [thing.newest]
+        for entry in self.model.things.values():
+            if entry.versions and (view := self.model.view(entry.owner, entry.entry_id)):
+                contents, _ = versions.list_page(self.people[view.thing.owner], entry.entry_id, None, 100)
+                actual = {item.version: (item.digest, item.size_bytes) for item in contents}
+                assert actual == entry.versions
+                assert [item.version for item in contents if item.is_newest] == [entry.newest]
 
     def listing(self, folder_id: str) -> dict[str, Any]:
         return {
-            name: self.listing(thing.entry_id)
-            if thing.versions is None
-            else (thing.newest, *thing.versions[thing.newest])
-            for name, thing in self.model.held_by(folder_id).items()
+            name: self.listing(entry.entry_id)
+            if entry.versions is None
+            else (entry.newest, *entry.versions[entry.newest])
+            for name, entry in self.model.children(folder_id).items()
         }
 
-    def rights(self, person: str) -> dict[str, tuple[str, bool]]:
+    def permissions(self, person: str) -> dict[str, tuple[str, bool]]:
         views = {entry_id: self.model.view(person, entry_id) for entry_id in self.model.things}
         return {entry_id: (view.permission, view.is_top) for entry_id, view in views.items() if view}
 
 
-def _outcome(work: Callable[[], Any]) -> Any:
+def _result_or_error(work: Callable[[], Any]) -> Any:
     try:
         return work()
     except CloudError as error:
         return error
 
 
-def _upload(request: UploadRequest, digest: str) -> uploads.Answer:
+def _upload(request: UploadRequest, digest: str) -> uploads.UploadResult:
     upload_id, chunk_id = new_id(), new_id()
-    planned = [Planned(0, chunk_id)] if request.size_bytes else []
-    assert isinstance(beginning.begin(upload_id, request, planned, HOUR, LIMITS), beginning.Opened)
-    stored = [Stored(chunk_id, request.size_bytes, "sum", ("pool",))] if request.size_bytes else []
-    return committing.commit(upload_id, stored, digest, 1, KEEP)
+    planned = [PlannedChunk(0, chunk_id)] if request.size_bytes else []
+    assert isinstance(upload_start.begin(upload_id, request, planned, HOUR, LIMITS), upload_start.StartedUpload)
+    stored = [StoredChunk(chunk_id, request.size_bytes, "sum", ("pool",))] if request.size_bytes else []
+    return upload_commit.commit(upload_id, stored, digest, 1, KEEP)
 
 
-def _id_of(folder_id: str, name: str) -> str:
-    child = tree.live_child(folder_id, name)
+def _child_id(folder_id: str, name: str) -> str:
+    child = tree.find_live_child(folder_id, name)
     assert child, name
     return child.entry_id
 
 
 def _listing(person: Caller, folder_id: str) -> dict[str, Any]:
-    page = folder_lists.page(person, folder_id, with_trash=False, after=None, limit=100)
-    held: dict[str, Any] = {one.name: (one.version, one.digest, one.size_bytes) for one in page.files}
-    return held | {one.name: _listing(person, one.folder_id) for one in page.folders}
+    page = folder_lists.list_page(person, folder_id, with_trash=False, after=None, limit=100)
+    files_by_name: dict[str, Any] = {
+        entry.name: (entry.version, entry.digest, entry.size_bytes) for entry in page.files
+    }
+    return files_by_name | {entry.name: _listing(person, entry.folder_id) for entry in page.folders}
 
 
-def _rights(person: Caller, entry_ids: dict[str, Any]) -> dict[str, tuple[str, bool]]:
-    reached = [one for entry_id in entry_ids if not isinstance(one := _outcome_of_reach(person, entry_id), CloudError)]
-    return {one.entry_id: (one.permission, one.is_top) for one in reached}
+def _permissions(person: Caller, entry_ids: dict[str, Any]) -> dict[str, tuple[str, bool]]:
+    reached = [entry for entry_id in entry_ids if not isinstance(entry := _try_reach(person, entry_id), CloudError)]
+    return {entry.entry_id: (entry.permission, entry.is_top) for entry in reached}
 
 
-def _outcome_of_reach(person: Caller, entry_id: str) -> Any:
-    return _outcome(functools.partial(tree.reach, person, entry_id))
+def _try_reach(person: Caller, entry_id: str) -> Any:
+    return _result_or_error(functools.partial(tree.resolve_entry, person, entry_id))
 
 
 def check_chunks() -> None:
     """Check that a chunk is marked as unreferenced if and only if no file uses it. The caller must run a full sweep
     first.
     """
-    named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk))}
+    referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk))}
     kept = {chunk_id for (chunk_id,) in rows(Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at.is_null()))}
-    assert named == kept
+    assert referenced == kept
 
 
 @pytest.mark.timeout(1800)
 @pytest.mark.slow
 @pytest.mark.sample
 @pytest.mark.lengthy
-def test_drives_match_a_simple_model_after_any_sequence_of_changes(database: Meta, pytestconfig: pytest.Config) -> None:
+def test_drives_match_model_after_any_sequence_of_changes(database: Meta, pytestconfig: pytest.Config) -> None:
     is_long = pytestconfig.getoption("--soak")
     runs = settings(max_examples=80 if is_long else 4, stateful_step_count=60 if is_long else 25)
-    machine = type("Drives", (Drives,), {"database": database})
+    machine = type("Drives", (DriveStateMachine,), {"database": database})
     run_state_machine_as_test(machine, settings=runs)

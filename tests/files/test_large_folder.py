@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.meta.db import READER_CACHE_KIB, READERS, WRITER_CACHE_KIB
+from cloudgrpc.meta.db import READER_CACHE_KIB, SQLITE_READER_THREADS, WRITER_CACHE_KIB
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.large_folder import FILE_BYTES, fill
@@ -19,7 +19,7 @@ from support.large_folder import FILE_BYTES, fill
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1200)]
 
@@ -31,22 +31,22 @@ MAX_GROWTH_MIB = 40
 
 # The readers, the writer and the event loop each have a connection to SQLite, with a cache of pages. Which of these
 # caches fill up depends on the order of the threads.
-PAGE_CACHES_MIB = {"sqlite": ((READERS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024, "postgres": 0}
+PAGE_CACHES_MIB = {"sqlite": ((SQLITE_READER_THREADS + 1) * READER_CACHE_KIB + WRITER_CACHE_KIB) / 1024, "postgres": 0}
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_a_large_folder_is_handled_completely_in_bounded_memory(
-    make_cluster: Callable[..., Cluster], request: pytest.FixtureRequest, engine: str
+def test_large_folder_operations_use_bounded_memory(
+    make_cluster: Callable[..., LocalCluster], request: pytest.FixtureRequest, engine: str
 ) -> None:
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
     cluster = make_cluster(nodes=1, database=database, as_deployed=True, upkeep_inventory_s=600)
-    use_folder(cluster, "few", FEW)
+    exercise_folder(cluster, "few", FEW)
     earlier_mib = peak_mib(cluster)
-    use_folder(cluster, "many", MANY)
+    exercise_folder(cluster, "many", MANY)
     assert peak_mib(cluster) - earlier_mib < MAX_GROWTH_MIB + PAGE_CACHES_MIB[engine]
 
 
-def use_folder(cluster: Cluster, name: str, count: int) -> None:
+def exercise_folder(cluster: LocalCluster, name: str, count: int) -> None:
     """Create a user with a folder of `count` files, and check each operation up to permanent deletion."""
     user = cluster.enroll(f"{name}@example.org")
     folder = user.mkdir("folder")
@@ -58,21 +58,21 @@ def use_folder(cluster: Cluster, name: str, count: int) -> None:
         return files.ListFiles(request, timeout=CALL_S)
 
     def pages() -> Iterator[pb.ListFilesResponse]:
-        answer = page()
-        yield answer
-        while answer.next_page_token:
-            answer = page(answer.next_page_token)
-            yield answer
+        response = page()
+        yield response
+        while response.next_page_token:
+            response = page(response.next_page_token)
+            yield response
 
     def search() -> int:
         request = pb.SearchFilesRequest(session_token=token, name="*7.jpg", page_size=PAGE)
-        found = 0
+        match_count = 0
         while True:
-            answer = files.SearchFiles(request, timeout=CALL_S)
-            found += len(answer.found)
-            if not answer.next_page_token:
-                return found
-            request.page_token = answer.next_page_token
+            response = files.SearchFiles(request, timeout=CALL_S)
+            match_count += len(response.found)
+            if not response.next_page_token:
+                return match_count
+            request.page_token = response.next_page_token
 
     assert len(page().files) == PAGE
     assert len(page(name_prefix="file0000").files) == 100
@@ -82,7 +82,7 @@ def use_folder(cluster: Cluster, name: str, count: int) -> None:
     files.RenameFile(pb.RenameFileRequest(session_token=token, file_id=folder, new_name="others"), timeout=CALL_S)
     user.delete(folder)
     history.RestoreFile(pb.RestoreFileRequest(session_token=token, file_id=folder), timeout=CALL_S)
-    assert sum(len(one.files) for one in pages()) == count
+    assert sum(len(listing.files) for listing in pages()) == count
 
     user.delete(folder)
     emptied = history.EmptyTrash(pb.EmptyTrashRequest(session_token=token), timeout=CALL_S)
@@ -92,6 +92,6 @@ def use_folder(cluster: Cluster, name: str, count: int) -> None:
     cluster.wait(lambda: not cluster.rows(any_file), 900, "the deletion of all rows")
 
 
-def peak_mib(cluster: Cluster) -> float:
+def peak_mib(cluster: LocalCluster) -> float:
     status = Path(f"/proc/{cluster.gateway.pid}/status").read_text()
     return int(re.findall(r"^VmHWM:\s+(\d+) kB$", status, re.MULTILINE)[0]) / 1024

@@ -13,13 +13,13 @@ from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import large_folder
 from support.clients.admin_cli import admin_key
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import someone
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
 from support.clients.grpc_user import CALL_S
 
 if TYPE_CHECKING:
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 CRASH_LAUNCHER = Path(large_folder.__file__).parent / "faults" / "crash_launcher.py"
 FILE_COUNT = ENTRIES_PER_STEP + 10
@@ -27,19 +27,19 @@ CONTENT = b"content"
 FOLDER_BYTES = FILE_COUNT * len(CONTENT)
 
 
-def make_folder(user: User, parent_id: str = "") -> str:
+def make_folder(user: GrpcUser, parent_id: str = "") -> str:
     folder_id = user.mkdir("large", parent_id)
     file_id = user.upload("first.txt", CONTENT, folder=folder_id).file_id
     large_folder.execute(user.cluster, large_folder.clone_statements(file_id, [folder_id], FILE_COUNT - 1))
     return folder_id
 
 
-def test_webdav_copies_and_moves_large_folder_between_drives(calm: Cluster) -> None:
-    owner, member = someone(calm), someone(calm)
+def test_webdav_copies_and_moves_large_folder_between_drives(idle_cluster: LocalCluster) -> None:
+    owner, member = new_user(idle_cluster), new_user(idle_cluster)
     shared_id = owner.mkdir("team")
     owner.share(shared_id, member.email, "write")
     make_folder(owner, shared_id)
-    dav = Dav(member)
+    dav = DavClient(member)
     source = f"/shared/{owner.email}/team/large"
 
     dav("COPY", source, 201, to="/mine")
@@ -53,32 +53,32 @@ def test_webdav_copies_and_moves_large_folder_between_drives(calm: Cluster) -> N
 
 
 def test_copy_is_discarded_and_refunded_after_gateway_is_killed(
-    movable: Cluster, monkeypatch: pytest.MonkeyPatch
+    movable_cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    user = someone(movable)
+    user = new_user(movable_cluster)
     request = pb.CopyFileRequest(session_token=user.token, file_id=make_folder(user), new_name="copy")
-    orders = movable.logs / "orders"
+    orders = movable_cluster.logs / "orders"
     orders.write_text("after take_step 1")
     monkeypatch.setenv("CRASH_ORDERS", str(orders))
-    movable.stop_gateway()
-    movable.start_gateway(launcher=CRASH_LAUNCHER)
+    movable_cluster.stop_gateway()
+    movable_cluster.start_gateway(launcher=CRASH_LAUNCHER)
     with pytest.raises(grpc.RpcError):
-        movable.files.CopyFile(request, timeout=CALL_S, wait_for_ready=True)
-    movable.wait(lambda: not movable.gateway.is_running, what="the crash")
-    assert movable.used_bytes(user.email)[0] > FOLDER_BYTES
+        movable_cluster.files.CopyFile(request, timeout=CALL_S, wait_for_ready=True)
+    movable_cluster.wait(lambda: not movable_cluster.gateway.is_running, what="the crash")
+    assert movable_cluster.used_bytes(user.email)[0] > FOLDER_BYTES
 
-    movable.start_gateway()
+    movable_cluster.start_gateway()
     assert [folder.folder_name for folder in user.ls().folders] == ["large"]
-    movable.advance(120)
-    movable.run_round("large operations", "purged trash")
+    movable_cluster.advance(120)
+    movable_cluster.run_round("large operations", "purged trash")
     assert user.storage().used_bytes == FOLDER_BYTES
-    assert movable.rows("SELECT COUNT(*) FROM version") == [(FILE_COUNT,)]
+    assert movable_cluster.rows("SELECT COUNT(*) FROM version") == [(FILE_COUNT,)]
 
-    copy_id = movable.files.CopyFile(request, timeout=CALL_S).file_id
+    copy_id = movable_cluster.files.CopyFile(request, timeout=CALL_S).file_id
     assert len(user.names(copy_id)) == FILE_COUNT
 
 
-def test_album_with_many_links_is_deleted_with_all_of_them(user: User) -> None:
+def test_album_with_many_links_is_deleted_with_all_of_them(user: GrpcUser) -> None:
     album_id = user.album("Trip", user.upload("a.txt", CONTENT).file_id).album_id
     for _ in range(ITEMS_PER_STEP + 1):
         user.link_several(album_id=album_id)
@@ -89,7 +89,7 @@ def test_album_with_many_links_is_deleted_with_all_of_them(user: User) -> None:
     assert user.cluster.rows(ended) == [(ITEMS_PER_STEP + 1,)]
 
 
-def test_admin_disables_more_links_than_fit_in_one_step(user: User, zoe: User) -> None:
+def test_admin_disables_more_links_than_fit_in_one_step(user: GrpcUser, zoe: GrpcUser) -> None:
     album_id = user.album("Trip", user.upload("a.txt", CONTENT).file_id).album_id
     for _ in range(ITEMS_PER_STEP + 1):
         user.link_several(album_id=album_id)

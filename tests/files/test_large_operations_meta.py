@@ -12,31 +12,31 @@ from cloudgrpc import config
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
-from cloudgrpc.actions.photos.hiding import Hiding
+from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
 from cloudgrpc.errors import CopyInterrupted, Missing, NameTaken, QuotaExceeded
-from cloudgrpc.meta.accounts import account_admin, addresses, closed_accounts, exports
+from cloudgrpc.meta.accounts import account_admin, closed_accounts, email_change, exports
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import (
     auto_free,
     changes,
     copying,
-    displaced,
+    displaced_entries,
+    file_search,
     folder_copies,
     large_deletions,
     purging,
-    searching,
     storage_use,
     trash,
     tree,
 )
-from cloudgrpc.meta.files.changes import Move
-from cloudgrpc.meta.files.contents import Holders
-from cloudgrpc.meta.files.copying import Copied, CopyTo
+from cloudgrpc.meta.files.changes import MoveTarget
+from cloudgrpc.meta.files.contents import VersionFinder
+from cloudgrpc.meta.files.copying import CopyTarget, EntryCopyResult
 from cloudgrpc.meta.files.folder_copies import ENTRIES_PER_STEP
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP
 from cloudgrpc.meta.models import ROWS_PER_STEP
-from cloudgrpc.meta.photos.imported_marks import ImportedMarks
+from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.sharing import sharing
 from support import large_folder, row_limit
@@ -82,15 +82,17 @@ def make_folder(database: Meta, owner: Caller, count: int, parent_id: str = "") 
 
 def find(database: Meta, folder_id: str, *names: str) -> str:
     for name in names:
-        folder_id = database.run(tree.live_child, folder_id, name).entry_id
+        folder_id = database.run(tree.find_live_child, folder_id, name).entry_id
     return folder_id
 
 
-def copy(database: Meta, person: Caller, folder_id: str, meanwhile: Callable[[], object] | None = None) -> Copied:
+def copy(
+    database: Meta, person: Caller, folder_id: str, meanwhile: Callable[[], object] | None = None
+) -> EntryCopyResult:
     operations = LargeOperations(Interrupted(database, meanwhile), LIMITS, Jobs(database.database))
     return asyncio.run(
         operations.run_copying(
-            lambda draft: copying.copy(person, folder_id, CopyTo("", "copy", draft=draft), LIMITS, KEEP)
+            lambda draft: copying.copy(person, folder_id, CopyTarget("", "copy", draft=draft), LIMITS, KEEP)
         )
     )
 
@@ -101,7 +103,7 @@ def run_maintenance(database: Meta) -> None:
 
 def check_ledger(database: Meta, person: Caller, used_bytes: int) -> None:
     assert database.used(person.account_id) == (used_bytes, 0)
-    assert not database.run(consistency.accounts, "").faults
+    assert not database.run(consistency.check_accounts, "").faults
     database.check_totals()
 
 
@@ -112,7 +114,7 @@ def count(database: Meta, source: str) -> int:
 def test_row_limit_rejects_oversized_transaction(database: Meta, alice: Caller) -> None:
     if database.is_postgres:
         pytest.skip("only SQLite counts rows")
-    source = database.run(tree.reach, alice, make_folder(database, alice, MANY))
+    source = database.run(tree.resolve_entry, alice, make_folder(database, alice, MANY))
     request = folder_copies.FolderCopy(alice, source, source, "copy", False, 0, 0, 0)
     originals = [one for batch in database.read(folder_copies.list_originals, source).batches() for one in batch]
     with pytest.raises(row_limit.TooManyRowsChanged):
@@ -125,20 +127,20 @@ def test_large_copy_is_invisible_until_complete(database: Meta, alice: Caller, b
     database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("read", None))
 
     def check_invisible() -> None:
-        assert database.run(tree.live_child, bob.root_id, "copy") is None
-        assert database.read(searching.recent, bob, None, 9)[0] == []
-        assert database.read(trash.page, bob, None, 9)[0] == []
-        assert database.read(storage_use.usage, bob).total_files == 0
+        assert database.run(tree.find_live_child, bob.root_id, "copy") is None
+        assert database.read(file_search.list_recent, bob, None, 9)[0] == []
+        assert database.read(trash.list_page, bob, None, 9)[0] == []
+        assert database.read(storage_use.get_breakdown, bob).total_files == 0
         assert [entry["id"] for entry in database.read(exports.entries, bob, None, MANY)[0]] == [bob.root_id]
         assert database.read(exports.versions, bob, None, MANY)[0] == []
-        assert database.read(Holders(bob).of_size, 1) == []
+        assert database.read(VersionFinder(bob).find_by_size, 1) == []
         assert database.used(bob.account_id)[0] > 0
-        assert not database.run(consistency.accounts, "").faults
+        assert not database.run(consistency.check_accounts, "").faults
         database.check_totals()
 
     copied = copy(database, bob, folder_id, check_invisible)
-    assert copied == Copied(find(database, bob.root_id, "copy"), MANY, 2, MANY)
-    usage = database.read(storage_use.usage, bob)
+    assert copied == EntryCopyResult(find(database, bob.root_id, "copy"), MANY, 2, MANY)
+    usage = database.read(storage_use.get_breakdown, bob)
     assert (usage.total_files, usage.live_bytes) == (MANY, MANY)
     assert database.chunks_of(find(database, copied.entry_id, "inner", "last.jpg"))
     assert count(database, "job WHERE kind = 'copy'") == 0
@@ -152,7 +154,7 @@ def test_large_copy_shows_folder_as_it_was_at_start(database: Meta, alice: Calle
 
     def change_source() -> None:
         database.put(alice, "last.jpg", 7, parent_id=inner_id)
-        database.run(changes.move, alice, find(database, inner_id, "last.jpg"), Move("", "renamed"), LIMITS)
+        database.run(changes.move, alice, find(database, inner_id, "last.jpg"), MoveTarget("", "renamed"), LIMITS)
         database.run(changes.purge, alice, deleted_id)
 
     copied = copy(database, alice, folder_id, change_source)
@@ -168,9 +170,9 @@ def test_failed_large_copy_is_refunded(database: Meta, alice: Caller, bob: Calle
 
     def prune_original() -> None:
         database.put(alice, "last.jpg", 1, parent_id=find(database, folder_id, "inner"))
-        database.run(changes.discard, alice.account_id, [version_id])
+        database.run(changes.delete_versions, alice.account_id, [version_id])
 
-    version_id = database.run(tree.live_child, find(database, folder_id, "inner"), "last.jpg").version_id
+    version_id = database.run(tree.find_live_child, find(database, folder_id, "inner"), "last.jpg").version_id
     causes = {
         NameTaken: partial(database.mkdir, bob, "copy"),
         Missing: partial(database.run, sharing.unshare, alice, share_id),
@@ -202,7 +204,7 @@ def test_queued_copy_cannot_overdraw_quota_that_filled_up(database: Meta, alice:
 
     steps.read = fill_quota_and_read
     copying_to_owner = LargeOperations(steps, LIMITS, Jobs(database.database)).run_copying(
-        lambda draft: copying.copy(alice, folder_id, CopyTo(shared_id, draft=draft), LIMITS, KEEP)
+        lambda draft: copying.copy(alice, folder_id, CopyTarget(shared_id, draft=draft), LIMITS, KEEP)
     )
     with pytest.raises(QuotaExceeded):
         asyncio.run(copying_to_owner)
@@ -211,10 +213,10 @@ def test_queued_copy_cannot_overdraw_quota_that_filled_up(database: Meta, alice:
 
 def test_large_copy_makes_room_with_auto_free(database: Meta) -> None:
     owner = database.enroll(quota=2 * TWO_STEPS)
-    database.run(auto_free.choose, owner, is_on=True)
+    database.run(auto_free.set_enabled, owner, is_on=True)
     database.run(changes.trash, owner, database.put(owner, "old", TWO_STEPS))
     copy(database, owner, make_folder(database, owner, TWO_STEPS))
-    assert database.read(trash.page, owner, None, 9)[0] == []
+    assert database.read(trash.list_page, owner, None, 9)[0] == []
     check_ledger(database, owner, 2 * TWO_STEPS)
 
 
@@ -245,7 +247,7 @@ def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta,
     assert database.run(changes.purge, alice, make_folder(database, alice, MANY)) == MANY
     # This is the state after a crash. The sweep must leave the rows that haven't been counted yet.
     assert database.run(purging.sweep, 100) == 0
-    assert database.read(storage_use.usage, alice).total_files == 0
+    assert database.read(storage_use.get_breakdown, alice).total_files == 0
     check_ledger(database, alice, 0)
 
     asyncio.run(Trash(database.database, config.Drive()).sweep())
@@ -257,7 +259,7 @@ def test_large_deletion_frees_quota_immediately_and_counts_later(database: Meta,
 def test_emptying_trash_with_large_folder_updates_counts_before_it_returns(database: Meta, alice: Caller) -> None:
     for entry_id in (database.put(alice, "a", 5), make_folder(database, alice, MANY), database.put(alice, "b", 5)):
         database.run(changes.trash, alice, entry_id)
-    assert asyncio.run(Trash(database.database, config.Drive()).empty(alice)) == trash.Emptied(3, MANY + 10)
+    assert asyncio.run(Trash(database.database, config.Drive()).empty(alice)) == trash.EmptyTrashResult(3, MANY + 10)
     assert database.run(Account.get_by_id, alice.account_id).entry_count == 0
 
 
@@ -271,8 +273,8 @@ def test_removed_account_with_large_trash_is_erased_in_steps(database: Meta, ali
     assert count(database, "entry WHERE trashed_at IS NOT NULL") == ROWS_PER_STEP
     run_maintenance(database)
     database.sweep()
-    assert database.run(closed_accounts.forget, 10)
-    while database.run(closed_accounts.forget, 10):
+    assert database.run(closed_accounts.delete_emptied, 10)
+    while database.run(closed_accounts.delete_emptied, 10):
         pass
     assert [count(database, table) for table in ("entry", "account", "job WHERE kind <> 'mail'")] == [0, 0, 0]
 
@@ -280,7 +282,7 @@ def test_removed_account_with_large_trash_is_erased_in_steps(database: Meta, ali
 def test_address_change_updates_authors_in_steps_but_spares_next_owner(database: Meta, alice: Caller) -> None:
     make_folder(database, alice, ROWS_PER_STEP + 5)
     marker_id = database.put(alice, ".nomedia", 1)
-    database.run(lambda: addresses.move(Account.get_by_id(alice.account_id), "new@example.org"))
+    database.run(lambda: email_change.move(Account.get_by_id(alice.account_id), "new@example.org"))
     assert count(database, f"version WHERE made_by = '{alice.email}'") == 5
     assert database.rows(f"SELECT made_by FROM version WHERE entry_id = '{marker_id}'") == [("new@example.org",)]
     later_id = database.put(database.enroll(), "later", 1)
@@ -295,7 +297,7 @@ def test_address_change_updates_authors_in_steps_but_spares_next_owner(database:
 def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
     size = 3 * ITEMS_PER_STEP
     owner = database.enroll(quota=size)
-    database.run(auto_free.choose, owner, is_on=True)
+    database.run(auto_free.set_enabled, owner, is_on=True)
     database.sql(large_folder.trash_each_statement(make_folder(database, owner, size)))
     database.put(owner, "new", size - 10)
     assert database.used(owner.account_id)[0] > size
@@ -306,27 +308,29 @@ def test_auto_free_deletes_many_items_in_steps(database: Meta) -> None:
 
 def test_many_displaced_files_follow_their_restored_folder(database: Meta, alice: Caller) -> None:
     folder_id = database.mkdir(alice, "folder")
-    file_count = displaced.FOLLOWERS_PER_STEP + 2
+    file_count = displaced_entries.FOLLOWERS_PER_STEP + 2
     file_ids = [database.put(alice, f"{number}", 1, parent_id=folder_id) for number in range(file_count)]
     for entry_id in (*file_ids, folder_id):
         database.run(changes.trash, alice, entry_id)
     for entry_id in (*file_ids, folder_id):
         database.run(trash.restore, alice, entry_id, trash.RestoreTarget(None, resolves_conflicts=True), LIMITS)
-    assert count(database, f"entry WHERE parent_id = '{folder_id}'") == displaced.FOLLOWERS_PER_STEP
+    assert count(database, f"entry WHERE parent_id = '{folder_id}'") == displaced_entries.FOLLOWERS_PER_STEP
     run_maintenance(database)
     assert count(database, f"entry WHERE parent_id = '{folder_id}'") == file_count
 
 
 def test_imported_mark_hides_all_copies_in_steps(database: Meta, alice: Caller) -> None:
     photo_id = find(database, make_folder(database, alice, 256), "inner", "last.jpg")
-    applied = asyncio.run(Hiding(database.database).import_marks(alice, [ImportedMarks(photo_id, is_hidden=True)]))
+    applied = asyncio.run(
+        HiddenPhotos(database.database).import_marks(alice, [ImportedMetadata(photo_id, is_hidden=True)])
+    )
     assert len(applied.hidden_ids) == count(database, "entry WHERE is_hidden") == 256
 
 
 def test_move_between_drives_notices_files_added_during_its_copy(database: Meta, alice: Caller) -> None:
     folder_id = make_folder(database, alice, TWO_STEPS)
     with pytest.raises(folder_copies.CopyNeedsSteps) as large:
-        database.run(copying.copy, alice, folder_id, CopyTo("", "copy"), LIMITS, KEEP)
+        database.run(copying.copy, alice, folder_id, CopyTarget("", "copy"), LIMITS, KEEP)
     database.put(alice, "elsewhere", 1)
     database.run(folder_copies.check_source_unchanged, large.value.request)
     database.put(alice, "new", 1, parent_id=find(database, folder_id, "inner"))

@@ -7,7 +7,7 @@ import requests
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.meta import schema
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.cookie_client import Browser
+from support.clients.cookie_client import CookieClient
 from support.clients.grpc_user import small_file
 from support.program import ROOT
 
@@ -22,25 +22,25 @@ TYPES = {
 }
 
 
-def test_a_file_that_comes_without_a_type_gets_the_one_of_its_name(user):
-    ways = {
+def test_upload_without_mime_type_gets_type_from_file_name(user):
+    methods = {
         "stream": lambda name, folder: user.upload(name, b"x", folder=folder),
         "batch": lambda name, folder: user.upload_small(small_file(name, b"x", folder=folder)),
-        "page": lambda name, folder: Browser(user).upload(name, b"x", folder),
+        "page": lambda name, folder: CookieClient(user).upload(name, b"x", folder),
         "link": lambda name, folder: requests.put(
             user.link(folder, access="upload").url, b"x", params={"name": name}
         ).raise_for_status(),
     }
-    for way, upload in ways.items():
-        folder = user.mkdir(way)
+    for method, upload in methods.items():
+        folder = user.mkdir(method)
         for name in TYPES:
             upload(name, folder)
-        assert {file.filename: file.mime_type for file in user.ls(folder).files} == TYPES, way
+        assert {file.filename: file.mime_type for file in user.ls(folder).files} == TYPES, method
     usage = user.cluster.storage.GetStorageUsage(pb.StorageUsageRequest(session_token=user.token))
-    assert dict(usage.usage_by_type) == dict.fromkeys(TYPES.values(), len(ways))
+    assert dict(usage.usage_by_type) == dict.fromkeys(TYPES.values(), len(methods))
 
 
-def test_a_sound_of_the_type_that_chrome_reports_keeps_it_and_plays_on_its_link(user):
+def test_audio_type_reported_by_chrome_is_kept_and_plays_from_link(user):
     (stored,) = user.upload_small(small_file("a.m4a", b"x", mime_type="audio/x-m4a"))
     url = user.link(stored.file_id).url
     assert user.ls().files[0].mime_type == "audio/x-m4a"
@@ -48,14 +48,14 @@ def test_a_sound_of_the_type_that_chrome_reports_keeps_it_and_plays_on_its_link(
     assert requests.get(f"{url}?view=1").headers["Content-Type"] == "audio/mp4"
 
 
-def test_an_upgrade_gives_a_type_to_the_files_that_lack_one(database, alice):
+def test_upgrade_fills_in_missing_mime_types(database, alice):
     for name in [*TYPES, "typed.jpg"]:
         database.commit(database.begin(alice, name, 0, mime_type=UNKNOWN_TYPE if name in TYPES else "text/plain"))
     database.run(schema.fill_derived)
-    found = database.rows("SELECT name, mime_type FROM entry JOIN version ON version.entry_id = entry.entry_id")
-    assert dict(found) == {**TYPES, "typed.jpg": "text/plain"}
+    rows = database.rows("SELECT name, mime_type FROM entry JOIN version ON version.entry_id = entry.entry_id")
+    assert dict(rows) == {**TYPES, "typed.jpg": "text/plain"}
 
 
-def test_no_module_reads_the_types_of_the_system():
+def test_no_module_uses_system_mime_types():
     modules = (ROOT / "cloudgrpc").rglob("*.py")
     assert not [path for path in modules if "mimetypes" in path.read_text(encoding="utf-8")]

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.files.name_patterns import WILD, NamePattern
+from cloudgrpc.core.files.name_patterns import WILDCARDS, NamePattern
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import sort_key
 
@@ -26,10 +26,10 @@ def matches(pattern: str, name: str) -> bool:
 
 @given(LETTERS, LETTERS)
 @example("???", "ß\u0301")  # in upper case, the accent joins the second S
-def test_case_and_the_way_accents_are_typed_make_no_difference(pattern: str, name: str) -> None:
-    wanted = matches(pattern, name)
-    for other in (str.upper, str.lower, lambda text: unicodedata.normalize("NFD", text)):
-        assert matches(pattern, other(name)) == matches(other(pattern), name) == wanted
+def test_matching_ignores_case_and_unicode_normalisation(pattern: str, name: str) -> None:
+    expected = matches(pattern, name)
+    for transform in (str.upper, str.lower, lambda text: unicodedata.normalize("NFD", text)):
+        assert matches(pattern, transform(name)) == matches(transform(pattern), name) == expected
 
 
 @pytest.mark.parametrize(
@@ -58,45 +58,43 @@ def test_case_and_the_way_accents_are_typed_make_no_difference(pattern: str, nam
         ("007", "IMG_2007"),
     ],
 )
-def test_a_name_is_found_however_it_is_typed(typed: str, name: str) -> None:
+def test_name_matches_alternative_spellings(typed: str, name: str) -> None:
     assert matches(typed, name)
-    assert passes_the_index(typed, name)
+    assert passes_index_filter(typed, name)
 
 
 @pytest.mark.parametrize(
     ("typed", "name"), [("か", "が"), ("कि", "का"), ("\uff1f", "a"), ("007", "7"), ("\uff0a", "a")]
 )
-def test_what_spells_another_name_is_not_ignored(typed: str, name: str) -> None:
+def test_meaningful_character_differences_are_not_ignored(typed: str, name: str) -> None:
     assert not matches(typed, name)
 
 
-def passes_the_index(pattern: str, name: str) -> bool:
+def passes_index_filter(pattern: str, name: str) -> bool:
     return re.search(".*".join(NamePattern(pattern, "name").key_parts), sort_key(name).partition(" ")[0]) is not None
 
 
 @given(st.text("aBœ019_ ٣か\u3099é]", max_size=8), st.data())
-def test_the_index_rules_out_no_name_that_matches(name: str, data: st.DataObject) -> None:
-    pieces = [data.draw(st.sampled_from([one, one, "?", "*", f"[{one}x]", "[!]x]"])) for one in name]
+def test_index_filter_never_excludes_matching_name(name: str, data: st.DataObject) -> None:
+    pieces = [data.draw(st.sampled_from([char, char, "?", "*", f"[{char}x]", "[!]x]"])) for char in name]
     for pattern in ("".join(pieces), name[data.draw(st.slices(len(name)))]):
-        assert not matches(pattern, name) or passes_the_index(pattern, name)
+        assert not matches(pattern, name) or passes_index_filter(pattern, name)
 
 
 @given(PLAIN, PLAIN)
-def test_a_pattern_means_what_the_shell_means_by_it_and_anything_else_a_part_of_the_name(
-    pattern: str, name: str
-) -> None:
-    if WILD.isdisjoint(pattern):
+def test_pattern_with_wildcards_is_glob_and_otherwise_substring(pattern: str, name: str) -> None:
+    if WILDCARDS.isdisjoint(pattern):
         assert matches(pattern, name) == (pattern.lower() in name.lower())
     else:
         is_exact = name.lower() == pattern.lower()
         assert matches(pattern, name) == (is_exact or fnmatch.fnmatchcase(name.lower(), pattern.lower()))
 
 
-def test_a_pattern_takes_no_more_time_the_more_stars_it_has() -> None:
+def test_pattern_with_many_stars_is_not_slow() -> None:
     assert not matches("*a" * 120, "a" * 119 + "b" * 136)
 
 
 @pytest.mark.parametrize("pattern", ["a" * 256, "é" * 128, "\u0301\u0327" * 500_000])
-def test_a_pattern_is_no_longer_than_a_name(pattern: str) -> None:
+def test_pattern_longer_than_max_name_length_is_rejected(pattern: str) -> None:
     with pytest.raises(InvalidField, match="name"):
         NamePattern(pattern, "name")

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 import cloudgrpc
-from cloudgrpc.core.files.paths import NAME_BYTES
+from cloudgrpc.core.files.paths import MAX_NAME_BYTES
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.files import brief_lists, changes, copying, folder_lists, names, trash
-from cloudgrpc.meta.files.changes import Move
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.changes import MoveTarget
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.text.collation import fold, path_key, sort_key
 from support.metadata.meta_database import KEEP, LIMITS
@@ -34,84 +34,90 @@ ORDERED = [
     *("photo 2.jpg", "Photo 10.jpg", "photo.jpg", "Zoé", "Ωμέγα", "яблоко", "日本"),
 ]
 # Only long-established characters, because Python and the browser support different Unicode versions.
-KNOWN = [one for one in map(chr, range(0x20, 0x10000)) if unicodedata.ucd_3_2_0.category(one) not in {"Cn", "Cs", "Co"}]
-PAGE_RULES = (Path(cloudgrpc.__file__).parent / "web/src/lib/collation.ts").as_uri()
+STABLE_CHARS = [
+    one for one in map(chr, range(0x20, 0x10000)) if unicodedata.ucd_3_2_0.category(one) not in {"Cn", "Cs", "Co"}
+]
+WEB_COLLATION_URL = (Path(cloudgrpc.__file__).parent / "web/src/lib/collation.ts").as_uri()
 
 
-def in_page(expression: str, given: list[str]) -> Any:
+def eval_in_web_app(expression: str, inputs: list[str]) -> Any:
     """Evaluate a JavaScript expression that can use `names` and the web app's `rules` module."""
-    script = f"""import * as rules from "{PAGE_RULES}";
+    script = f"""import * as rules from "{WEB_COLLATION_URL}";
         const names = await new Response(Deno.stdin.readable).json();
         console.log(JSON.stringify({expression}));"""
     command = [str(Path(sys.executable).with_name("deno")), "eval", "--no-config", script]
-    return json.loads(subprocess.run(command, input=json.dumps(given).encode(), capture_output=True, check=True).stdout)
+    return json.loads(
+        subprocess.run(command, input=json.dumps(inputs).encode(), capture_output=True, check=True).stdout
+    )
 
 
-def test_numbers_count_by_their_value_and_accents_and_case_come_last() -> None:
+def test_natural_order_compares_numbers_by_value_and_accents_and_case_last() -> None:
     assert sorted(set(ORDERED), key=sort_key) == ORDERED
 
 
-def test_a_folder_is_followed_by_its_contents() -> None:
+def test_path_order_puts_contents_directly_after_their_folder() -> None:
     paths = ["/a", "/a/2", "/a/10", "/a b", "/B"]
     assert sorted(set(paths), key=path_key) == paths
 
 
-def test_the_page_folds_and_sorts_as_the_server_does() -> None:
-    chance, letters = random.Random(1), [*"0019aAeÉßΣœ .-_'\u2019\u0301\uff21\ufffd🐍𠀀"]
-    mixed = ["".join(chance.choices(letters, k=chance.randint(1, 6))) for _ in range(3000)]
-    given = list({unicodedata.normalize("NFC", name): name for name in [*ORDERED, *KNOWN, *mixed]}.values())
-    folded, ordered = in_page("[names.map(rules.fold), names.toSorted(rules.naturalOrder())]", given)
-    assert [name for name, theirs in zip(given, folded, strict=True) if fold(name) != theirs] == []
-    assert ordered == sorted(given, key=sort_key)
+def test_web_app_folds_and_sorts_names_like_server() -> None:
+    rng, letters = random.Random(1), [*"0019aAeÉßΣœ .-_'\u2019\u0301\uff21\ufffd🐍𠀀"]
+    mixed = ["".join(rng.choices(letters, k=rng.randint(1, 6))) for _ in range(3000)]
+    inputs = list({unicodedata.normalize("NFC", name): name for name in [*ORDERED, *STABLE_CHARS, *mixed]}.values())
+    folded, ordered = eval_in_web_app("[names.map(rules.fold), names.toSorted(rules.naturalOrder())]", inputs)
+    assert [name for name, theirs in zip(inputs, folded, strict=True) if fold(name) != theirs] == []
+    assert ordered == sorted(inputs, key=sort_key)
 
 
-def test_the_key_of_any_name_fits_an_index_of_postgresql() -> None:
-    growing = (one for one in map(chr, range(0x20, 0x1FB00)) if unicodedata.decomposition(one))
-    longest = max(len(sort_key(one).encode()) * NAME_BYTES // len(one.encode()) for one in growing)
+def test_sort_key_of_any_name_fits_in_postgres_index() -> None:
+    growing = (char for char in map(chr, range(0x20, 0x1FB00)) if unicodedata.decomposition(char))
+    longest = max(len(sort_key(char).encode()) * MAX_NAME_BYTES // len(char.encode()) for char in growing)
     assert longest < 2500
 
 
-def listed(database: Meta, person: Caller, folder_id: str = "", limit: int = 100) -> list[str]:
+def list_names(database: Meta, person: Caller, folder_id: str = "", limit: int = 100) -> list[str]:
     """Return the names in a folder, and check that the full and brief listings agree."""
     full: list[str] = []
     brief: list[str] = []
     after = None
     while after or not full:
         page = database.read(
-            folder_lists.page, person, folder_id, with_trash=False, after=after, limit=limit, is_natural=True
+            folder_lists.list_page, person, folder_id, with_trash=False, after=after, limit=limit, is_natural=True
         )
-        short = database.read(brief_lists.page, person, folder_id, after, limit, is_natural=True)
-        full += [one.name for one in page.folders] + [one.name for one in page.files]
-        brief += [one.name for one in short.folders] + [one[1] for one in short.files]
-        assert short.last == page.last
+        brief_page = database.read(brief_lists.list_page, person, folder_id, after, limit, is_natural=True)
+        full += [entry.name for entry in page.folders] + [entry.name for entry in page.files]
+        brief += [entry.name for entry in brief_page.folders] + [entry[1] for entry in brief_page.files]
+        assert brief_page.last == page.last
         after = page.last
     assert brief == full
     return full
 
 
-def test_the_pages_of_a_folder_follow_the_natural_order_only_if_asked(database: Meta, alice: Caller) -> None:
+def test_folder_pages_use_natural_order_only_on_request(database: Meta, alice: Caller) -> None:
     for name in ("z 10", "Z 9"):
         database.mkdir(alice, name)
     for name in sorted(ORDERED):
         database.put(alice, name)
     for limit in (2, 7):
-        assert listed(database, alice, limit=limit) == ["Z 9", "z 10", *ORDERED]
-    released = database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=100)
+        assert list_names(database, alice, limit=limit) == ["Z 9", "z 10", *ORDERED]
+    released = database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=100)
     assert [file.name for file in released.files] == sorted(ORDERED)
 
 
-def test_renamed_copied_and_restored_entries_take_their_places(database: Meta, alice: Caller) -> None:
+def test_renamed_copied_and_restored_entries_are_sorted_correctly(database: Meta, alice: Caller) -> None:
     folder = database.mkdir(alice, "folder")
     first, second, _ = (database.put(alice, name, parent_id=folder) for name in ("1", "2", "9"))
-    database.run(changes.move, alice, first, Move(None, "30"), LIMITS)
-    database.run(copying.copy, alice, first, CopyTo(folder, "10"), LIMITS, KEEP)
+    database.run(changes.move, alice, first, MoveTarget(None, "30"), LIMITS)
+    database.run(copying.copy, alice, first, CopyTarget(folder, "10"), LIMITS, KEEP)
     database.run(changes.trash, alice, second)
     database.run(trash.restore, alice, second, RestoreTarget(None, "20"), LIMITS)
-    copied = database.run(copying.copy, alice, folder, CopyTo("", "copy"), LIMITS, KEEP)
-    assert listed(database, alice, folder) == listed(database, alice, copied.entry_id) == ["9", "10", "20", "30"]
+    copied = database.run(copying.copy, alice, folder, CopyTarget("", "copy"), LIMITS, KEEP)
+    assert (
+        list_names(database, alice, folder) == list_names(database, alice, copied.entry_id) == ["9", "10", "20", "30"]
+    )
 
 
-def test_entries_of_an_earlier_release_get_their_places(
+def test_upgrade_fills_in_sort_keys_for_existing_entries(
     database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(names, "PAGE", 2)
@@ -119,4 +125,4 @@ def test_entries_of_an_earlier_release_get_their_places(
         database.put(alice, name)
     database.sql("UPDATE entry SET sort_key = ''")
     database.run(schema.fill_derived)
-    assert listed(database, alice) == ORDERED[:7]
+    assert list_names(database, alice) == ORDERED[:7]

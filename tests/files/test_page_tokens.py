@@ -19,21 +19,21 @@ NUMBER = st.integers(0, MAX_NUMBER)
 
 
 @given(st.lists(st.one_of(TEXT, NUMBER), min_size=1, max_size=3))
-def test_a_token_says_what_was_written(last: list[str | int]) -> None:
+def test_page_token_round_trips(last: list[str | int]) -> None:
     assert read_token(write_token(*last), *map(type, last)) == tuple(last)
 
 
-def test_no_token_is_the_beginning() -> None:
+def test_empty_page_token_means_first_page() -> None:
     assert read_token("", int, str) is None
 
 
 @given(st.one_of(st.text(), st.binary().map(lambda data: base64.urlsafe_b64encode(data).decode())))
-def test_arbitrary_text_is_a_valid_token_or_is_refused(token: str) -> None:
+def test_arbitrary_text_is_valid_token_or_rejected(token: str) -> None:
     try:
-        found = read_token(token, int, str)
+        decoded = read_token(token, int, str)
     except InvalidField:
         return
-    assert found is None or read_token(write_token(*found), int, str) == found
+    assert decoded is None or read_token(write_token(*decoded), int, str) == decoded
 
 
 @pytest.mark.parametrize(
@@ -56,12 +56,12 @@ def test_arbitrary_text_is_a_valid_token_or_is_refused(token: str) -> None:
         None,
     ],
 )
-def test_what_a_column_cannot_hold_or_of_another_shape_is_refused(told: object) -> None:
+def test_page_token_with_wrong_shape_or_unstorable_value_is_rejected(told: object) -> None:
     token = base64.urlsafe_b64encode(json.dumps(told).encode()).decode()
     with pytest.raises(InvalidField):
         read_token(token, int, str)
 
 
-def test_a_token_of_many_brackets_is_refused() -> None:
+def test_deeply_nested_page_token_is_rejected() -> None:
     with pytest.raises(InvalidField):
         read_token(base64.urlsafe_b64encode(b"[" * 100_000).decode(), int)

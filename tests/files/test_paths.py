@@ -9,12 +9,12 @@ from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.files.paths import (
-    NAME_BYTES,
-    PATH_BYTES,
+    MAX_NAME_BYTES,
+    MAX_PATH_BYTES,
     check_name,
-    free_name,
+    find_free_name,
     name_key,
-    numbered,
+    numbered_name,
     split_path,
 )
 from cloudgrpc.errors import InvalidField
@@ -28,11 +28,11 @@ PLAIN = st.characters(exclude_categories=["Cs"], exclude_characters=["/", "\u202
 # 40 characters of up to 4 bytes each fit in 255 bytes. The composed form can be longer, so the filter checks its
 # length.
 NAMES = st.text(PLAIN, min_size=1, max_size=40).filter(
-    lambda name: name not in {".", ".."} and len(name_key(name).encode()) <= NAME_BYTES
+    lambda name: name not in {".", ".."} and len(name_key(name).encode()) <= MAX_NAME_BYTES
 )
 
 
-def is_name(text: str) -> bool:
+def is_valid_name(text: str) -> bool:
     try:
         check_name(text, "filename")
     except InvalidField:
@@ -47,7 +47,7 @@ def is_name(text: str) -> bool:
 @example("é" * 127)
 @example("👍" * 63)
 @example("\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u2066\u2067\u2068\u2069a")
-def test_a_name_is_kept_as_it_was_given(name: str) -> None:
+def test_valid_name_is_returned_unchanged(name: str) -> None:
     assert check_name(name, "filename") == name
 
 
@@ -56,67 +56,67 @@ def test_a_name_is_kept_as_it_was_given(name: str) -> None:
 )
 @example("", "\0", "")
 @example("", "\ufffe", "")
-def test_a_name_with_a_slash_a_control_or_an_override_is_refused(before: str, bad: str, after: str) -> None:
-    assert not is_name(before + bad + after)
+def test_name_with_slash_control_character_or_bidi_override_is_rejected(before: str, bad: str, after: str) -> None:
+    assert not is_valid_name(before + bad + after)
 
 
 @pytest.mark.parametrize("name", ["", ".", "..", "x" * 256, "é" * 128, "👍" * 64])
-def test_no_name_is_empty_a_dot_or_longer_than_255_bytes(name: str) -> None:
+def test_empty_dot_and_overlong_names_are_rejected(name: str) -> None:
     with pytest.raises(InvalidField, match=r"^folder_name: "):
         check_name(name, "folder_name")
 
 
 @given(st.text())
 @example("\u0958" * 85)  # each character becomes two in the composed form
-def test_whatever_is_a_name_holds_the_rules_in_the_form_it_is_compared_by_too(text: str) -> None:
-    assume(is_name(text))
+def test_name_key_of_valid_name_is_also_valid(text: str) -> None:
+    assume(is_valid_name(text))
     for form in (text, name_key(text)):
-        assert 1 <= len(form.encode()) <= NAME_BYTES
+        assert 1 <= len(form.encode()) <= MAX_NAME_BYTES
         assert "/" not in form
         assert "\0" not in form
         assert form not in {".", ".."}
-        assert is_name(form)
+        assert is_valid_name(form)
 
 
 @given(st.text())
-def test_comparing_by_the_key_is_settled_after_one_step(name: str) -> None:
+def test_name_key_is_idempotent(name: str) -> None:
     assert name_key(name_key(name)) == name_key(name)
 
 
 @given(st.text(), st.sampled_from(["NFC", "NFD"]))
 @example("é", "NFD")
-def test_a_name_typed_in_another_form_is_the_same_name(name: str, form: str) -> None:
+def test_name_key_ignores_unicode_normalisation_form(name: str, form: str) -> None:
     assert name_key(unicodedata.normalize(form, name)) == name_key(name)  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(("one", "other"), [("a", "A"), ("a", "a "), ("ss", "ß"), ("1", "¹"), ("fi", "ﬁ")])
-def test_names_that_a_person_tells_apart_are_two(one: str, other: str) -> None:
+def test_distinguishable_names_have_different_keys(one: str, other: str) -> None:
     assert name_key(one) != name_key(other)
 
 
 @given(st.lists(NAMES, max_size=6), st.lists(st.sampled_from(["/", "//", "///"]), min_size=7, max_size=7))
-def test_a_path_is_the_names_along_it_whatever_slashes_are_doubled(names: list[str], slashes: list[str]) -> None:
+def test_split_path_ignores_repeated_slashes(names: list[str], slashes: list[str]) -> None:
     path = "".join(slash + name for slash, name in zip(slashes, names, strict=False)) + slashes[-1]
     assert split_path(path) == names
 
 
 @given(st.text())
-def test_a_path_gives_only_names_or_is_refused(text: str) -> None:
+def test_split_path_returns_valid_names_or_rejects_path(text: str) -> None:
     try:
         names = split_path("/" + text)
     except InvalidField:
         return
-    assert all(is_name(name) for name in names)
+    assert all(is_valid_name(name) for name in names)
 
 
-@pytest.mark.parametrize("path", ["", "a", "a/b", "./a", "/a/../b", "/.", "/a\0", "/" + "x/" * PATH_BYTES])
-def test_a_relative_dotted_or_endless_path_is_refused(path: str) -> None:
+@pytest.mark.parametrize("path", ["", "a", "a/b", "./a", "/a/../b", "/.", "/a\0", "/" + "x/" * MAX_PATH_BYTES])
+def test_relative_dotted_or_overlong_path_is_rejected(path: str) -> None:
     with pytest.raises(InvalidField, match=r"^path: "):
         split_path(path)
 
 
 @pytest.mark.timeout(30)
-def test_a_name_of_a_megabyte_of_accents_is_refused_at_once() -> None:
+def test_name_with_megabyte_of_accents_is_rejected_quickly() -> None:
     """Normalising such a name takes minutes, during which the server couldn't respond to anyone else."""
     with pytest.raises(InvalidField, match="longer than"):
         check_name("a" + "\u0301\u0316" * 500_000, "name")
@@ -136,17 +136,17 @@ def test_a_name_of_a_megabyte_of_accents_is_refused_at_once() -> None:
         ("x" * 251 + ".jpg", "x" * 247 + " (2).jpg"),
     ],
 )
-def test_a_free_name_has_a_number_before_its_ending(name: str, free: str) -> None:
-    assert free_name(name, lambda _: False) == free
+def test_free_name_inserts_number_before_extension(name: str, free: str) -> None:
+    assert find_free_name(name, lambda _: False) == free
 
 
 @given(NAMES, st.sets(st.integers(2, 40)))
-def test_a_free_name_is_a_name_that_is_not_taken_and_close_to_the_lowest(name: str, numbers: set[int]) -> None:
-    taken = {numbered(name, number) for number in numbers}
-    asked: list[str] = []
-    free = free_name(name, lambda told: asked.append(told) or told in taken)
+def test_free_name_is_valid_unused_and_found_with_few_lookups(name: str, numbers: set[int]) -> None:
+    taken = {numbered_name(name, number) for number in numbers}
+    checked: list[str] = []
+    free = find_free_name(name, lambda candidate: checked.append(candidate) or candidate in taken)
     assert free not in taken
-    assert is_name(free)
-    assert len(asked) <= 14, "not one question for each that is taken"
+    assert is_valid_name(free)
+    assert len(checked) <= 14, "not one question for each that is taken"
     if numbers == set(range(2, len(numbers) + 2)):
-        assert free == numbered(name, len(numbers) + 2)
+        assert free == numbered_name(name, len(numbers) + 2)

@@ -32,7 +32,7 @@ pytestmark = pytest.mark.quick
 NODES = ["node1", "node2", "node3"]
 QUORUM = 2
 QUOTA = 100
-KEPT = 3  # versions kept per file
+KEPT_VERSIONS = 3  # versions kept per file
 GRACE = HOUR  # longer than any run, so that only chunks aged by the test are old
 NAMES = st.sampled_from(["a", "b"])
 
@@ -62,7 +62,7 @@ class Drive(RuleBasedStateMachine):
         for file_id in list(self.versions):
             self.database.run(changes.purge, self.person, file_id)
         for upload_id in self.reserved:
-            self.database.run(uploads.abandon, upload_id)
+            self.database.run(uploads.abort, upload_id)
         self.database.sweep()
 
     @property
@@ -73,7 +73,7 @@ class Drive(RuleBasedStateMachine):
     @rule(target=open_uploads, name=NAMES, size=st.integers(0, 60))
     def begin(self, name: str, size: int) -> str:
         if size > self.free and name in self.live:
-            return ""  # its versions may be deleted to free space; see tests/quota/test_making_way_meta.py
+            return ""  # its versions may be deleted to free space; see tests/quota/test_version_eviction_meta.py
         if size > self.free:
             with pytest.raises(QuotaExceeded):
                 self.database.begin(self.person, name, size)
@@ -87,13 +87,13 @@ class Drive(RuleBasedStateMachine):
     def send(self, upload_id: str, part: int, on: list[str], count: int) -> None:
         if upload_id not in self.reserved:
             return
-        left = self.reserved[upload_id][1] - self.sent[upload_id]
+        remaining = self.reserved[upload_id][1] - self.sent[upload_id]
         if upload_id in self.expired:
             with pytest.raises(UploadEnded):
                 self.database.send(upload_id, self.chunks[upload_id], 1, on[:count])
             self.chunks[upload_id] += 1  # the chunk's ID was recorded, but the chunk wasn't stored
-        elif left:
-            length = min(part, left)
+        elif remaining:
+            length = min(part, remaining)
             self.database.send(upload_id, self.chunks[upload_id], length, on[:count])
             self.sent[upload_id] += length
             self.chunks[upload_id] += 1
@@ -108,29 +108,29 @@ class Drive(RuleBasedStateMachine):
             with pytest.raises(UploadEnded):
                 self.database.commit(upload_id, QUORUM)
             return ""
-        file_id = self.database.commit(upload_id, QUORUM, KEPT).file_id
+        file_id = self.database.commit(upload_id, QUORUM, KEPT_VERSIONS).file_id
         assert file_id == self.live.get(name, file_id)
         del self.reserved[upload_id]
         self.live[name] = file_id
-        self.versions[file_id] = [*self.versions.get(file_id, []), size][-KEPT:]
+        self.versions[file_id] = [*self.versions.get(file_id, []), size][-KEPT_VERSIONS:]
         return file_id
 
     @rule(upload_id=consumes(open_uploads))
-    def abandon(self, upload_id: str) -> None:
-        assert self.database.run(uploads.abandon, upload_id) is (upload_id in self.reserved)
+    def abort_upload(self, upload_id: str) -> None:
+        assert self.database.run(uploads.abort, upload_id) is (upload_id in self.reserved)
         self.reserved.pop(upload_id, None)
 
     @rule(file_id=file_ids)
     def trash(self, file_id: str) -> None:
         if file_id in self.live.values():
             self.database.run(changes.trash, self.person, file_id)
-            self.live = {name: one for name, one in self.live.items() if one != file_id}
+            self.live = {name: live_id for name, live_id in self.live.items() if live_id != file_id}
 
     @rule(file_id=consumes(file_ids))
     def purge(self, file_id: str) -> None:
         if file_id in self.versions:
             self.database.run(changes.purge, self.person, file_id)
-            self.live = {name: one for name, one in self.live.items() if one != file_id}
+            self.live = {name: live_id for name, live_id in self.live.items() if live_id != file_id}
             del self.versions[file_id]
 
     @rule(limit=st.integers(1, 5))
@@ -140,64 +140,68 @@ class Drive(RuleBasedStateMachine):
     @rule(node_id=st.sampled_from(NODES), is_repaired=st.booleans())
     def lose_and_repair(self, node_id: str, is_repaired: bool) -> None:
         """Mark every copy on a node as bad, then recreate the copies if `is_repaired`."""
-        here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "good"))
-        for (chunk_id,) in self.database.run(rows, here):
-            self.database.lose(chunk_id, node_id)
+        good_copies = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "good"))
+        for (chunk_id,) in self.database.run(rows, good_copies):
+            self.database.mark_copy_bad(chunk_id, node_id)
         if is_repaired:
             for (chunk_id,) in self.database.run(rows, Copy.select(Copy.chunk).where(Copy.node == node_id)):
-                is_going = self.database.unreferenced_at(chunk_id) is not None
-                assert self.database.run(copies.add_good, chunk_id, node_id) is not is_going
+                is_unreferenced = self.database.unreferenced_at(chunk_id) is not None
+                assert self.database.run(copies.add_good, chunk_id, node_id) is not is_unreferenced
 
     @rule(waits=st.booleans())
     def collect(self, waits: bool) -> None:
         if waits:
             self.database.age("chunk", "unreferenced_at", 3 * GRACE, "unreferenced_at IS NOT NULL")
-        count = self.database.run(orphans.doom_orphans, GRACE, 1000)
+        count = self.database.run(orphans.mark_orphans_for_deletion, GRACE, 1000)
         assert waits or not count
         for node_id in NODES:
-            self.database.run(orphans.confirm_deleted, node_id, self.database.read(orphans.doomed_on, node_id, 1000))
-            self.database.run(nodes.note_inventory, node_id, is_collecting=True, files=0, unknown=0)
-        self.database.run(orphans.forget_bare_chunks, GRACE, 1000)
+            self.database.run(
+                orphans.confirm_deleted, node_id, self.database.read(orphans.list_pending_deletions, node_id, 1000)
+            )
+            self.database.run(nodes.record_inventory, node_id, is_collecting=True, files=0, unknown=0)
+        self.database.run(orphans.prune_chunk_rows, GRACE, 1000)
         if waits:
             orphaned = Chunk.select().where(Chunk.unreferenced_at.is_null(False))
             assert self.database.run(orphaned.count) == 0
 
     @invariant()
-    def account_says_what_is_stored(self) -> None:
+    def usage_matches_model(self) -> None:
         used = sum(map(sum, self.versions.values()))
         reserved = sum(size for _, size in self.reserved.values())
         assert self.database.used(self.person.account_id) == (used, reserved)
-        assert self.database.counted(self.person.account_id) == (used, reserved)
+        assert self.database.recount_usage(self.person.account_id) == (used, reserved)
         assert self.free >= 0
-        page = self.database.read(folder_lists.page, self.person, "", with_trash=False, after=None, limit=100)
+        page = self.database.read(folder_lists.list_page, self.person, "", with_trash=False, after=None, limit=100)
         assert {file.name: (file.file_id, file.size_bytes) for file in page.files} == {
             name: (file_id, self.versions[file_id][-1]) for name, file_id in self.live.items()
         }
 
     @invariant()
-    def chunks_are_kept_exactly_as_long_as_a_file_names_them(self) -> None:
+    def chunks_are_kept_exactly_while_referenced(self) -> None:
         self.database.run(check_chunks)
 
 
 def check_chunks() -> None:
-    named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk))}
-    aging = {chunk_id for (chunk_id,) in rows(Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at.is_null(False)))}
+    referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk))}
+    unreferenced = {
+        chunk_id for (chunk_id,) in rows(Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at.is_null(False)))
+    }
     known = {chunk_id for (chunk_id,) in rows(Chunk.select(Chunk.chunk_id))}
-    held = dict(rows(Copy.select(Copy.chunk, fn.COUNT(Copy.node)).group_by(Copy.chunk)))
-    doomed = {chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.state == "doomed"))}
-    on_the_way = {chunk_id for (chunk_id,) in rows(UploadChunk.select(UploadChunk.chunk_id))}
-    assert known == named | aging
-    assert not named & aging
-    assert not named & doomed
-    assert not on_the_way & known
-    assert all(held[chunk_id] >= QUORUM for chunk_id in named)
+    copy_counts = dict(rows(Copy.select(Copy.chunk, fn.COUNT(Copy.node)).group_by(Copy.chunk)))
+    marked_for_deletion = {chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.state == "doomed"))}
+    uploading = {chunk_id for (chunk_id,) in rows(UploadChunk.select(UploadChunk.chunk_id))}
+    assert known == referenced | unreferenced
+    assert not referenced & unreferenced
+    assert not referenced & marked_for_deletion
+    assert not uploading & known
+    assert all(copy_counts[chunk_id] >= QUORUM for chunk_id in referenced)
 
 
 @pytest.mark.timeout(1800)
 @pytest.mark.slow
 @pytest.mark.sample
 @pytest.mark.lengthy
-def test_used_bytes_match_the_stored_files_after_any_uploads_deletions_and_losses(
+def test_used_bytes_match_stored_files_after_any_uploads_deletions_and_losses(
     database: Meta, pytestconfig: pytest.Config
 ) -> None:
     is_long = pytestconfig.getoption("--soak")

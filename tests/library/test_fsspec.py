@@ -15,32 +15,32 @@ from fsspec.callbacks import Callback
 from fsspec.tests import abstract
 
 from cloudgrpc.library.filesystem import DriveFileSystem
-from support.clients.file_transfers import someone
-from support.servers.tcp_proxy import Line
+from support.clients.file_transfers import new_user
+from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def user(calm: Cluster) -> User:
-    return someone(calm)
+def user(idle_cluster: LocalCluster) -> GrpcUser:
+    return new_user(idle_cluster)
 
 
-class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
+class FsspecFixtures(abstract.AbstractFixtures):  # type: ignore[misc]
     @pytest.fixture
-    def fs(self, user: User, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[DriveFileSystem]:
+    def fs(self, user: GrpcUser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[DriveFileSystem]:
         monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
         fs = DriveFileSystem(user.cluster.address, key=user.add_key("fs").key, skip_instance_cache=True)
         with fs.drive:
             yield fs
-        user.end_key("fs")
+        user.revoke_key("fs")
 
     @pytest.fixture
     def fs_path(self) -> str:
@@ -48,26 +48,26 @@ class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
 
 
 @pytest.mark.soak
-class TestCopy(abstract.AbstractCopyTests, Fixtures):  # type: ignore[misc]
+class TestCopy(abstract.AbstractCopyTests, FsspecFixtures):  # type: ignore[misc]
     pass
 
 
 @pytest.mark.soak
-class TestGet(abstract.AbstractGetTests, Fixtures):  # type: ignore[misc]
+class TestGet(abstract.AbstractGetTests, FsspecFixtures):  # type: ignore[misc]
     pass
 
 
 @pytest.mark.soak
-class TestPut(abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
+class TestPut(abstract.AbstractPutTests, FsspecFixtures):  # type: ignore[misc]
     pass
 
 
-class TestOpenAndPipe(abstract.AbstractOpenTests, abstract.AbstractPipeTests, Fixtures):  # type: ignore[misc]
+class TestOpenAndPipe(abstract.AbstractOpenTests, abstract.AbstractPipeTests, FsspecFixtures):  # type: ignore[misc]
     pass
 
 
-class TestDrive(Fixtures):
-    def test_a_folder_goes_up_is_copied_and_comes_back(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+class TestDrive(FsspecFixtures):
+    def test_folder_upload_copy_and_download(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         (tmp_path / "up/empty").mkdir(parents=True)
         (tmp_path / "up/a").write_text("text")
         fs.put(str(tmp_path / "up"), "/up", recursive=True)
@@ -76,7 +76,7 @@ class TestDrive(Fixtures):
         assert (tmp_path / "down/a").read_text() == "text"
         assert (tmp_path / "down/empty").is_dir()
 
-    def test_moving_keeps_versions_and_a_folder_is_one_item_in_the_trash(self, fs: DriveFileSystem) -> None:
+    def test_move_keeps_versions_and_folder_is_trashed_as_one_item(self, fs: DriveFileSystem) -> None:
         fs.pipe({"/m/a": b"old", "/m/b": b"new"})
         fs.mv("/m/b", "/m/a")
         fs.mv("/m/a", "/m")
@@ -87,7 +87,7 @@ class TestDrive(Fixtures):
         assert fs.cat("/m", recursive=True, on_error="omit") == {"/m/n/a": b"new"}
         assert fs.cat_file("/m/n/a", -2, version=1) == b"ld"
 
-    def test_every_way_to_overwrite_keeps_the_id_that_links_name(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+    def test_every_overwrite_method_keeps_file_id(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         fs.pipe({"/o/a": b"0", "/o/b": b"1", "/o/c": b"2"})
         (tmp_path / "a").write_bytes(b"3")
         file_id = fs.drive.stat("/o/a").id
@@ -97,7 +97,7 @@ class TestDrive(Fixtures):
         fs.pipe("/o/a", b"4")
         assert (fs.drive.stat("/o/a").id, len(list(fs.drive.versions("/o/a")))) == (file_id, 5)
 
-    def test_a_transaction_stores_only_at_a_successful_end(self, fs: DriveFileSystem) -> None:
+    def test_transaction_commits_only_on_success(self, fs: DriveFileSystem) -> None:
         with fs.transaction:
             fs.write_text("/t/a", "kept")
             assert not fs.exists("/t/a")
@@ -105,42 +105,42 @@ class TestDrive(Fixtures):
             fs.pipe({"/t/a": b"dropped", "/t": b""})
         assert pickle.loads(pickle.dumps(fs)).cat("/t/a") == b"kept"
 
-    def test_a_failure_does_not_look_like_missing_data(self, fs: DriveFileSystem, user: User) -> None:
-        user.end_key("fs")
+    def test_permission_error_is_not_reported_as_missing_file(self, fs: DriveFileSystem, user: GrpcUser) -> None:
+        user.revoke_key("fs")
         user.add_key("fs")
-        for look in (fs.exists, fs.isdir, fs.isfile, lambda path: list(fs.walk(path))):
+        for operation in (fs.exists, fs.isdir, fs.isfile, lambda path: list(fs.walk(path))):
             with pytest.raises(PermissionError):
-                look("/a")
+                operation("/a")
 
-    def test_a_gateway_in_a_url_does_not_become_a_folder(self, fs: DriveFileSystem, user: User) -> None:
+    def test_gateway_address_in_url_is_rejected(self, fs: DriveFileSystem, user: GrpcUser) -> None:
         with pytest.raises(ValueError, match="gateway option"):
             fs.touch(f"cloudgrpc://{user.cluster.address}/a")
 
     @pytest.mark.parametrize("compression", ["gzip", "bz2", "xz", "zip"])
     @pytest.mark.parametrize("content", [b"bytes", "t\u00e9xt"])
-    def test_a_compressed_file_is_stored_when_it_is_closed(self, fs: DriveFileSystem, compression, content) -> None:
-        form = "b" if isinstance(content, bytes) else "t"
-        with fs.open("/packed", f"w{form}", compression=compression) as file:
+    def test_compressed_file_is_stored_on_close(self, fs: DriveFileSystem, compression, content) -> None:
+        mode_suffix = "b" if isinstance(content, bytes) else "t"
+        with fs.open("/packed", f"w{mode_suffix}", compression=compression) as file:
             file.write(content)
-        with fs.open("/packed", f"r{form}", compression=compression) as file:
+        with fs.open("/packed", f"r{mode_suffix}", compression=compression) as file:
             assert file.read() == content
         fs.rm("/packed")
 
-    def test_a_compressor_that_fsspec_put_on_top_stores_its_file(self, fs: DriveFileSystem) -> None:
+    def test_file_wrapped_in_fsspec_compressor_is_stored(self, fs: DriveFileSystem) -> None:
         file = fsspec.core.OpenFile(fs, "/on-top.gz", "wb", compression="gzip").open()
         file.write(b"kept")
         file.close()
         del file
         assert gzip.decompress(fs.cat("/on-top.gz")) == b"kept"
 
-    def test_a_failed_block_leaves_a_compressed_file_as_it_was(self, fs: DriveFileSystem) -> None:
+    def test_exception_while_writing_leaves_compressed_file_unchanged(self, fs: DriveFileSystem) -> None:
         fs.pipe("/kept.gz", b"old")
         with suppress(KeyError), fs.open("/kept.gz", "wb", compression="infer") as file:
             file.write(b"half")
             raise KeyError
         assert fs.cat("/kept.gz") == b"old"
 
-    def test_an_exact_name_comes_before_a_pattern(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+    def test_exact_name_takes_precedence_over_glob(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         (tmp_path / "a[1]").write_text("local exact")
         (tmp_path / "a1").write_text("local other")
         fs.pipe({"/e/a[1]": b"exact", "/e/a1": b"other", "/e/d[1]/x.txt": b"", "/e/d1/y.txt": b""})
@@ -155,23 +155,23 @@ class TestDrive(Fixtures):
         fs.rm(["/e/a[1]", "/e/d[1]"], recursive=True)
         assert fs.ls("/e", detail=False) == ["/e/d1", "/e/a1", "/e/copy", "/e/put"]
 
-    def test_many_small_files_travel_in_a_few_calls(self, fs: DriveFileSystem, user: User, tmp_path: Path) -> None:
+    def test_small_files_are_transferred_in_batches(self, fs: DriveFileSystem, user: GrpcUser, tmp_path: Path) -> None:
         contents = {f"{number}.txt": os.urandom(number) for number in range(200)} | {"large": os.urandom(300_000)}
         (tmp_path / "up").mkdir()
         for name, content in contents.items():
             (tmp_path / "up" / name).write_bytes(content)
         sent, fetched = Callback(), Callback()
-        with Line(int(user.cluster.address.rpartition(":")[2])) as line:
+        with TcpProxy(int(user.cluster.address.rpartition(":")[2])) as proxy:
             key = user.add_key("far").key
-            far = DriveFileSystem(line.address, key=key, skip_instance_cache=True)
-            with far.drive:
-                far.put(str(tmp_path / "up"), "/many", recursive=True, callback=sent)
-                far.get("/many/*", f"{tmp_path}/down/", callback=fetched)
+            remote_fs = DriveFileSystem(proxy.address, key=key, skip_instance_cache=True)
+            with remote_fs.drive:
+                remote_fs.put(str(tmp_path / "up"), "/many", recursive=True, callback=sent)
+                remote_fs.get("/many/*", f"{tmp_path}/down/", callback=fetched)
         assert {path.name: path.read_bytes() for path in (tmp_path / "down").iterdir()} == contents
-        assert line.down.reads < 300  # one request per file would take over 1,000 reads
+        assert proxy.down.reads < 300  # one request per file would take over 1,000 reads
         assert (sent.value, sent.size, fetched.value, fetched.size) == (202, 202, 201, 201)
 
-    def test_listed_pairs_may_rename_files(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+    def test_put_and_get_with_path_lists_can_rename_files(self, fs: DriveFileSystem, tmp_path: Path) -> None:
         for name in "abc":
             (tmp_path / name).write_text(name)
         remote = ["/pairs/a", "/pairs/renamed", "/pairs/deep/er/c"]
@@ -192,7 +192,7 @@ class TestDrive(Fixtures):
                 assert file.read(100_000) == content[70_000:170_000]
             fs.pipe("/blocks", bytes(len(content)))
 
-    def test_an_open_file_names_its_path_and_file_system(self, fs: DriveFileSystem) -> None:
+    def test_open_file_has_path_and_fs_attributes(self, fs: DriveFileSystem) -> None:
         for mode in ("wb", "rb"):
             with fs.open("cloudgrpc://named", mode) as file:
                 assert (file.path, file.fs) == ("/named", fs)

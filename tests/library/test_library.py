@@ -24,51 +24,51 @@ from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.client.remote_file import RemoteFile
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
 from cloudgrpc.client.uploads import unfinished_uploads
-from support.manual import PAGES, blocks
+from support.manual import PAGES, code_blocks
 from support.program import PATIENCE_S, ROOT
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 MIB = 1 << 20
 
 
 @pytest.fixture
-def user(calm: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> User:
+def user(idle_cluster: LocalCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> GrpcUser:
     """A new user who is signed in to the command-line client."""
     monkeypatch.chdir(tmp_path)
     for name in ("XDG_CONFIG_HOME", "XDG_CACHE_HOME"):
         monkeypatch.setenv(name, str(tmp_path / name))
-    return sign_in(calm)
+    return sign_in(idle_cluster)
 
 
 @pytest.fixture
-def drive(user: User) -> Iterator[Drive]:
+def drive(user: GrpcUser) -> Iterator[Drive]:
     with Drive(user.cluster.address) as drive:
         yield drive
 
 
 @pytest.fixture
-def line(calm: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
+def proxy(idle_cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[TcpProxy]:
     monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # send all traffic through the proxy
-    with Line(int(calm.address.rpartition(":")[2])) as line:
+    with TcpProxy(int(idle_cluster.address.rpartition(":")[2])) as line:
         yield line
 
 
-def sign_in(cluster: Cluster) -> User:
+def sign_in(cluster: LocalCluster) -> GrpcUser:
     user, store = cluster.enroll(f"{uuid.uuid4().hex}@example.org"), SessionStore(config_folder())
     store.remember(cluster.address, SignIn(user.email, user.token))
     store.remember_last(cluster.address)
     return user
 
 
-def python(program: str) -> list[str]:
+def run_python(program: str) -> list[str]:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    ran = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-c", program],
         env=environment,
         capture_output=True,
@@ -76,26 +76,30 @@ def python(program: str) -> list[str]:
         timeout=PATIENCE_S,
         check=False,
     )
-    assert (ran.returncode, ran.stderr) == (0, "")
-    return ran.stdout.splitlines()
+    assert (result.returncode, result.stderr) == (0, "")
+    return result.stdout.splitlines()
 
 
-def test_the_examples_print_what_their_comments_say(user: User) -> None:
+def test_manual_examples_print_documented_output(user: GrpcUser) -> None:
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]["fsspec.specs"]
     Path("cloudgrpc-0.dist-info").mkdir()  # simulate a pip install
     Path("cloudgrpc-0.dist-info/entry_points.txt").write_text(f"[fsspec.specs]\ncloudgrpc = {declared['cloudgrpc']}\n")
     Path("config.toml").write_text("[another_program]\n")
-    program = "\n".join(text for kind, text in blocks(PAGES["docs/programming/python.md"]) if kind == "python")
-    assert python(program) == re.findall(r"print\(.*  # (.*)", program) != []
+    program = "\n".join(text for kind, text in code_blocks(PAGES["docs/programming/python.md"]) if kind == "python")
+    assert run_python(program) == re.findall(r"print\(.*  # (.*)", program) != []
 
 
-def test_the_library_imports_neither_server_nor_terminal(user: User) -> None:
-    loaded = python("import sys, cloudgrpc\ncloudgrpc.Drive().write_bytes('a', b'')\nprint(*sys.modules, sep='\\n')")
+def test_library_does_not_import_server_or_terminal_modules(user: GrpcUser) -> None:
+    loaded = run_python(
+        "import sys, cloudgrpc\ncloudgrpc.Drive().write_bytes('a', b'')\nprint(*sys.modules, sep='\\n')"
+    )
     ours = [f"cloudgrpc.{name}" for name in ("actions", "api", "chunks", "meta", "servers", "shell", "trust", "cli")]
     assert {*ours, "rich", "cryptography", "peewee", "fsspec"} & set(loaded) == set()
 
 
-def test_a_key_comes_before_the_sign_in(user: User, drive: Drive, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_access_key_takes_precedence_over_saved_sign_in(
+    user: GrpcUser, drive: Drive, monkeypatch: pytest.MonkeyPatch
+) -> None:
     drive.mkdir("/backup")
     Path("key").write_text(user.add_key("nightly", folder="/backup").key + "\n")
     monkeypatch.setenv("CLOUDGRPC_KEY_FILE", "key")
@@ -105,14 +109,14 @@ def test_a_key_comes_before_the_sign_in(user: User, drive: Drive, monkeypatch: p
         confined.download_folder("/", "here")
         confined.upload_folder("here", "/b/c")
         assert drive.read_bytes("/backup/b/c/a") == b"2"
-        user.end_key("nightly")
+        user.revoke_key("nightly")
         with pytest.raises(errors.NotSignedIn):
             confined.exists("/a")
     with pytest.raises(errors.InvalidField):
         Drive(user.cluster.address, key="")
 
 
-def test_a_file_keeps_time_and_mode_under_another_name(drive: Drive) -> None:
+def test_upload_under_new_name_keeps_mtime_and_mode(drive: Drive) -> None:
     Path("a").touch(0o600)
     os.utime("a", (5, 5))
     drive.upload("a", "/x/b.png")
@@ -123,11 +127,11 @@ def test_a_file_keeps_time_and_mode_under_another_name(drive: Drive) -> None:
     assert list(drive.find(name="b.png", newer_than=datetime.fromtimestamp(6, UTC))) == []
 
 
-def test_paths_are_exact_and_bad_input_changes_nothing(drive: Drive) -> None:
+def test_paths_match_exactly_and_invalid_input_changes_nothing(drive: Drive) -> None:
     name = "/d/a\N{NO-BREAK SPACE}b"
     drive.write_bytes(name, io.BytesIO(b"1"))
     before = set(drive.find())
-    refused: list[tuple[type[Exception], Callable[[], object]]] = [
+    invalid_calls: list[tuple[type[Exception], Callable[[], object]]] = [
         (errors.Missing, lambda: drive.remove("/d/a b")),
         (errors.Missing, lambda: drive.remove("/d/*")),
         (errors.Missing, lambda: drive.remove(drive.stat(name).id)),
@@ -142,14 +146,14 @@ def test_paths_are_exact_and_bad_input_changes_nothing(drive: Drive) -> None:
         (errors.NameTaken, lambda: drive.mkdir("/d", exist_ok=False)),
         (errors.UsageWrong, lambda: drive.move("/", "/new/a")),
     ]
-    for error, call in refused:
+    for error, call in invalid_calls:
         with pytest.raises(error):
             call()
     assert set(drive.find()) == before
 
 
 @pytest.mark.parametrize(("mode", "half"), [("w", "half"), ("wb", b"half")])
-def test_half_a_file_is_never_stored(drive: Drive, mode: str, half: str | bytes) -> None:
+def test_partially_written_file_is_never_stored(drive: Drive, mode: str, half: str | bytes) -> None:
     drive.write_bytes("a", b"whole")
     with pytest.raises(ZeroDivisionError), drive.open("a", mode) as file:
         file.writelines(half * (1 // number) for number in (1, 0))
@@ -159,44 +163,44 @@ def test_half_a_file_is_never_stored(drive: Drive, mode: str, half: str | bytes)
 
 
 @pytest.mark.parametrize(("mode", "error"), [("a", errors.VersionMoved), ("x", errors.NameTaken)])
-def test_a_writer_notices_a_quicker_one(drive: Drive, mode: str, error: type[Exception]) -> None:
+def test_open_for_writing_detects_concurrent_write(drive: Drive, mode: str, error: type[Exception]) -> None:
     with pytest.raises(error), drive.open("a", mode):
         drive.write_bytes("a", b"quicker")
     assert drive.read_bytes("a") == b"quicker"
 
 
-def test_a_reader_fetches_parts_of_the_version_that_it_opened(user: User, drive: Drive, line: Line) -> None:
+def test_open_file_reads_ranges_from_version_it_opened(user: GrpcUser, drive: Drive, proxy: TcpProxy) -> None:
     large = os.urandom(3 * MIB)
     with drive.open("a.zip", "wb") as file, zipfile.ZipFile(file, "w") as archive:
         archive.writestr("small", "text")
         archive.writestr("large", large)
-    with Drive(line.address, key=user.add_key("k").key) as far, far.open("a.zip", "rb") as file:
+    with Drive(proxy.address, key=user.add_key("k").key) as proxied, proxied.open("a.zip", "rb") as file:
         drive.write_bytes("a.zip", b"newer")
         assert zipfile.ZipFile(file).read("small") == b"text"
-        assert line.down.count < MIB
-        line.cut()
+        assert proxy.down.count < MIB
+        proxy.cut()
         assert zipfile.ZipFile(file).read("large") == large
 
 
-def test_a_file_that_is_read_in_pieces_is_verified(drive: Drive) -> None:
+def test_incremental_read_verifies_checksum(drive: Drive) -> None:
     drive.write_bytes("a", bytes(2 * MIB))
     place = drive._paths.file("a")
     assert place.file
     place.file.checksum = drive.write_bytes("b", b"other").checksum
-    with RemoteFile(drive._operation().transfers, place) as file:
+    with RemoteFile(drive._new_operation().transfers, place) as file:
         assert file.read(MIB) == bytes(MIB)
         with pytest.raises(errors.ContentDiffers):
             file.read(MIB)
 
 
-def test_the_same_call_resumes_what_progress_has_stopped(user: User, drive: Drive) -> None:
+def test_transfer_stopped_by_progress_callback_resumes_on_retry(user: GrpcUser, drive: Drive) -> None:
     def stop(done_bytes: int, _: int) -> None:
         if done_bytes > 12 * MIB:
             raise InterruptedError
 
     def stop_once_stored(done_bytes: int, total_bytes: int) -> None:
         if done_bytes > 12 * MIB:
-            user.cluster.wait(lambda: any(one.stored_bytes for one in unfinished_uploads(drive._session)))
+            user.cluster.wait(lambda: any(upload.stored_bytes for upload in unfinished_uploads(drive._session)))
         stop(done_bytes, total_bytes)
 
     Path("a").write_bytes(os.urandom(24 * MIB))
@@ -212,7 +216,7 @@ def test_the_same_call_resumes_what_progress_has_stopped(user: User, drive: Driv
     assert Path("b").read_bytes() == Path("a").read_bytes()
 
 
-def test_an_interrupted_upload_is_listed_and_dropped(user: User, drive: Drive) -> None:
+def test_interrupted_upload_can_be_listed_and_discarded(user: GrpcUser, drive: Drive) -> None:
     free_bytes, upload_id = drive.storage().free_bytes, user.begin("film", 9 * MIB, user.mkdir("videos"))
     (upload,) = drive.uploads()
     assert (upload.id, upload.folder, upload.name) == (upload_id, "/videos", "film")
@@ -223,7 +227,7 @@ def test_an_interrupted_upload_is_listed_and_dropped(user: User, drive: Drive) -
     assert (list(drive.uploads()), drive.storage().free_bytes) == ([], free_bytes)
 
 
-def test_the_history_begins_with_the_newest_event_and_needs_a_sign_in(user: User, drive: Drive) -> None:
+def test_history_lists_newest_event_first_and_requires_sign_in(user: GrpcUser, drive: Drive) -> None:
     drive.write_bytes("/a", b"a")
     newest, *_, oldest = drive.history()
     assert (newest.type, newest.created_by) == ("file.uploaded", user.email)
@@ -233,22 +237,22 @@ def test_the_history_begins_with_the_newest_event_and_needs_a_sign_in(user: User
         next(program.history())
 
 
-def test_cancelling_a_task_stops_its_transfer(user: User, drive: Drive, line: Line) -> None:
+def test_cancelling_async_task_stops_transfer(user: GrpcUser, drive: Drive, proxy: TcpProxy) -> None:
     async def main() -> None:
-        async with AsyncDrive(line.address, key=user.add_key("k").key) as far:
-            line.up.hold_after(MIB)
-            task = asyncio.create_task(far.write_bytes("a", bytes(6 * MIB)))
-            await asyncio.to_thread(line.up.wait_held)
+        async with AsyncDrive(proxy.address, key=user.add_key("k").key) as proxied:
+            proxy.up.hold_after(MIB)
+            task = asyncio.create_task(proxied.write_bytes("a", bytes(6 * MIB)))
+            await asyncio.to_thread(proxy.up.wait_held)
             task.cancel()
             await asyncio.wait([task], timeout=10)
-            line.cut()
+            proxy.cut()
             assert task.cancelled()
 
     asyncio.run(main())
     assert not drive.exists("a")
 
 
-def test_a_folder_is_mirrored_but_never_emptied(drive: Drive) -> None:
+def test_upload_folder_mirrors_source_but_rejects_empty_one(drive: Drive) -> None:
     drive.write_bytes("/d/old", b"old")
     Path("d").mkdir()
     with pytest.raises(errors.InvalidField, match="is empty"):
@@ -264,12 +268,12 @@ def test_a_folder_is_mirrored_but_never_emptied(drive: Drive) -> None:
     assert (synced.unchanged, synced.deleted, len(synced.skipped)) == (1, 1, 1)
 
 
-def test_versions_and_the_trash_bring_contents_back(drive: Drive) -> None:
+def test_restore_from_previous_versions_and_trash(drive: Drive) -> None:
     drive.write_bytes("a", b"1")
     drive.write_bytes("a", b"22")
     assert drive.restore_version("a", 1) == 3
     drive.remove_version("a", 1)
-    assert [(one.number, one.size_bytes) for one in drive.versions("a")] == [(3, 1), (2, 2)]
+    assert [(version.number, version.size_bytes) for version in drive.versions("a")] == [(3, 1), (2, 2)]
     assert drive.download("a", version=2).size_bytes == 2
     drive.remove("a")
     assert drive.restore(next(drive.trash()), "/back/") == "/back/a"
@@ -299,8 +303,10 @@ def test_deletions_accept_only_current_change_token(drive: Drive) -> None:
     assert drive.storage().used_bytes == drive.preview_empty_trash().size_bytes == 3
 
 
-def test_a_program_answers_the_shares_of_somebody_new(calm: Cluster, user: User, drive: Drive) -> None:
-    owner = calm.enroll(f"owner.{user.email}")
+def test_shares_from_new_sender_can_be_accepted_or_blocked(
+    idle_cluster: LocalCluster, user: GrpcUser, drive: Drive
+) -> None:
+    owner = idle_cluster.enroll(f"owner.{user.email}")
     owner.share(owner.upload("a", b"a").file_id, user.email)
     (share,) = drive.waiting_shares()
     assert (share.email, drive.read_bytes(share.path)) == (owner.email, b"a")
@@ -310,8 +316,8 @@ def test_a_program_answers_the_shares_of_somebody_new(calm: Cluster, user: User,
     assert (drive.blocked(), drive.exists(share.path)) == ([owner.email], False)
 
 
-def test_a_program_removes_one_ended_share_and_keeps_the_other(calm: Cluster, user: User, drive: Drive) -> None:
-    owner = calm.enroll(f"owner.{user.email}")
+def test_remove_ended_share_keeps_other_ended_shares(idle_cluster: LocalCluster, user: GrpcUser, drive: Drive) -> None:
+    owner = idle_cluster.enroll(f"owner.{user.email}")
     tokens = [owner.share(owner.mkdir(name), user.email) for name in "ab"]
     drive.answer_shares(owner.email, "accept")
     for token in tokens:
@@ -319,27 +325,29 @@ def test_a_program_removes_one_ended_share_and_keeps_the_other(calm: Cluster, us
     first, second = drive.ended_shares()
     assert (first.path, first.email) == (f"shared:{owner.email}/a", owner.email)
     drive.remove_ended_share(first)
-    assert [one.path for one in drive.ended_shares()] == [second.path]
+    assert [share.path for share in drive.ended_shares()] == [second.path]
 
 
-def test_a_program_creates_lists_and_ends_shares_and_links(calm: Cluster, user: User, drive: Drive) -> None:
-    friend, until = sign_in(calm), datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
+def test_create_list_and_remove_shares_and_links(idle_cluster: LocalCluster, user: GrpcUser, drive: Drive) -> None:
+    friend, until = sign_in(idle_cluster), datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
     drive.write_bytes("/d/a", b"1")
-    with Drive(calm.address) as theirs:
+    with Drive(idle_cluster.address) as friend_drive:
         for shared, path in (("/d/a", "a"), ("/d", "d/a")):
             drive.share(shared, friend.email, write=True, until=until)
-            assert [(one.path, one.expires_at) for one in drive.shares()] == [(shared, until)]
-            theirs.write_bytes(f"shared:{user.email}/{path}", path.encode())
+            assert [(share.path, share.expires_at) for share in drive.shares()] == [(shared, until)]
+            friend_drive.write_bytes(f"shared:{user.email}/{path}", path.encode())
             assert drive.read_bytes("/d/a") == path.encode()
             drive.unshare(shared, friend.email)
-        assert list(theirs.ls("shared:")) == []
+        assert list(friend_drive.ls("shared:")) == []
     link = drive.link("/d", access="drop", until=until)
     assert (list(drive.links()), link.access, link.expires_at) == ([link], "drop", until)
     drive.end_link(link)
     assert list(drive.links()) == []
 
 
-def test_a_loop_waits_at_the_rate_limit(user: User, make_cluster: Callable[..., Cluster]) -> None:
+def test_rate_limited_requests_wait_instead_of_failing(
+    user: GrpcUser, make_cluster: Callable[..., LocalCluster]
+) -> None:
     cluster = make_cluster(nodes=1, limits_calls_per_second=2)
     busy = sign_in(cluster)
     with Drive(cluster.address) as drive:

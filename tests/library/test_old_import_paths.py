@@ -17,7 +17,7 @@ from support.program import PATIENCE_S
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -145,24 +145,24 @@ NAMES = {
 }
 
 
-def test_a_program_written_before_the_move_signs_in_and_transfers(cluster: Cluster, tmp_path: Path) -> None:
+def test_program_using_old_import_paths_signs_in_and_transfers_files(cluster: LocalCluster, tmp_path: Path) -> None:
     cluster.enroll("alice@example.org")
-    words = [cluster.address, "alice@example.org", cluster.send_code("alice@example.org"), str(tmp_path)]
-    ran = subprocess.run(
-        [sys.executable, "-W", "always::DeprecationWarning", "-c", PROGRAM, *words],
+    args = [cluster.address, "alice@example.org", cluster.send_code("alice@example.org"), str(tmp_path)]
+    result = subprocess.run(
+        [sys.executable, "-W", "always::DeprecationWarning", "-c", PROGRAM, *args],
         env=cluster.environment(),
         capture_output=True,
         text=True,
         timeout=PATIENCE_S,
         check=False,
     )
-    assert (ran.returncode, ran.stdout) == (0, "letter.txt\nmissing\n"), ran.stderr
+    assert (result.returncode, result.stdout) == (0, "letter.txt\nmissing\n"), result.stderr
     assert (tmp_path / "back.txt").read_text() == "Dear Bob"
-    assert "cloudgrpc.clients.session.Session is now cloudgrpc.client.session.Session" in ran.stderr
+    assert "cloudgrpc.clients.session.Session is now cloudgrpc.client.session.Session" in result.stderr
 
 
 @pytest.mark.parametrize("module", NAMES)
-def test_every_name_from_before_the_move_is_found(module: str) -> None:
+def test_old_modules_still_export_every_name(module: str) -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore", DeprecationWarning)
         old = importlib.import_module(f"cloudgrpc.{module}")
@@ -170,7 +170,7 @@ def test_every_name_from_before_the_move_is_found(module: str) -> None:
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
-def test_released_records_still_work_with_asdict_and_replace() -> None:
+def test_released_record_types_are_still_dataclasses() -> None:
     released = """
         address.Address batches.Parcel local_tree.LocalEntry local_tree.LocalFolder local_tree.LocalTree
         long_upload.Kept many.Outcome places.Place ranges.Range receiving.Downloaded receiving.Extent
@@ -180,7 +180,7 @@ def test_released_records_still_work_with_asdict_and_replace() -> None:
     assert [record for record in records if not dataclasses.is_dataclass(record)] == []
 
 
-def test_what_an_old_module_never_had_is_still_missing() -> None:
+def test_unknown_names_in_old_modules_still_raise() -> None:
     from cloudgrpc.clients import session
 
     with pytest.raises(AttributeError, match=r"cloudgrpc\.clients\.session.*no attribute 'Sesion'"):

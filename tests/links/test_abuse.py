@@ -21,13 +21,13 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.app_client import App
-from support.clients.cookie_client import Browser
-from support.clients.file_transfers import content, someone
-from support.clients.grpc_user import refused, small_file
+from support.clients.app_client import SyncAppClient
+from support.clients.cookie_client import CookieClient
+from support.clients.file_transfers import content, new_user
+from support.clients.grpc_user import rejected, small_file
 from support.media_files import heic, jpeg
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 MB, DAY_S = 1 << 20, 86400
 BAD, LARGE = b"Enter your PIN here", content(2 * MB)
@@ -35,19 +35,19 @@ ADDRESSES = (f"192.0.2.{number}" for number in itertools.count(1))
 
 
 @pytest.fixture(scope="module", params=["sqlite", "postgres"])
-def drive(request, make_shared_cluster):
+def server(request, make_shared_cluster):
     """A cluster with a 40 MB quota and 41 MB of daily link traffic per account, just after midnight."""
     settings = {"links_daily_mb": 1, "links_daily_quotas": 1, "drive_new_account_mb": 40, "gateway_behind_proxy": True}
     database = request.getfixturevalue("postgres").fresh_database() if request.param == "postgres" else None
-    settings |= {**CALM, "cluster_offline_after_s": 7 * DAY_S}  # longer than all clock advances combined
+    settings |= {**IDLE, "cluster_offline_after_s": 7 * DAY_S}  # longer than all clock advances combined
     cluster = make_shared_cluster(nodes=1, movable=True, database=database, web_port=free_port(), **settings)
     cluster.advance(DAY_S - cluster.rows("SELECT created_at FROM cluster")[0][0] // 10**6 % DAY_S + 60)
     return cluster
 
 
 @pytest.fixture
-def owner(drive):
-    return someone(drive)
+def owner(server):
+    return new_user(server)
 
 
 def fetch(url, **headers):
@@ -58,126 +58,126 @@ def report(url, note="phishing", address=None):
     return requests.post(f"{url}?report=1", {"note": note}, headers={"X-Forwarded-For": address or next(ADDRESSES)})
 
 
-def queue(owner):
+def report_queue(owner):
     return admin_json(owner.cluster, "reports", "--user", owner.email)
 
 
-def decide(owner, action, link, *options):
+def moderate(owner, action, link, *options):
     reason = ["--reason", "It asks for PINs"] if action in {"take-down", "suspend"} else []
     return admin(owner.cluster, "reports", action, link.link_id, *reason, *options).strip()
 
 
-def told(owner):
+def notifications(owner):
     return str(owner.cluster.history.ListNotices(pb.ListNoticesRequest(session_token=owner.token)))
 
 
-def counted(owner, min_bytes):
+def wait_for_traffic(owner, min_bytes):
     """Wait until the account's links have sent `min_bytes`, then return today's and total bytes sent."""
-    owner.cluster.wait(lambda: int(queue(owner)["busiest"][0]["sent_bytes"]) >= min_bytes, what="the count")
-    (figures,) = queue(owner)["busiest"]
+    owner.cluster.wait(lambda: int(report_queue(owner)["busiest"][0]["sent_bytes"]) >= min_bytes, what="the count")
+    (figures,) = report_queue(owner)["busiest"]
     return int(figures["today_bytes"]), int(figures["sent_bytes"])
 
 
-def test_ranges_zips_pages_and_pictures_are_counted_for_link_and_account(owner):
+def test_ranges_zips_pages_and_images_count_towards_link_and_account_traffic(owner):
     folder = owner.mkdir("all")
     file_id = owner.upload("large", LARGE, folder=folder).file_id
     owner.upload_small(small_file("a.jpg", jpeg(size=(160, 120)), folder=folder))
-    of_file, of_folder = owner.link(file_id), owner.link(folder)
-    assert requests.head(f"{of_file.url}?download=1").ok
-    ranges = sum(len(fetch(of_file.url, Range="bytes=1-").content) for _ in range(3))
-    ways = ("", "?download=1", "/a.jpg?thumbnail=1", "/a.jpg?preview=1", "/a.jpg?view=1")
-    answers = [requests.get(of_folder.url + way, headers={"Accept-Encoding": "identity"}) for way in ways]
-    assert all(answers)
-    others = sum(len(answer.content) for answer in answers)
-    assert counted(owner, ranges + others) == (ranges + others,) * 2
+    file_link, folder_link = owner.link(file_id), owner.link(folder)
+    assert requests.head(f"{file_link.url}?download=1").ok
+    ranges = sum(len(fetch(file_link.url, Range="bytes=1-").content) for _ in range(3))
+    suffixes = ("", "?download=1", "/a.jpg?thumbnail=1", "/a.jpg?preview=1", "/a.jpg?view=1")
+    responses = [requests.get(folder_link.url + suffix, headers={"Accept-Encoding": "identity"}) for suffix in suffixes]
+    assert all(responses)
+    others = sum(len(response.content) for response in responses)
+    assert wait_for_traffic(owner, ranges + others) == (ranges + others,) * 2
     assert [link.sent_bytes for link in owner.links()] == [others, 3 * (2 * MB - 1)]
-    owner.end_link(of_file.link_id)
-    assert counted(owner, 0) == (ranges + others,) * 2
+    owner.end_link(file_link.link_id)
+    assert wait_for_traffic(owner, 0) == (ranges + others,) * 2
 
 
 @contextmanager
-def begun(address):
+def start_download(address):
     """Start a download that only progresses as the response is read."""
     url = urlsplit(address)
-    with closing(http.client.HTTPConnection(url.netloc)) as line:
-        line.connect()
-        line.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 256 << 10)
-        line.request("GET", f"{url.path}?download=1")
-        with line.getresponse() as answer:
-            yield answer
+    with closing(http.client.HTTPConnection(url.netloc)) as connection:
+        connection.connect()
+        connection.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 256 << 10)
+        connection.request("GET", f"{url.path}?download=1")
+        with connection.getresponse() as response:
+            yield response
 
 
-def test_a_download_that_is_broken_off_is_counted(owner):
-    with begun(owner.link(owner.upload("film", content(30 * MB)).file_id).url) as answer:
-        answer.read(MB)
-    assert MB <= counted(owner, MB)[0] < 30 * MB
+def test_aborted_download_counts_towards_traffic(owner):
+    with start_download(owner.link(owner.upload("film", content(30 * MB)).file_id).url) as response:
+        response.read(MB)
+    assert MB <= wait_for_traffic(owner, MB)[0] < 30 * MB
 
 
-def test_beyond_the_allowance_visitors_wait_for_more_storage_or_the_next_day(drive, owner):
+def test_exceeding_allowance_pauses_links_until_quota_increase_or_next_day(server, owner):
     file_id = owner.upload("film", content(21 * MB)).file_id
     link, drop = owner.link(file_id), owner.link(owner.mkdir("in"), access="drop")
     assert [fetch(link.url, Range="bytes=1-").status_code for _ in range(2)] == [206, 206]
-    counted(owner, 42 * MB - 2)
-    refusal = fetch(owner.link(file_id).url, **{"Accept-Language": "fr"})
-    assert (refusal.status_code, "limite de trafic quotidienne" in refusal.text) == (429, True)
-    assert 3600 < int(refusal.headers["Retry-After"]) <= DAY_S
-    assert told(owner).count("MB downloaded today. Paused until") == 1
+    wait_for_traffic(owner, 42 * MB - 2)
+    rejection = fetch(owner.link(file_id).url, **{"Accept-Language": "fr"})
+    assert (rejection.status_code, "limite de trafic quotidienne" in rejection.text) == (429, True)
+    assert 3600 < int(rejection.headers["Retry-After"]) <= DAY_S
+    assert notifications(owner).count("MB downloaded today. Paused until") == 1
     assert all([requests.get(drop.url), report(link.url), owner.download(file_id)])
-    neighbour = someone(drive)
+    neighbour = new_user(server)
     assert fetch(neighbour.link(neighbour.upload("a", b"a").file_id).url).ok
-    admin(drive, "quota", owner.email, "60MB", "--yes")
+    admin(server, "quota", owner.email, "60MB", "--yes")
     assert fetch(link.url).ok
-    counted(owner, 63 * MB - 2)
+    wait_for_traffic(owner, 63 * MB - 2)
     assert fetch(link.url).status_code == 429
-    drive.advance(DAY_S)
-    assert counted(owner, 0)[0] == 0
+    server.advance(DAY_S)
+    assert wait_for_traffic(owner, 0)[0] == 0
     assert fetch(link.url).ok
 
 
-def test_a_stranger_who_uses_up_the_allowance_pauses_the_links_for_nobody_else(owner):
+def test_visitor_who_exhausts_allowance_does_not_pause_links_for_others(owner):
     def status(address):
         return fetch(url, **{"X-Forwarded-For": address}).status_code
 
     url = owner.link(owner.upload("film", content(21 * MB)).file_id).url
     assert [status("198.51.100.1") for _ in range(2)] == [200, 200]
-    counted(owner, 42 * MB)
+    wait_for_traffic(owner, 42 * MB)
     assert [status("198.51.100.1"), status("198.51.100.2")] == [429, 200]
-    counted(owner, 63 * MB)
+    wait_for_traffic(owner, 63 * MB)
     assert status("198.51.100.2") == 429
     with suppress(requests.RequestException):  # the last few megabytes may be cut off
         status("198.51.100.3")
-    counted(owner, 82 * MB)
+    wait_for_traffic(owner, 82 * MB)
     assert status("198.51.100.4") == 429  # twice the allowance has been used
 
 
-def test_many_small_visitors_who_use_up_the_allowance_pause_the_links_for_all(owner):
+def test_many_visitors_exhausting_allowance_pause_links_for_everyone(owner):
     url = owner.link(owner.upload("photo", content(3 * MB)).file_id).url
     assert all(fetch(url, **{"X-Forwarded-For": f"198.51.100.{number}"}) for number in range(14))
-    counted(owner, 42 * MB)
+    wait_for_traffic(owner, 42 * MB)
     assert fetch(url, **{"X-Forwarded-For": "198.51.100.99"}).status_code == 429
 
 
-def test_downloads_that_began_together_are_cut_at_twice_the_allowance(drive, owner):
+def test_concurrent_downloads_are_cut_off_at_twice_the_allowance(server, owner):
     url = owner.link(owner.upload("film", content(39 * MB)).file_id).url
-    with begun(url) as first, begun(url) as second:
-        drive.change(f"UPDATE account SET quota_bytes = {17 * MB} WHERE email = '{owner.email}'")
+    with start_download(url) as first, start_download(url) as second:
+        server.change(f"UPDATE account SET quota_bytes = {17 * MB} WHERE email = '{owner.email}'")
         with suppress(http.client.IncompleteRead, ConnectionError):
             first.read()
-        counted(owner, 36 * MB)
+        wait_for_traffic(owner, 36 * MB)
         with pytest.raises((http.client.IncompleteRead, ConnectionError)):
             second.read()
 
 
-def test_a_drive_without_an_allowance_only_counts(user):
+def test_traffic_is_counted_but_not_limited_without_allowance(user):
     url = user.link(user.upload("large", LARGE).file_id).url
     user.cluster.change(f"UPDATE account SET quota_bytes = 0 WHERE email = '{user.email}'")
     assert fetch(url).ok
-    counted(user, 2 * MB)
+    wait_for_traffic(user, 2 * MB)
     assert fetch(url).ok
-    assert "paused" not in told(user).lower()
+    assert "paused" not in notifications(user).lower()
 
 
-def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismissed(drive, owner):
+def test_report_is_offered_on_every_page_and_stays_queued_until_dismissed(server, owner):
     folder = owner.mkdir("Bank")
     owner.upload("a.txt", BAD, folder=folder)
     link, *others = (owner.link(folder, **terms) for terms in ({}, {"password": "secret"}, {"access": "drop"}))
@@ -185,137 +185,147 @@ def test_every_page_offers_a_report_which_reaches_the_queue_until_it_is_dismisse
         assert 'href="?report=1' in requests.get(url).text
         assert "<script" not in requests.get(f"{url}?report=1").text
     assert "Thanks for your report" in report(f"{link.url}/a.txt", "<b>It\r\nasks\0 for\x1b my PIN").text
-    (found,) = queue(owner)["reports"]
+    (found,) = report_queue(owner)["reports"]
     assert (found["name"], found["notes"], found["is_open"]) == ("/Bank", ["<b>It asks for my PIN (/a.txt)"], True)
-    assert "reports" in warning_codes(drive)
-    for one in admin_json(drive, "reports")["reports"]:
-        admin(drive, "reports", "dismiss", one["link_id"])
-    assert "reports" not in warning_codes(drive)
+    assert "reports" in warning_codes(server)
+    for item in admin_json(server, "reports")["reports"]:
+        admin(server, "reports", "dismiss", item["link_id"])
+    assert "reports" not in warning_codes(server)
     assert fetch(link.url).ok
     assert report(link.url).ok
     owner.end_link(link.link_id)
-    assert "/Bank (open, 2 reports)" in admin(drive, "reports")
+    assert "/Bank (open, 2 reports)" in admin(server, "reports")
     assert report(link.url).status_code == 404
-    decide(owner, "suspend", link)
+    moderate(owner, "suspend", link)
     assert not requests.get(others[1].url).ok
 
 
-def test_floods_of_reports_are_limited_by_sender_and_keep_the_first_notes(owner):
+def test_reports_are_rate_limited_per_sender_and_keep_earliest_notes(owner):
     file_id = owner.upload("a", BAD).file_id
     url, address = owner.link(file_id).url, next(ADDRESSES)
     assert [report(url, f"n{n}", address).status_code for n in range(7)] == [200] * 5 + [429] * 2
     assert report(url, "x" * 9000).status_code == 413
     assert all(report(url, f"{n}" * 2000) for n in range(8))
-    (found,) = queue(owner)["reports"]
-    assert (found["count"], len(found["notes"]), found["notes"][0]) == (13, 10, "7" * 800)
-    assert found["notes"][-2:] == ["n1", "n0"]
+    (item,) = report_queue(owner)["reports"]
+    assert (item["count"], len(item["notes"]), item["notes"][0]) == (13, 10, "7" * 800)
+    assert item["notes"][-2:] == ["n1", "n0"]
 
 
-def test_an_owner_who_reports_their_own_links_neither_blocks_nor_buries_a_report(drive, owner):
-    other, file_id = someone(drive), owner.upload("a", BAD).file_id
+def test_owner_reporting_own_links_cannot_block_or_bury_other_reports(server, owner):
+    other, file_id = new_user(server), owner.upload("a", BAD).file_id
     older, links = other.link(other.upload("a", BAD).file_id), [owner.link(file_id) for _ in range(22)]
     assert all(report(link.url) for link in (older, *links))
-    place = [one["link_id"] for one in admin_json(drive, "reports")["reports"]].index
-    assert place(older.link_id) < place(links[-2].link_id)
-    decide(owner, "suspend", links[0])
-    assert [one["is_open"] for one in queue(owner)["reports"] + queue(other)["reports"]] == [False] * 22 + [True]
+    index_of = [item["link_id"] for item in admin_json(server, "reports")["reports"]].index
+    assert index_of(older.link_id) < index_of(links[-2].link_id)
+    moderate(owner, "suspend", links[0])
+    assert [item["is_open"] for item in report_queue(owner)["reports"] + report_queue(other)["reports"]] == [
+        False
+    ] * 22 + [True]
 
 
-def test_an_operator_opens_only_a_reported_link_for_an_hour_and_uses_nothing_up(drive, owner):
+def test_review_url_requires_report_expires_in_an_hour_and_is_not_counted(server, owner):
     link = owner.link(owner.upload("a.bin", LARGE).file_id, password="secret", max_downloads=1)
-    admin(drive, "reports", "review", link.link_id, exit_code=Exit.BAD_INPUT)
+    admin(server, "reports", "review", link.link_id, exit_code=Exit.BAD_INPUT)
     report(link.url)
-    url = decide(owner, "review", link)
+    url = moderate(owner, "review", link)
     assert link.url.rpartition("/")[2] not in url + requests.get(url).text
-    decide(owner, "take-down", link)
+    moderate(owner, "take-down", link)
     assert [fetch(url).content == LARGE for _ in range(2)] == [True, True]
-    assert [(one.visits, one.downloads, one.sent_bytes) for one in owner.links()] == [(0, 0, 0)]
+    assert [(listed.visits, listed.downloads, listed.sent_bytes) for listed in owner.links()] == [(0, 0, 0)]
     link_id, until_at, signature = url.rsplit(".", 2)
     assert not fetch(f"{link_id}.{int(until_at) + 1}.{signature}").ok
-    assert f"{owner.email}'s link {link.link_id}: review" in admin(drive, "--events", "--type", "link.handled")
-    drive.advance(3601)
+    assert f"{owner.email}'s link {link.link_id}: review" in admin(server, "--events", "--type", "link.handled")
+    server.advance(3601)
     assert not fetch(url).ok
-    decide(owner, "restore", link)
-    admin(drive, "reports", "review", link.link_id, exit_code=Exit.BAD_INPUT)
+    moderate(owner, "restore", link)
+    admin(server, "reports", "review", link.link_id, exit_code=Exit.BAD_INPUT)
 
 
-def test_a_review_shows_nothing_in_a_drop_box_in_the_trash_or_beside_the_link(owner):
+def test_review_url_hides_drop_box_trash_and_files_outside_link(owner):
     folder = owner.mkdir("in")
     owner.upload("private", BAD)
     owner.upload("inside", BAD, folder=folder)
     drop, link = owner.link(folder, access="drop"), owner.link(folder)
     assert all([report(drop.url), report(link.url)])
-    of_drop, of_link = decide(owner, "review", drop), decide(owner, "review", link)
-    assert "inside" not in requests.get(of_drop).text
-    assert not any(map(fetch, (of_drop, f"{of_drop}/inside", f"{of_link}/..%2Fprivate")))
-    assert fetch(f"{of_link}/inside").content == BAD
+    drop_review, link_review = moderate(owner, "review", drop), moderate(owner, "review", link)
+    assert "inside" not in requests.get(drop_review).text
+    assert not any(map(fetch, (drop_review, f"{drop_review}/inside", f"{link_review}/..%2Fprivate")))
+    assert fetch(f"{link_review}/inside").content == BAD
     owner.delete(folder)
-    assert not any(map(fetch, (of_link, f"{of_link}/inside")))
+    assert not any(map(fetch, (link_review, f"{link_review}/inside")))
 
 
 @pytest.mark.parametrize("bad", [BAD, LARGE], ids=["small", "large"])
-def test_content_that_was_taken_down_is_given_by_no_link_of_that_account_until_that_is_undone(drive, owner, bad):
+def test_takedown_blocks_content_on_all_links_of_account_until_restored(server, owner, bad):
     folder, innocent = owner.mkdir("all"), bytes(len(bad))
     file_id, later = owner.upload("bad", bad).file_id, owner.upload("later", innocent, folder=folder).file_id
     album = owner.album("trip", owner.upload("good", innocent, folder=folder).file_id).album_id
-    link, twin, of_later, of_folder = map(owner.link, (file_id, file_id, later, folder))
-    of_album, invitation = owner.link_several(album_id=album), owner.link(folder, access="join_read")
-    admin(drive, "reports", "take-down", link.url, "--reason", " ", exit_code=Exit.BAD_INPUT)
+    link, second_link, later_link, folder_link = map(owner.link, (file_id, file_id, later, folder))
+    album_link, invitation = owner.link_several(album_id=album), owner.link(folder, access="join_read")
+    admin(server, "reports", "take-down", link.url, "--reason", " ", exit_code=Exit.BAD_INPUT)
     for _ in range(2):
-        decide(owner, "take-down", link)
-    assert told(owner).count("/bad: It asks for PINs") == 1
+        moderate(owner, "take-down", link)
+    assert notifications(owner).count("/bad: It asks for PINs") == 1
     assert owner.change_link(link.link_id, label="again").state == "taken_down"
     assert owner.download(file_id) == bad
 
     request = pb.CopyFileRequest(session_token=owner.token, file_id=file_id, target_folder_id=folder, new_name="copy")
-    drive.files.CopyFile(request)
+    server.files.CopyFile(request)
     again = owner.upload("again", bad, folder=folder).file_id
     for data in (bad, innocent):
         owner.upload("later", data, folder=folder)
-    assert fetch(of_later.url).content == innocent
-    drive.history.RestoreVersion(pb.RestoreVersionRequest(session_token=owner.token, file_id=later, version=2))
+    assert fetch(later_link.url).content == innocent
+    server.history.RestoreVersion(pb.RestoreVersionRequest(session_token=owner.token, file_id=later, version=2))
     owner.change_album(album, added_ids=[again])
     owner.end_link(link.link_id)
     for entry_id in (file_id, owner.resolve("/all/copy").file.file_id, again, later, folder):
-        with refused("PERMISSION_DENIED", "content_taken_down"):
+        with rejected("PERMISSION_DENIED", "content_taken_down"):
             owner.link(entry_id)
-    with refused("PERMISSION_DENIED", "content_taken_down"):
+    with rejected("PERMISSION_DENIED", "content_taken_down"):
         owner.link_several(album_id=album)
-    with refused("PERMISSION_DENIED", "content_taken_down"):
-        someone(drive).join(invitation.url)
-    urls = [twin.url, of_later.url, f"{of_folder.url}/copy", f"{of_folder.url}/again", f"{of_album.url}/2"]
-    assert {requests.get(url + way).status_code for url in urls for way in ("", "?view=1", "?download=1")} == {403}
-    for url, names in ((of_folder.url, ["all/", "all/good"]), (of_album.url, ["good"])):
+    with rejected("PERMISSION_DENIED", "content_taken_down"):
+        new_user(server).join(invitation.url)
+    urls = [
+        second_link.url,
+        later_link.url,
+        f"{folder_link.url}/copy",
+        f"{folder_link.url}/again",
+        f"{album_link.url}/2",
+    ]
+    assert {requests.get(url + suffix).status_code for url in urls for suffix in ("", "?view=1", "?download=1")} == {
+        403
+    }
+    for url, names in ((folder_link.url, ["all/", "all/good"]), (album_link.url, ["good"])):
         assert zipfile.ZipFile(io.BytesIO(fetch(url).content)).namelist() == names
         assert "again" not in requests.get(url).text
-    other = someone(drive)
+    other = new_user(server)
     assert fetch(other.link(other.upload("bad", bad).file_id).url).ok
 
-    decide(owner, "restore", link)
+    moderate(owner, "restore", link)
     assert all(fetch(url).content == bad for url in [*urls, owner.link(file_id).url])
 
 
 @pytest.mark.parametrize("liar", ["first", "second"])
-def test_a_falsely_claimed_digest_does_not_bring_content_back(drive, owner, liar):
+def test_takedown_cannot_be_bypassed_with_false_digest(server, owner, liar):
     ids = {"first": owner.upload("first", BAD).file_id, "second": owner.upload("second", BAD).file_id}
     lie = owner.upload("lie", bytes(len(BAD))).file_id
     claim = f"claimed_by = '{owner.user_id}', entry_id = '{ids[liar]}', number = 2"
-    drive.change(f"UPDATE version SET {claim} WHERE entry_id = '{lie}'")
+    server.change(f"UPDATE version SET {claim} WHERE entry_id = '{lie}'")
     newest = f"SELECT version_id FROM version WHERE entry_id = '{ids[liar]}' AND number = 2"
-    drive.change(f"UPDATE entry SET version_id = ({newest}) WHERE entry_id = '{ids[liar]}'")
-    decide(owner, "take-down", owner.link(ids["first"]))
-    with refused("PERMISSION_DENIED", "content_taken_down"):
+    server.change(f"UPDATE entry SET version_id = ({newest}) WHERE entry_id = '{ids[liar]}'")
+    moderate(owner, "take-down", owner.link(ids["first"]))
+    with rejected("PERMISSION_DENIED", "content_taken_down"):
         owner.link(ids["second"])
 
 
-def test_a_folder_in_the_trash_is_taken_down_with_all_below_it_but_empty_files(owner):
+def test_takedown_of_trashed_folder_blocks_all_contents_except_empty_files(owner):
     folder = owner.mkdir("kit")
     owner.upload("page", BAD, folder=owner.mkdir("deep", folder))
     owner.upload("empty", b"", folder=folder)
     link = owner.link(folder)
     owner.delete(folder)
-    decide(owner, "take-down", link)
-    with refused("PERMISSION_DENIED", "content_taken_down"):
+    moderate(owner, "take-down", link)
+    with rejected("PERMISSION_DENIED", "content_taken_down"):
         owner.link(owner.upload("again", BAD).file_id)
     assert fetch(owner.link(owner.upload("empty", b"").file_id).url).ok
 
@@ -331,25 +341,25 @@ def can_link(owner, data):
 
 
 @pytest.mark.parametrize("is_reported", [True, False])
-def test_a_takedown_blocks_all_that_a_file_was_while_it_had_the_link(owner, is_reported):
+def test_takedown_blocks_every_version_that_link_exposed(owner, is_reported):
     for data in (b"a private draft", BAD):
         file_id = owner.upload("page", data).file_id
     link = owner.link(file_id)
     if is_reported:
         report(link.url)
     owner.upload("page", b"harmless")
-    decide(owner, "take-down", link)
+    moderate(owner, "take-down", link)
     owner.cluster.history.RestoreVersion(
         pb.RestoreVersionRequest(session_token=owner.token, file_id=file_id, version=2)
     )
-    with refused("PERMISSION_DENIED", "content_taken_down"):
+    with rejected("PERMISSION_DENIED", "content_taken_down"):
         owner.link(file_id)
     assert can_link(owner, b"a private draft")
 
 
 @pytest.mark.parametrize("path", ["", "/page"])
 @pytest.mark.parametrize("escape", ["move", "delete", "end the link"])
-def test_a_takedown_blocks_what_was_reported_although_it_has_left_the_link(owner, escape, path):
+def test_takedown_blocks_reported_file_even_after_it_leaves_link(owner, escape, path):
     folder = owner.mkdir("kit")
     file_id = owner.upload("page", BAD, folder=folder).file_id
     link = owner.link(folder)
@@ -360,37 +370,37 @@ def test_a_takedown_blocks_what_was_reported_although_it_has_left_the_link(owner
         owner.delete(file_id, permanent=True)
     else:
         owner.end_link(link.link_id)
-    decide(owner, "take-down", link)
+    moderate(owner, "take-down", link)
     assert not can_link(owner, BAD)
 
 
-def test_a_takedown_also_blocks_the_file_that_has_taken_the_reported_address(owner):
+def test_takedown_also_blocks_replacement_file_at_reported_path(owner):
     folder = owner.mkdir("kit")
     reported_id = owner.upload("page", BAD, folder=folder).file_id
     link = owner.link(folder)
     report(link.url + "/page")
     owner.delete(reported_id, permanent=True)
     owner.upload("page", BAD + b"!", folder=folder)
-    decide(owner, "take-down", link)
+    moderate(owner, "take-down", link)
     assert not can_link(owner, BAD + b"!")
 
 
 @pytest.mark.parametrize("kind", ["folder", "album"])
-def test_a_takedown_spares_the_files_that_nobody_has_reported(owner, kind):
+def test_takedown_does_not_block_unreported_files(owner, kind):
     folder = owner.mkdir("all")
     bad = owner.upload("bad", BAD, folder=folder).file_id
     good = owner.upload("good", b"a wedding", folder=folder).file_id
     link = owner.link(folder) if kind == "folder" else owner.link_several(bad, good)
     path = "/bad" if kind == "folder" else "/1"
     report(link.url + path)
-    decide(owner, "take-down", link)
+    moderate(owner, "take-down", link)
     assert not fetch(link.url).ok
     assert not can_link(owner, BAD)
     assert fetch(owner.link(good).url).content == b"a wedding"
-    assert queue(owner)["reports"][0]["paths"] == [path]
+    assert report_queue(owner)["reports"][0]["paths"] == [path]
 
 
-def test_an_operator_narrows_the_takedown_of_a_folder_to_the_files_that_they_name(drive, owner):
+def test_admin_can_narrow_folder_takedown_to_named_files(server, owner):
     folder = owner.mkdir("all")
     owner.upload("bad", BAD, folder=owner.mkdir("kit", folder))
     owner.upload("good", b"a wedding", folder=folder)
@@ -398,36 +408,36 @@ def test_an_operator_narrows_the_takedown_of_a_folder_to_the_files_that_they_nam
     # The owner reporting a harmless file must not mask the report against the whole folder.
     report(f"{link.url}/good")
     report(link.url)
-    assert "(2 unique files)" in decide(owner, "take-down", link)
+    assert "(2 unique files)" in moderate(owner, "take-down", link)
     assert not can_link(owner, b"a wedding")
 
     mistyped = ["--reason", "PINs", "--file", "kit/bat"]
-    assert "kit/bat" in admin(drive, "reports", "take-down", link.link_id, *mistyped, exit_code=Exit.BAD_INPUT)
-    assert "(1 unique file)" in decide(owner, "take-down", link, "--file", "kit/bad")
+    assert "kit/bat" in admin(server, "reports", "take-down", link.link_id, *mistyped, exit_code=Exit.BAD_INPUT)
+    assert "(1 unique file)" in moderate(owner, "take-down", link, "--file", "kit/bad")
     assert can_link(owner, b"a wedding")
     assert not can_link(owner, BAD)
-    assert told(owner).count("/all: It asks for PINs") == 1
+    assert notifications(owner).count("/all: It asks for PINs") == 1
 
 
-def test_an_ended_link_that_nobody_has_reported_cannot_be_taken_down(drive, owner):
+def test_takedown_is_rejected_for_disabled_link_without_open_report(server, owner):
     link = owner.link(owner.upload("a", BAD).file_id)
     report(link.url)
-    decide(owner, "dismiss", link)
+    moderate(owner, "dismiss", link)
     owner.end_link(link.link_id)
-    admin(drive, "reports", "take-down", link.link_id, "--reason", "late", exit_code=Exit.BAD_INPUT)
+    admin(server, "reports", "take-down", link.link_id, "--reason", "late", exit_code=Exit.BAD_INPUT)
 
 
-def player_address(app, path):
+def player_url(app, path):
     return app.ocs("POST", "/apps/dav/api/v1/direct", fileId=app.details(path)["oc:fileid"])["url"]
 
 
-def test_the_address_for_a_player_gives_no_draft_that_a_rewind_brings_back(owner):
-    app = App(owner, for_device=True)
+def test_player_url_does_not_serve_draft_restored_by_rewind(owner):
+    app = SyncAppClient(owner, for_device=True)
     owner.upload("song.mp3", b"a draft")
     later_id = owner.mkdir("later")
     ((moment,),) = owner.cluster.rows(f"SELECT created_at FROM entry WHERE entry_id = '{later_id}'")
     owner.upload("song.mp3", b"the song")
-    address = player_address(app, "/song.mp3")
+    address = player_url(app, "/song.mp3")
     assert requests.get(address).content == b"the song"
 
     target = datetime.fromtimestamp(0, UTC) + timedelta(microseconds=moment)
@@ -435,42 +445,42 @@ def test_the_address_for_a_player_gives_no_draft_that_a_rewind_brings_back(owner
 
     assert owner.names() == ["song.mp3"]
     assert requests.get(address).status_code == 404
-    assert requests.get(player_address(app, "/song.mp3")).content == b"a draft"
+    assert requests.get(player_url(app, "/song.mp3")).content == b"a draft"
 
 
-def test_the_address_for_a_player_obeys_takedowns_and_suspensions(owner):
+def test_player_url_respects_takedowns_and_suspensions(owner):
     link = owner.link(owner.upload("bad.mp3", BAD).file_id)
     owner.upload("good.mp3", b"a song")
-    app = App(owner, for_device=True)
-    bad, good = player_address(app, "/bad.mp3"), player_address(app, "/good.mp3")
-    decide(owner, "take-down", link)
+    app = SyncAppClient(owner, for_device=True)
+    bad, good = player_url(app, "/bad.mp3"), player_url(app, "/good.mp3")
+    moderate(owner, "take-down", link)
     assert [fetch(bad).status_code, fetch(good).status_code] == [403, 200]
-    decide(owner, "suspend", link)
+    moderate(owner, "suspend", link)
     assert fetch(good).status_code == 403
     assert app.read("/bad.mp3") == BAD
-    decide(owner, "resume", link)
+    moderate(owner, "resume", link)
     assert fetch(good).content == b"a song"
 
 
-def test_the_address_for_a_player_counts_against_the_allowance(owner):
+def test_player_url_counts_against_allowance(owner):
     owner.upload("film.mp4", content(21 * MB))
-    address = player_address(App(owner, for_device=True), "/film.mp4")
+    address = player_url(SyncAppClient(owner, for_device=True), "/film.mp4")
     assert [fetch(address).status_code for _ in range(2)] == [200, 200]
-    assert counted(owner, 42 * MB) == (42 * MB, 42 * MB)
+    assert wait_for_traffic(owner, 42 * MB) == (42 * MB, 42 * MB)
     assert fetch(address).status_code == 429
 
 
-class Member:
+class InvitedMember:
     """A user who joined a folder through an invitation link, with helpers to fetch its photo in every possible way."""
 
     def __init__(self, owner):
         self.folder = owner.mkdir("club")
         self.file_id = owner.upload("a.heic", heic(), folder=self.folder).file_id
         self.invitation = owner.link(self.folder, access="join_read")
-        self.user = someone(owner.cluster)
+        self.user = new_user(owner.cluster)
         self.user.join(self.invitation.url)
-        self.browser = Browser(self.user)
-        self.app = App(self.user, for_device=True)
+        self.browser = CookieClient(self.user)
+        self.app = SyncAppClient(self.user, for_device=True)
         self.path = f"/shared/{owner.email}/club/a.heic"
         (self.number,) = owner.cluster.rows(f"SELECT entry_number FROM entry WHERE entry_id = '{self.file_id}'")[0]
         self.address = self.app.ocs("POST", "/apps/dav/api/v1/direct", fileId=self.number)["url"]
@@ -485,53 +495,53 @@ class Member:
         }
         for_apps = {"WebDAV": f"/dav{self.path}", "app's preview": f"/index.php/core/preview?fileId={self.number}"}
         credentials = (self.user.email, self.app.key)
-        answers = {name: self.browser.get(page) for name, page in pages.items()}
-        answers |= {name: requests.get(self.app.origin + path, auth=credentials) for name, path in for_apps.items()}
-        answers["player"] = requests.get(self.address)
-        received = {name: len(answer.content) if answer.ok else 0 for name, answer in answers.items()}
+        responses = {name: self.browser.get(page) for name, page in pages.items()}
+        responses |= {name: requests.get(self.app.origin + path, auth=credentials) for name, path in for_apps.items()}
+        responses["player"] = requests.get(self.address)
+        received = {name: len(response.content) if response.ok else 0 for name, response in responses.items()}
 
         received["thumbnails"] = len(self.browser.thumbnails(self.file_id)[self.file_id].content)
         received |= {"zip": 0, "gRPC": 0, "batch": 0}
         archive = self.browser.get("/zip", params={"id": self.folder})
         if archive.ok:
-            received["zip"] = sum(one.file_size for one in zipfile.ZipFile(io.BytesIO(archive.content)).infolist())
+            received["zip"] = sum(file.file_size for file in zipfile.ZipFile(io.BytesIO(archive.content)).infolist())
         with suppress(grpc.RpcError):
             received["gRPC"] = len(self.user.download(self.file_id))
         with suppress(grpc.RpcError):
             request = pb.DownloadFilesRequest(session_token=self.user.token, file_ids=[self.file_id])
-            received["batch"] = sum(len(one.content) for one in self.user.cluster.files.DownloadFiles(request).files)
+            received["batch"] = sum(len(file.content) for file in self.user.cluster.files.DownloadFiles(request).files)
         return received
 
-    def working_ways(self):
-        ways = {name for name, size_bytes in self.received_bytes().items() if size_bytes}
+    def working_methods(self):
+        methods = {name for name, size_bytes in self.received_bytes().items() if size_bytes}
         for name, entry_id in (("copy", self.file_id), ("folder's copy", self.folder)):
             request = pb.CopyFileRequest(session_token=self.user.token, file_id=entry_id, new_name=next(ADDRESSES))
             with suppress(grpc.RpcError):
                 self.user.cluster.files.CopyFile(request)
-                ways.add(name)
-        return ways
+                methods.add(name)
+        return methods
 
 
-def test_all_that_an_invited_member_downloads_counts_against_the_owners_allowance(drive, owner):
-    member = Member(owner)
+def test_invited_member_downloads_count_against_owner_allowance(server, owner):
+    member = InvitedMember(owner)
     received = member.received_bytes()
     assert all(received.values()), received
     total = sum(received.values())
-    assert counted(owner, total) == (total, total)
+    assert wait_for_traffic(owner, total) == (total, total)
     assert owner.links()[0].sent_bytes == total
 
-    drive.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
+    server.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
     assert not any(member.received_bytes().values())
-    with refused("RESOURCE_EXHAUSTED", "link_paused"):
+    with rejected("RESOURCE_EXHAUSTED", "link_paused"):
         member.user.download(member.file_id)
 
 
-def test_what_an_invited_member_copies_into_their_own_drive_counts_against_the_owners_allowance(drive, owner):
+def test_invited_member_copies_to_own_drive_count_against_owner_allowance(server, owner):
     def copy(entry_id, name, target_id=""):
         request = pb.CopyFileRequest(
             session_token=member.token, file_id=entry_id, new_name=name, target_folder_id=target_id
         )
-        drive.files.CopyFile(request)
+        server.files.CopyFile(request)
 
     def by_webdav(method, name):
         source = f"{app.origin}/dav/shared/{owner.email}/club/large"
@@ -540,84 +550,84 @@ def test_what_an_invited_member_copies_into_their_own_drive_counts_against_the_o
 
     folder = owner.mkdir("club")
     file_id = owner.upload("large", LARGE, folder=folder).file_id
-    member = someone(drive)
+    member = new_user(server)
     member.join(owner.link(folder, access="join_write").url)
-    app = App(member, for_device=True)
+    app = SyncAppClient(member, for_device=True)
     copy(folder, "the folder")
     copy(file_id, "the file")
     copy(file_id, "a copy that stays with the owner", folder)
     assert [by_webdav("COPY", "copied"), by_webdav("COPY", "copied")] == [201, 204]
-    assert counted(owner, 8 * MB) == (8 * MB, 8 * MB)
+    assert wait_for_traffic(owner, 8 * MB) == (8 * MB, 8 * MB)
 
-    drive.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
-    with refused("RESOURCE_EXHAUSTED", "link_paused"):
+    server.change(f"UPDATE account SET link_day_bytes = {90 * MB} WHERE email = '{owner.email}'")
+    with rejected("RESOURCE_EXHAUSTED", "link_paused"):
         copy(file_id, "too late")
     assert [by_webdav("COPY", "too late"), by_webdav("MOVE", "too late")] == [429, 429]
     copy(file_id, "another copy that stays with the owner", folder)
 
 
 @pytest.mark.parametrize("decision", ["suspension", "takedown of the invitation", "takedown of the content"])
-def test_an_invited_member_gets_no_byte_of_what_an_operator_has_stopped(drive, owner, decision):
-    member = Member(owner)
-    friend = someone(drive)
+def test_invited_member_cannot_download_after_takedown_or_suspension(server, owner, decision):
+    member = InvitedMember(owner)
+    friend = new_user(server)
     owner.share(member.folder, friend.email)
     link = owner.link(member.file_id) if decision == "takedown of the content" else member.invitation
     stop, undo = ("suspend", "resume") if decision == "suspension" else ("take-down", "restore")
-    decide(owner, stop, link)
-    assert member.working_ways() == set()
+    moderate(owner, stop, link)
+    assert member.working_methods() == set()
     assert member.user.names(member.folder) == ["a.heic"]
     assert friend.download(member.file_id) == owner.download(member.file_id)
-    decide(owner, undo, link)
-    assert len(member.working_ways()) == 13
+    moderate(owner, undo, link)
+    assert len(member.working_methods()) == 13
 
 
-def test_an_invited_member_gets_no_tickets_until_the_owner_shares_with_them_by_name(drive, owner):
+def test_invited_member_gets_download_tickets_only_after_direct_share(server, owner):
     def tickets():
         request = pb.GetDownloadTicketsRequest(session_token=member.user.token, file_id=film, length=9 * MB)
-        return DirectServiceStub(drive.channel).GetDownloadTickets(request).chunks
+        return DirectServiceStub(server.channel).GetDownloadTickets(request).chunks
 
-    member = Member(owner)
+    member = InvitedMember(owner)
     film = owner.upload("film", content(9 * MB), folder=member.folder).file_id
     assert not tickets()
     owner.share(member.folder, member.user.email)
-    decide(owner, "suspend", member.invitation)
+    moderate(owner, "suspend", member.invitation)
     assert tickets()
 
 
-def test_a_running_download_ends_when_its_content_is_taken_down_through_another_link(owner):
+def test_takedown_through_another_link_stops_download_in_progress(owner):
     file_id = owner.upload("film", content(39 * MB)).file_id
-    with begun(owner.link(file_id).url) as answer:
-        decide(owner, "take-down", owner.link(file_id))
+    with start_download(owner.link(file_id).url) as response:
+        moderate(owner, "take-down", owner.link(file_id))
         with pytest.raises((http.client.IncompleteRead, ConnectionError)):
-            answer.read()
+            response.read()
 
 
-def test_suspension_stops_all_links_of_an_account_until_they_are_resumed(drive, owner):
+def test_suspension_blocks_all_account_links_until_resumed(server, owner):
     folder = owner.mkdir("all")
     link, drop, invitation = (owner.link(folder, access=access) for access in ("read", "drop", "join_read"))
     assert report(link.url.rpartition("/")[0] + "/" + invitation.url.rpartition("#")[2]).ok
-    decide(owner, "suspend", invitation)
-    assert "It asks for PINs" in told(owner)
+    moderate(owner, "suspend", invitation)
+    assert "It asks for PINs" in notifications(owner)
     assert owner.change_link(link.link_id, label="again").state == "all_suspended"
     assert "no longer works" in html.unescape(fetch(link.url).text)
     assert not requests.put(drop.url, params={"name": "a"}, data=b"a").ok
-    with refused("NOT_FOUND", "link_ended"):
-        someone(drive).join(invitation.url)
-    with refused("PERMISSION_DENIED", "links_suspended"):
+    with rejected("NOT_FOUND", "link_ended"):
+        new_user(server).join(invitation.url)
+    with rejected("PERMISSION_DENIED", "links_suspended"):
         owner.link(folder)
-    assert requests.get(decide(owner, "review", invitation)).ok
-    decide(owner, "resume", invitation)
-    assert "All links" in told(owner)
+    assert requests.get(moderate(owner, "review", invitation)).ok
+    moderate(owner, "resume", invitation)
+    assert "All links" in notifications(owner)
     assert all([fetch(link.url), owner.link(folder)])
 
 
-def test_a_visitor_reads_the_terms_without_script_as_plain_text(owner):
+def test_terms_are_served_as_plain_text_without_javascript(owner):
     cluster, url = owner.cluster, owner.link(owner.upload("a.txt", b"a").file_id).url
     admin(cluster, "site", "set", "--terms-fr", "<b>Nos règles", "--terms-en", "Our rules", "--yes")
     try:
         for language, label, text in (("fr", "Conditions", "<b>Nos règles"), ("en", "Terms", "Our rules")):
             (address,) = re.findall(rf'href="([^"]+)"[^>]*>{label}<', requests.get(url, {"lang": language}).text)
-            answer = requests.get(urljoin(url, address))
-            assert (answer.text, answer.headers["Content-Type"]) == (text, "text/plain; charset=utf-8")
+            response = requests.get(urljoin(url, address))
+            assert (response.text, response.headers["Content-Type"]) == (text, "text/plain; charset=utf-8")
     finally:
         admin(cluster, "site", "reset", "terms_en", "terms_fr", "--yes")

@@ -7,14 +7,14 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion, Sent, is_continued
+from cloudgrpc.core.files.link_downloads import ARCHIVE, DownloadPortion, VisitorDownloadCount, is_continuation
+from cloudgrpc.core.files.link_policy import LinkOptions, LinkPolicy, name_visitor_upload
 from cloudgrpc.core.files.link_secrets import LinkKey
-from cloudgrpc.core.files.link_terms import LinkPolicy, LinkTerms, dropped_name
 from cloudgrpc.errors import InvalidField, LinkTooLong
 
 pytestmark = pytest.mark.quick
 
-TERMS = LinkTerms("read", label="", password_hash="", max_downloads=0, max_upload_bytes=1, notify=True, until_at=None)
+TERMS = LinkOptions("read", label="", password_hash="", max_downloads=0, max_upload_bytes=1, notify=True, until_at=None)
 NOW = 1000 * DAY_US
 
 
@@ -30,7 +30,7 @@ def is_accepted(check, *arguments, **options):
     ("access", "may_read", "may_upload"),
     [("read", True, False), ("upload", True, True), ("drop", False, True), ("join_write", False, False)],
 )
-def test_each_access_gives_a_visitor_only_its_rights(access, may_read, may_upload):
+def test_link_access_level_determines_visitor_permissions(access, may_read, may_upload):
     terms = replace(TERMS, access=access)
     assert (terms.may_read, terms.may_upload) == (may_read, may_upload)
 
@@ -51,7 +51,7 @@ def test_each_access_gives_a_visitor_only_its_rights(access, may_read, may_uploa
         ({"max_upload_bytes": 0}, []),
     ],
 )
-def test_terms_are_accepted_only_for_these_targets(chosen, targets):
+def test_link_terms_are_validated_per_target_type(chosen, targets):
     check = replace(TERMS, **chosen).check
     for target in ("file", "folder", "album"):
         assert is_accepted(check, is_folder=target == "folder", is_album=target == "album") == (target in targets)
@@ -61,7 +61,7 @@ def test_terms_are_accepted_only_for_these_targets(chosen, targets):
     ("default_days", "max_days", "until_at"),
     [(0, 0, None), (7, 0, NOW + 7 * DAY_US), (0, 3, NOW + 3 * DAY_US), (7, 3, NOW + 3 * DAY_US)],
 )
-def test_a_new_link_ends_after_the_shorter_of_the_operators_periods(default_days, max_days, until_at):
+def test_new_link_expires_after_shorter_of_default_and_max_days(default_days, max_days, until_at):
     assert LinkPolicy(default_days, max_days, upload_bytes=1).defaults(NOW) == replace(TERMS, until_at=until_at)
 
 
@@ -69,8 +69,8 @@ def test_a_new_link_ends_after_the_shorter_of_the_operators_periods(default_days
     ("max_days", "until_at", "is_allowed"),
     [(0, None, True), (0, NOW, False), (3, None, False), (3, NOW + 3 * DAY_US, True), (3, NOW + 3 * DAY_US + 1, False)],
 )
-def test_a_chosen_end_lies_between_now_and_the_operators_limit(max_days, until_at, is_allowed):
-    assert is_accepted(LinkPolicy(0, max_days, upload_bytes=1).check_end, until_at, NOW) == is_allowed
+def test_link_expiry_must_be_between_now_and_admin_limit(max_days, until_at, is_allowed):
+    assert is_accepted(LinkPolicy(0, max_days, upload_bytes=1).check_expiry, until_at, NOW) == is_allowed
 
 
 @pytest.mark.parametrize(
@@ -84,12 +84,12 @@ def test_a_chosen_end_lies_between_now_and_the_operators_limit(max_days, until_a
         pytest.param("Jean", "a." + "x" * 253, "Jean - a." + "x" * 246, id="long without an ending"),
     ],
 )
-def test_a_visitors_file_gets_a_harmless_name_that_fits(sender, name, stored):
-    assert dropped_name(sender, name) == stored
+def test_visitor_upload_name_is_sanitised_and_truncated(sender, name, stored):
+    assert name_visitor_upload(sender, name) == stored
 
 
 def rest_from(start):
-    return Portion(start, length=1000 - start, size_bytes=1000)
+    return DownloadPortion(start, length=1000 - start, size_bytes=1000)
 
 
 @pytest.mark.parametrize(
@@ -102,25 +102,29 @@ def rest_from(start):
         (1, ARCHIVE, True, 2),
     ],
 )
-def test_a_request_continues_a_download_until_too_much_was_sent(downloads, portion, may_restart, max_sent_bytes):
-    assert is_continued(Sent(downloads, max_sent_bytes), portion, may_restart=may_restart)
-    assert not is_continued(Sent(downloads, max_sent_bytes + 1), portion, may_restart=may_restart)
+def test_request_continues_download_until_byte_limit_is_exceeded(downloads, portion, may_restart, max_sent_bytes):
+    assert is_continuation(VisitorDownloadCount(downloads, max_sent_bytes), portion, may_restart=may_restart)
+    assert not is_continuation(VisitorDownloadCount(downloads, max_sent_bytes + 1), portion, may_restart=may_restart)
 
 
 @pytest.mark.parametrize("portion", [rest_from(0), ARCHIVE])
-def test_another_browser_that_starts_at_the_first_byte_continues_no_download(portion):
-    assert not is_continued(Sent(downloads=1, sent_bytes=0), portion, may_restart=False)
+def test_request_from_first_byte_in_another_browser_is_new_download(portion):
+    assert not is_continuation(VisitorDownloadCount(downloads=1, sent_bytes=0), portion, may_restart=False)
 
 
-def test_only_the_gateways_key_unseals_a_token():
-    sealed = LinkKey("ours").seal(bytes(16))
+def test_link_token_can_only_be_decrypted_with_gateway_key():
+    sealed = LinkKey("ours").encrypt_token(bytes(16))
     assert LinkKey("ours").token(sealed) == "A" * 22
     assert LinkKey("another").token(sealed) == ""
 
 
-def test_a_review_token_opens_only_its_link_until_its_time():
+def test_review_token_is_bound_to_link_expiry_and_key():
     key = LinkKey("ours")
-    token = key.review_token("link", 5)
-    assert key.reviewed(token) == ("link", 5)
-    for wrong in (token.replace("link", "other"), token.replace(".5.", ".6."), LinkKey("x").review_token("link", 5)):
-        assert key.reviewed(wrong) == ("", 0)
+    token = key.make_review_token("link", 5)
+    assert key.parse_review_token(token) == ("link", 5)
+    for wrong in (
+        token.replace("link", "other"),
+        token.replace(".5.", ".6."),
+        LinkKey("x").make_review_token("link", 5),
+    ):
+        assert key.parse_review_token(wrong) == ("", 0)

@@ -16,32 +16,32 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 
-from cloudgrpc.actions.transfers.recheck import RECHECK_S
+from cloudgrpc.actions.transfers.access_recheck import RECHECK_S
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.file_transfers import content, someone
-from support.clients.grpc_user import refused
-from support.clients.shell_user import Person
+from support.clients.file_transfers import content, new_user
+from support.clients.grpc_user import rejected
+from support.clients.shell_user import ShellUser
 from support.program import free_port
-from support.servers.smtp import Certificate, MailServer
-from support.settings import CALM
+from support.servers.smtp import SelfSignedCertificate, SmtpServer
+from support.settings import IDLE
 
 DATA = content(5000)
-ENDED = "This link no longer works"
+DISABLED_TEXT = "This link no longer works"
 
 
 @pytest.fixture
-def owner(calm_on_either):
-    return someone(calm_on_either)
+def owner(any_db_cluster):
+    return new_user(any_db_cluster)
 
 
 @pytest.fixture
 def folder(owner):
     """The folder /private/photos, containing a.bin and trip/é #1.txt, with secret.txt next to it."""
-    above = owner.mkdir("private")
-    owner.upload("secret.txt", b"secret", folder=above)
-    folder = owner.mkdir("photos", above)
+    parent = owner.mkdir("private")
+    owner.upload("secret.txt", b"secret", folder=parent)
+    folder = owner.mkdir("photos", parent)
     owner.upload("a.bin", DATA, folder=folder)
     owner.upload("é #1.txt", b"one", folder=owner.mkdir("trip", folder))
     return folder
@@ -66,11 +66,11 @@ def send(url, name, data=b"x", **query):
     return requests.put(url, params={"name": name, **query}, data=data)
 
 
-def connection(url, **options):
+def connect(url, **options):
     return closing(http.client.HTTPConnection(urlsplit(url).netloc, **options))
 
 
-def at_once(count, call):
+def run_concurrently(count, call):
     with ThreadPoolExecutor(count) as pool:
         return sorted(pool.map(lambda _: call().status_code, range(count)))
 
@@ -79,22 +79,22 @@ def in_days(days):
     return (datetime.now(UTC) + timedelta(days)).isoformat()
 
 
-def test_a_stranger_sees_name_size_and_owner_in_their_language_and_downloads(owner, file, browser):
+def test_visitor_sees_localised_file_details_and_can_download(owner, file, browser):
     link = owner.link(file, label="for the bank", until="2099-01-17T18:00:00Z")
     page = browser.get(link.url, headers={"Accept-Language": "de, fr-CM;q=0.8, en;q=0.5"}).text
-    for words in ("a.bin", "4,9\u00a0ko", "Test Person partage un fichier", "17 janv. 2099, 18:00 UTC"):
-        assert words in page
-    assert not [one for one in ("<script", "for the bank", owner.email, file) if one in page]
+    for text in ("a.bin", "4,9\u00a0ko", "Test Person partage un fichier", "17 janv. 2099, 18:00 UTC"):
+        assert text in page
+    assert not [item for item in ("<script", "for the bank", owner.email, file) if item in page]
     assert "shared a file" in browser.get(link.url).text
     browser.get(f"{link.url}?lang=fr")
     assert "partage" in browser.get(link.url).text
     assert fetch(link.url).content == DATA
     assert fetch(link.url, Range="bytes=10-").content == DATA[10:]
-    assert [(one.visits, one.downloads, one.url) for one in owner.links()] == [(1, 1, link.url)]
+    assert [(item.visits, item.downloads, item.url) for item in owner.links()] == [(1, 1, link.url)]
     assert owner.ls().files[0].is_shared
 
 
-def test_a_folder_is_browsed_and_downloaded_whole_or_file_by_file(owner, folder):
+def test_folder_link_supports_browsing_zip_and_single_file_downloads(owner, folder):
     url = owner.link(folder).url
     assert f'{urlsplit(url).path}/trip"' in requests.get(url).text
     assert "private" not in requests.get(url).text
@@ -105,8 +105,8 @@ def test_a_folder_is_browsed_and_downloaded_whole_or_file_by_file(owner, folder)
     assert archive.read("photos/a.bin") == DATA
 
 
-def test_a_long_folder_comes_in_pages(calm):
-    owner = someone(calm)
+def test_large_folder_listing_is_paginated(idle_cluster):
+    owner = new_user(idle_cluster)
     folder = owner.mkdir("many")
     for number in range(201):
         owner.mkdir(f"f{number:03}", folder)
@@ -116,53 +116,55 @@ def test_a_long_folder_comes_in_pages(calm):
     assert re.findall(r'"stem">f(\d+)', first + second) == [f"{number:03}" for number in range(201)]
 
 
-def test_a_visitor_reaches_nothing_outside_and_no_older_version(owner, folder):
+def test_visitor_cannot_access_outside_files_or_previous_versions(owner, folder):
     url = owner.link(folder).url
     secret = owner.resolve("/private/secret.txt").file.file_id
     for path in ("../secret.txt", "%2e%2e%2fsecret.txt", "/private/secret.txt", secret, "%00", "%ff"):
-        with connection(url) as line:
-            line.request("GET", f"{urlsplit(url).path}/{path}?download=1")
-            assert line.getresponse().status in {400, 404}
+        with connect(url) as conn:
+            conn.request("GET", f"{urlsplit(url).path}/{path}?download=1")
+            assert conn.getresponse().status in {400, 404}
     owner.upload("a.bin", b"corrected", folder=folder)
     assert requests.get(f"{url}/a.bin?download=1&version=1").content == b"corrected"
     assert send(url, "new").status_code == 404
     assert requests.post(url, files={"files": ("new", b"x")}).status_code == 404
 
 
-def test_what_strangers_send_is_shown_but_never_runs_and_the_token_stays_secret(owner, folder):
+def test_visitor_uploads_cannot_run_scripts_and_link_token_is_not_leaked(owner, folder):
     url = owner.link(folder, access="upload").url
     script = b"<script>alert(1)</script>"
-    shown = {"png": "<img src", "mp4": "<video", "mp3": "<audio", "pdf": "<iframe", "html": "&lt;script", "svg": ""}
-    answers = [requests.get(f"{url}x")]
-    for ending, element in shown.items():
-        name = f'\u202b"><u onclick=x>.{ending}'
-        answers.append(send(url, name, script))
+    elements = {"png": "<img src", "mp4": "<video", "mp3": "<audio", "pdf": "<iframe", "html": "&lt;script", "svg": ""}
+    responses = [requests.get(f"{url}x")]
+    for extension, element in elements.items():
+        name = f'\u202b"><u onclick=x>.{extension}'
+        responses.append(send(url, name, script))
         page, view = requests.get(f"{url}/{name}"), requests.get(f"{url}/{name}?view=1")
         assert element in page.text
         assert not re.search('<script(?! type="module" src="[^"]*/video\\.js)|<u |\u202b', page.text)
         assert view.content == script
         assert view.headers["Content-Security-Policy"].startswith(
-            "default-src 'none';" if ending == "pdf" else "sandbox;"
+            "default-src 'none';" if extension == "pdf" else "sandbox;"
         )
         assert "html" not in view.headers["Content-Type"]
-        answers += [page, view]
+        responses += [page, view]
     assert "<u " not in requests.get(url).text
     assert owner.links()[0].downloads == 0
-    for answer in [*answers, fetch(url)]:
-        assert answer.headers["Referrer-Policy"] == "no-referrer"
-        assert answer.headers["Cache-Control"] == "private, no-store"
-        assert "noindex" in answer.headers["X-Robots-Tag"]
+    for response in [*responses, fetch(url)]:
+        assert response.headers["Referrer-Policy"] == "no-referrer"
+        assert response.headers["Cache-Control"] == "private, no-store"
+        assert "noindex" in response.headers["X-Robots-Tag"]
     cluster, token = owner.cluster, url.rpartition("/")[2]
     stored = [cluster.rows(f"SELECT * FROM {table}") for table in ("link", "link_download", "event", "notice", "pace")]
-    assert token not in f"{stored}{cluster.gateway.err.read_text()}{cluster.gateway.said}{admin_json(cluster, 'links')}"
+    assert (
+        token not in f"{stored}{cluster.gateway.err.read_text()}{cluster.gateway.output}{admin_json(cluster, 'links')}"
+    )
     for value in cluster.rows(f"SELECT link_id, digest, sealed_token FROM link WHERE entry_id = '{folder}'")[0]:
         assert requests.get(url.replace(token, value)).status_code == 404
 
 
-def test_a_link_stops_with_its_file_its_account_and_its_end_and_all_look_alike(owner, folder):
+def test_trashed_expired_and_inactive_account_links_look_like_unknown_link(owner, folder):
     cluster, link = owner.cluster, owner.link(folder, access="upload")
     unknown = requests.get(f"{link.url}x").text
-    assert ENDED in unknown
+    assert DISABLED_TEXT in unknown
 
     def stopped_until(undo):
         assert requests.get(link.url).text == fetch(f"{link.url}/a.bin").text == unknown
@@ -170,10 +172,10 @@ def test_a_link_stops_with_its_file_its_account_and_its_end_and_all_look_alike(o
         undo()
         assert fetch(f"{link.url}/a.bin").content == DATA
 
-    above = owner.resolve("/private").folder.folder_id
-    owner.delete(above)
+    parent = owner.resolve("/private").folder.folder_id
+    owner.delete(parent)
     assert owner.links()[0].state == "trashed"
-    stopped_until(lambda: cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=owner.token, file_id=above)))
+    stopped_until(lambda: cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=owner.token, file_id=parent)))
     cluster.change(f"UPDATE link SET until_at = 1 WHERE link_id = '{link.link_id}'", owner=owner)
     assert owner.links()[0].state == "expired"
     stopped_until(lambda: owner.change_link(link.link_id, until=""))
@@ -181,44 +183,44 @@ def test_a_link_stops_with_its_file_its_account_and_its_end_and_all_look_alike(o
     for column in ("closes_at", "disabled_at"):
         cluster.change(account % f"{column} = 4000000000000000")
         stopped_until(lambda column=column: cluster.change(account % f"{column} = NULL"))
-    owner.delete(above, permanent=True)
+    owner.delete(parent, permanent=True)
     assert requests.get(link.url).text == unknown
     assert not owner.links()
 
 
-def test_a_running_download_ends_with_its_link(movable):
-    owner = someone(movable)
+def test_disabling_link_stops_download_in_progress(movable_cluster):
+    owner = new_user(movable_cluster)
     link = owner.link(owner.upload("big", bytes(24 << 20)).file_id)
-    with requests.get(f"{link.url}?download=1", stream=True) as answer:
+    with requests.get(f"{link.url}?download=1", stream=True) as response:
         owner.end_link(link.link_id)
-        movable.advance(RECHECK_S)
-        pieces = answer.iter_content(64 << 10)
+        movable_cluster.advance(RECHECK_S)
+        pieces = response.iter_content(64 << 10)
         with pytest.raises(requests.RequestException):
             b"".join(pieces)
 
 
-def test_one_download_is_one_also_for_fifty_at_once_and_can_be_resumed(owner, file):
+def test_download_limit_holds_under_concurrency_and_allows_resume(owner, file):
     link = owner.link(file, max_downloads=1)
     # HEAD requests don't count as downloads. They make the gateway open all its database connections.
-    assert at_once(50, lambda: requests.head(f"{link.url}?download=1")) == [200] * 50
+    assert run_concurrently(50, lambda: requests.head(f"{link.url}?download=1")) == [200] * 50
     with ExitStack() as stack:
-        lines = [stack.enter_context(connection(link.url)) for _ in range(50)]
+        conns = [stack.enter_context(connect(link.url)) for _ in range(50)]
         owner.cluster.pause("gateway")
         try:
-            for line in lines:
-                line.request("GET", f"{urlsplit(link.url).path}?download=1")
+            for conn in conns:
+                conn.request("GET", f"{urlsplit(link.url).path}?download=1")
         finally:
             owner.cluster.resume("gateway")
-        assert sorted(line.getresponse().status for line in lines) == [200] + [410] * 49
+        assert sorted(conn.getresponse().status for conn in conns) == [200] + [410] * 49
     assert fetch(link.url, Range="bytes=100-").content == DATA[100:]
     for whole in ({"Range": "bytes=0-"}, {"Range": "bytes=-9999"}, {"Range": "bytes=1-", "If_Range": '"other"'}):
         assert fetch(link.url, **whole).status_code == 410
     assert "reached its download limit" in requests.get(link.url).text
-    assert [(one.state, one.downloads) for one in owner.links()] == [("used_up", 1)]
+    assert [(listed.state, listed.downloads) for listed in owner.links()] == [("used_up", 1)]
     assert owner.history()[0].message == "a public link to /a.bin reached its download limit"
 
 
-def test_a_browser_keeps_its_download_and_nobody_beside_it_gets_a_part_or_a_preview(owner, folder, browser):
+def test_used_up_link_serves_only_the_browser_that_started_download(owner, folder, browser):
     link = owner.link(folder, max_downloads=1, access="upload")
     send(link.url, "note.txt", b"for one reader")
     url = f"{link.url}/note.txt"
@@ -232,61 +234,61 @@ def test_a_browser_keeps_its_download_and_nobody_beside_it_gets_a_part_or_a_prev
     assert browser.get(f"{link.url}/a.bin?download=1", headers={"Range": "bytes=99-"}).content == DATA[99:]
 
 
-def test_a_made_up_cookie_or_a_range_gives_no_further_download(owner, file):
+def test_forged_cookie_or_range_cannot_bypass_download_limit(owner, file):
     for headers in ({"Cookie": "visitor=abc"}, {"Cookie": f"visitor={'a' * 64}"}, {"Range": "bytes=1-"}):
         url = owner.link(file, max_downloads=1).url
         assert [fetch(url, **headers).ok for _ in range(3)] == [True, False, False]
 
 
-def test_one_download_sends_its_content_at_most_three_times_however_it_is_asked_for(owner, folder, browser):
+def test_single_download_sends_content_at_most_three_times(owner, folder, browser):
     url = owner.link(folder, max_downloads=1).url
     cookie = f"visitor={browser.get(url).cookies['visitor']}"
-    assert at_once(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie)) == [200] * 2 + [410] * 4
-    assert at_once(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie, Range="bytes=100-")) == [206] + [410] * 5
-    assert at_once(6, lambda: fetch(url, Cookie=cookie)) == [200] * 3 + [410] * 3
+    assert run_concurrently(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie)) == [200] * 2 + [410] * 4
+    assert run_concurrently(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie, Range="bytes=100-")) == [206] + [410] * 5
+    assert run_concurrently(6, lambda: fetch(url, Cookie=cookie)) == [200] * 3 + [410] * 3
     other = owner.link(folder, max_downloads=1).url
     assert [fetch(f"{other}/a.bin", Cookie=cookie).ok for _ in range(2)] == [True, False]
 
 
-def test_downloads_that_run_side_by_side_share_what_one_download_may_send(calm, browser):
-    owner, size = someone(calm), 24 << 20
+def test_parallel_requests_share_byte_limit_of_one_download(idle_cluster, browser):
+    owner, size = new_user(idle_cluster), 24 << 20
     url = owner.link(owner.upload("big", bytes(size)).file_id, max_downloads=1).url
     browser.get(url)
     received = 0
-    for answer in [browser.get(f"{url}?download=1", headers={"Range": "bytes=99-"}, stream=True) for _ in range(5)]:
-        with answer, suppress(requests.RequestException):
-            for piece in answer.iter_content(1 << 20):
+    for response in [browser.get(f"{url}?download=1", headers={"Range": "bytes=99-"}, stream=True) for _ in range(5)]:
+        with response, suppress(requests.RequestException):
+            for piece in response.iter_content(1 << 20):
                 received += len(piece)
     assert size <= received <= 3 * size
 
 
-def test_a_download_manager_without_cookies_takes_over_and_resumes_again_and_again(calm, browser):
-    owner, data = someone(calm), content(24 << 20)
+def test_download_manager_without_cookies_can_take_over_and_resume_repeatedly(idle_cluster, browser):
+    owner, data = new_user(idle_cluster), content(24 << 20)
     url = owner.link(owner.upload("big", data).file_id, max_downloads=1).url
     assert "ETag" not in requests.head(f"{url}?download=1").headers
     button = url + html.unescape(re.findall(r'href="[^"?]+(\?download=1[^"]*)"', browser.get(url).text)[0])
     browser.get(button, stream=True).close()
-    with requests.get(button, stream=True) as answer:
-        received, tag = answer.raw.read(4 << 20), answer.headers["ETag"]
+    with requests.get(button, stream=True) as response:
+        received, tag = response.raw.read(4 << 20), response.headers["ETag"]
     assert fetch(url, Range=f"bytes={len(received)}-").status_code == 410  # someone else on the same IP address
     while len(received) < len(data):
         headers = {"Range": f"bytes={len(received)}-", "If-Match": tag}
-        with requests.get(f"{url}?download=1", headers=headers, stream=True) as answer:
-            assert answer.status_code == 206
-            received += answer.raw.read(7 << 20)
+        with requests.get(f"{url}?download=1", headers=headers, stream=True) as response:
+            assert response.status_code == 206
+            received += response.raw.read(7 << 20)
     assert received == data
     assert owner.links()[0].downloads == 1
 
 
-def test_a_password_guards_every_route_until_it_is_changed(owner, folder, browser):
+def test_password_protects_every_route_and_changing_it_locks_visitors_out(owner, folder, browser):
     link = owner.link(folder, password="été", access="upload")
     url = link.url
-    asked = [requests.get(url), requests.get(f"{url}/none"), fetch(url), fetch(f"{url}/a.bin"), send(url, "new")]
-    asked += [requests.post(url, files={"files": ("new", b"x")}), browser.post(url, data={"password": "ete"})]
-    assert {(one.status_code, "photos" in one.text, "Test Person" in one.text) for one in asked} == {
-        (403, False, False)
-    }
-    assert "Incorrect password" in asked[-1].text
+    responses = [requests.get(url), requests.get(f"{url}/none"), fetch(url), fetch(f"{url}/a.bin"), send(url, "new")]
+    responses += [requests.post(url, files={"files": ("new", b"x")}), browser.post(url, data={"password": "ete"})]
+    assert {
+        (response.status_code, "photos" in response.text, "Test Person" in response.text) for response in responses
+    } == {(403, False, False)}
+    assert "Incorrect password" in responses[-1].text
     assert "é #1" in browser.post(f"{url}/trip", data={"password": "e\u0301te\u0301 "}).text
     assert browser.get(f"{url}/a.bin?download=1").content == DATA
     owner.change_link(link.link_id, password="new")
@@ -294,19 +296,19 @@ def test_a_password_guards_every_route_until_it_is_changed(owner, folder, browse
     assert requests.get(f"{url}/a.bin?download=1", auth=("", "new")).content == DATA
 
 
-def test_a_drop_box_shows_nothing_and_replaces_nothing(owner, folder):
+def test_drop_box_never_reveals_or_overwrites_files(owner, folder):
     url = owner.link(folder, access="drop").url
     assert "a.bin" not in requests.get(url).text
     assert requests.get(f"{url}/a.bin").text == requests.get(f"{url}/none").text
-    assert {one.status_code for one in (fetch(url), fetch(f"{url}/a.bin"), send(f"{url}/trip", "x"))} == {404}
-    assert at_once(3, lambda: send(url, "a.bin")) == [201] * 3
+    assert {item.status_code for item in (fetch(url), fetch(f"{url}/a.bin"), send(f"{url}/trip", "x"))} == {404}
+    assert run_concurrently(3, lambda: send(url, "a.bin")) == [201] * 3
     assert send(url, "trip").content == send(url, "once", request_id="1").content == b""
     assert send(url, "once", request_id="1").ok
     assert send(url, "../out").status_code == 400
     large = content(5 << 20)
     files = [("files", ("reçu.pdf", large)), ("files", ("é" * 125 + ".txt", b""))]
     assert "2 files sent" in requests.post(url, data={"from": " Jean/Fotso\n"}, files=files).text
-    assert {one.filename: owner.download(one.file_id) for one in owner.ls(folder).files} == {
+    assert {item.filename: owner.download(item.file_id) for item in owner.ls(folder).files} == {
         "a.bin": DATA,
         **dict.fromkeys(["a (2).bin", "a (3).bin", "a (4).bin", "trip (2)", "once"], b"x"),
         "Jean Fotso - reçu.pdf": large,
@@ -314,8 +316,8 @@ def test_a_drop_box_shows_nothing_and_replaces_nothing(owner, folder):
     }
 
 
-def test_a_visitor_cannot_send_a_hidden_file_or_one_named_like_an_option(calm):
-    owner = someone(calm)
+def test_visitor_upload_cannot_have_hidden_or_option_like_name(idle_cluster):
+    owner = new_user(idle_cluster)
     folder = owner.mkdir("in")
     url = owner.link(folder, access="drop").url
     for sender, name in (("", ".cloudgrpcignore"), (" ", "-rf"), (".Jean", "a")):
@@ -323,10 +325,10 @@ def test_a_visitor_cannot_send_a_hidden_file_or_one_named_like_an_option(calm):
     assert set(owner.names(folder)) == {"_cloudgrpcignore", "_rf", "_Jean - a"}
 
 
-def test_uploads_count_in_the_quota_up_to_the_limit_of_the_link_also_at_once(owner):
+def test_concurrent_uploads_count_against_quota_and_respect_link_limit(owner):
     folder = owner.mkdir("in")
     link = owner.link(folder, access="drop", max_upload_bytes=3 * len(DATA) + 1)
-    assert at_once(12, lambda: send(link.url, "a", DATA)) == [201] * 3 + [413] * 9
+    assert run_concurrently(12, lambda: send(link.url, "a", DATA)) == [201] * 3 + [413] * 9
     assert owner.cluster.used_bytes(owner.email) == (3 * len(DATA), 0)
     half = requests.post(link.url, files=[("files", ("fits", b"x")), ("files", ("too-much", b"x"))])
     assert (half.status_code, "fits" in half.text, "too-much" in half.text) == (413, True, False)
@@ -336,7 +338,7 @@ def test_uploads_count_in_the_quota_up_to_the_limit_of_the_link_also_at_once(own
     assert send(link.url, "a").text == full
 
 
-def test_a_form_that_is_cut_off_stores_no_part_of_a_file(owner):
+def test_truncated_form_upload_stores_nothing(owner):
     folder = owner.mkdir("in")
     form = requests.Request("POST", owner.link(folder, access="drop").url, files={"files": ("a", DATA)}).prepare()
     for kind in (form.headers["Content-Type"], "multipart/form-data"):
@@ -345,49 +347,51 @@ def test_a_form_that_is_cut_off_stores_no_part_of_a_file(owner):
 
 
 @pytest.mark.parametrize("change", ["ended", "moved out"])
-def test_a_running_upload_is_not_kept_once_the_link_no_longer_reaches_its_folder(owner, change):
+def test_upload_in_progress_is_discarded_when_link_loses_access_to_folder(owner, change):
     folder = owner.mkdir("in")
     inner, link = owner.mkdir("inner", folder), owner.link(folder, access="upload")
-    with connection(link.url) as line:
-        line.request("PUT", f"{urlsplit(link.url).path}/inner?name=late", b"a", {"Content-Length": "2"})
+    with connect(link.url) as conn:
+        conn.request("PUT", f"{urlsplit(link.url).path}/inner?name=late", b"a", {"Content-Length": "2"})
         owner.cluster.wait(lambda: owner.cluster.used_bytes(owner.email) == (0, 2))
         owner.end_link(link.link_id) if change == "ended" else owner.move(inner)
-        line.send(b"b")
-        assert line.getresponse().status == 404
+        conn.send(b"b")
+        assert conn.getresponse().status == 404
     assert owner.cluster.used_bytes(owner.email) == (0, 0)
 
 
-def test_wrong_options_change_nothing(owner, file):
+def test_invalid_link_options_change_nothing(owner, file):
     link = owner.link(file)
     wrong = {"access": "drop", "until": in_days(-1), "max_downloads": -1, "label": "a\0", "max_upload_bytes": 0}
     for name, value in wrong.items():
-        with refused("INVALID_ARGUMENT"):
+        with rejected("INVALID_ARGUMENT"):
             owner.link(file, **{name: value})
-        with refused("INVALID_ARGUMENT"):
+        with rejected("INVALID_ARGUMENT"):
             owner.change_link(link.link_id, **{name: value})
     assert owner.links() == [link]
 
 
-def test_the_shell_creates_lists_changes_and_ends_links(owner, folder, tmp_path):
-    person = Person(owner.cluster, tmp_path)
-    person.is_signed_in_as(owner)
-    url = person.here("link", "/private/photos/a.bin").strip()
+def test_shell_creates_lists_changes_and_disables_links(owner, folder, tmp_path):
+    person = ShellUser(owner.cluster, tmp_path)
+    person.use_session(owner)
+    url = person.run_in_process("link", "/private/photos/a.bin").strip()
     assert fetch(url).content == DATA
-    words = ["--upload-only", "--upload-limit", "2MB", "--until", "7d", "--name", "bills", "--no-notify", "--password"]
-    made = json.loads(person.shell("link", "/private/photos", *words, "--json", said="pw\n"))
+    args = ["--upload-only", "--upload-limit", "2MB", "--until", "7d", "--name", "bills", "--no-notify", "--password"]
+    created = json.loads(person.shell("link", "/private/photos", *args, "--json", said="pw\n"))
     expected = {"access": "drop", "max_upload_bytes": 2 << 20, "label": "bills", "notify": False, "has_password": True}
-    assert made.items() >= expected.items()
-    changed = person.here("links", "change", made["link_id"][:8], "--no-password", "--until", "never", "--json")
-    assert json.loads(changed) == made | {"has_password": False, "until": None}
-    assert f"a.bin\n  {url}\n  download, no expiry; 0 visits, 1 download" in person.here("links")
-    person.here("links", "end", url)
-    person.here("links", "end", "/private/photos")
-    person.here("links", "end", url, exit_code=Exit.NOT_FOUND)
-    assert json.loads(person.here("links", "--json")) == []
+    assert created.items() >= expected.items()
+    changed = person.run_in_process(
+        "links", "change", created["link_id"][:8], "--no-password", "--until", "never", "--json"
+    )
+    assert json.loads(changed) == created | {"has_password": False, "until": None}
+    assert f"a.bin\n  {url}\n  download, no expiry; 0 visits, 1 download" in person.run_in_process("links")
+    person.run_in_process("links", "end", url)
+    person.run_in_process("links", "end", "/private/photos")
+    person.run_in_process("links", "end", url, exit_code=Exit.NOT_FOUND)
+    assert json.loads(person.run_in_process("links", "--json")) == []
 
 
-def test_operators_list_links_and_end_one_or_all_of_an_account(owner, file):
-    cluster, other = owner.cluster, someone(owner.cluster)
+def test_admin_lists_links_and_disables_one_or_all_for_account(owner, file):
+    cluster, other = owner.cluster, new_user(owner.cluster)
     links, kept = [owner.link(file) for _ in range(4)], other.link(other.mkdir("kept"))
     first = cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=owner.token, page_size=3))
     rest = cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=owner.token, page_token=first.next_page_token))
@@ -403,17 +407,17 @@ def test_operators_list_links_and_end_one_or_all_of_an_account(owner, file):
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request, engine):
+def test_admin_link_settings_and_notification_emails(make_cluster, tmp_path, request, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    settings = {**CALM, "links_default_days": 7, "links_max_days": 30, "links_abuse_email": "abuse@example.org"}
+    settings = {**IDLE, "links_default_days": 7, "links_max_days": 30, "links_abuse_email": "abuse@example.org"}
     settings |= {"links_password_tries_per_hour": 2, "gateway_behind_proxy": True}
     cluster = make_cluster(nodes=2, database=database, web_port=free_port(), **settings)
-    owner = someone(cluster)
+    owner = new_user(cluster)
     folder = owner.mkdir("Dépôt")
     link = owner.link(folder, access="drop")
     assert in_days(6.9) < link.until < in_days(7.1)
     for until in ("", in_days(31)):
-        with refused("INVALID_ARGUMENT", "link_too_long"):
+        with rejected("INVALID_ARGUMENT", "link_too_long"):
             owner.change_link(link.link_id, until=until)
     assert f"mailto:abuse@example.org?subject=Link%20{link.link_id}" in requests.get(f"{link.url}?report=1").text
 
@@ -422,14 +426,14 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
 
     locked, other = (owner.link(folder, password="right").url for _ in range(2))
     assert guess(locked, "right", "192.0.2.1").ok
-    assert at_once(8, lambda: guess(locked, "wrong", "192.0.2.1")) == [403] * 2 + [429] * 6
+    assert run_concurrently(8, lambda: guess(locked, "wrong", "192.0.2.1")) == [403] * 2 + [429] * 6
     assert "Try again in 30 min" in guess(locked, "right", "192.0.2.1").text
-    with connection(locked) as line:  # some proxies add their own header line after the visitor's
-        line.putrequest("POST", urlsplit(locked).path)
+    with connect(locked) as conn:  # some proxies add their own header line after the visitor's
+        conn.putrequest("POST", urlsplit(locked).path)
         for address in ("192.0.2.9", "192.0.2.1"):
-            line.putheader("X-Forwarded-For", address)
-        line.endheaders()
-        assert line.getresponse().status == 429
+            conn.putheader("X-Forwarded-For", address)
+        conn.endheaders()
+        assert conn.getresponse().status == 429
     assert guess(locked, "right", "192.0.2.2").ok
     assert guess(other, "right", "192.0.2.1").ok
 
@@ -445,19 +449,19 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     )
     cluster.files.ShareFile(share)
     cluster.kill_gateway()
-    with MailServer(Certificate.make(tmp_path)) as server:
+    with SmtpServer(SelfSignedCertificate.make(tmp_path)) as server:
         cluster.start_gateway(links_enabled=False, upkeep_round_s=0.3, **server.variables())
         # once per language
         assert re.findall(r"/Dépôt/(\w+)", server.mail_to(owner.email).part("plain")) == ["a", "b"] * 2
         assert owner.email in server.mail_to("b@example.org").part("plain")
         cluster.wait(lambda: not cluster.rows("SELECT * FROM notice"))
         assert len(server.received) == 2
-    assert ENDED in requests.get(link.url).text
-    with refused("PERMISSION_DENIED", "links_off"):
+    assert DISABLED_TEXT in requests.get(link.url).text
+    with rejected("PERMISSION_DENIED", "links_off"):
         owner.link(folder)
 
 
 @pytest.mark.parametrize("size", [0, 1])
-def test_the_limit_of_downloads_holds_for_the_smallest_files(owner, size):
+def test_download_limit_applies_to_empty_and_one_byte_files(owner, size):
     link = owner.link(owner.upload("small", bytes(size)).file_id, max_downloads=1)
     assert [fetch(link.url).ok for _ in range(2)] == [True, False]

@@ -5,23 +5,23 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.link_downloads import Portion
-from cloudgrpc.core.files.link_terms import LinkPolicy
+from cloudgrpc.core.files.link_downloads import DownloadPortion
+from cloudgrpc.core.files.link_policy import LinkPolicy
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.links import links, visits
 from cloudgrpc.meta.links.models import Link
-from cloudgrpc.meta.links.visits import Downloader
+from cloudgrpc.meta.links.visits import VisitorFingerprint
 
 pytestmark = pytest.mark.quick
 
 POLICY = LinkPolicy(default_days=0, max_days=0, upload_bytes=1000)
-WHOLE = Portion(start=0, length=1000, size_bytes=1000)
-REST = Portion(start=500, length=500, size_bytes=1000)
+WHOLE = DownloadPortion(start=0, length=1000, size_bytes=1000)
+REST = DownloadPortion(start=500, length=500, size_bytes=1000)
 
 
 def make_link(database, owner, name, **terms):
-    subject = links.Subject(database.mkdir(owner, name))
+    subject = links.LinkTarget(database.mkdir(owner, name))
     return database.run(links.create, owner, subject, terms, POLICY, digest=name, sealed_token="").link_id
 
 
@@ -42,22 +42,22 @@ def make_link(database, owner, name, **terms):
         ("account SET closes_at = 1", {"review"}),
     ],
 )
-def test_only_these_transfers_continue_after_a_change(database, alice, change, continuing):
+def test_link_or_account_change_stops_only_affected_transfers(database, alice, change, continuing):
     link_id = make_link(database, alice, "trip", access="upload", password_hash="old", max_downloads=1)
     guest = database.run(visits.find, "trip").guest
-    operator = database.run(visits.find_to_review, link_id).guest
+    admin = database.run(visits.find_for_review, link_id).guest
     database.sql(f"UPDATE {change}")
-    found = set()
-    for transfer, person in {"download": guest, "upload": guest, "review": operator}.items():
+    allowed = set()
+    for transfer, person in {"download": guest, "upload": guest, "review": admin}.items():
         try:
             database.run(visits.check_still_open, person, is_upload=transfer == "upload")
         except LinkEnded:
             continue
-        found.add(transfer)
-    assert found == continuing
+        allowed.add(transfer)
+    assert allowed == continuing
 
 
-def test_neither_an_unknown_token_nor_an_invitation_opens_anything(database, alice):
+def test_unknown_and_invitation_tokens_do_not_open_link(database, alice):
     make_link(database, alice, "public")
     make_link(database, alice, "invitation", access="join_read")
     for digest in ("unknown", "invitation"):
@@ -66,11 +66,11 @@ def test_neither_an_unknown_token_nor_an_invitation_opens_anything(database, ali
 
 
 def browser(cookie, content="film"):
-    return Downloader(cookie, resumer=f"{cookie} {content}", content=content)
+    return VisitorFingerprint(cookie, resumer=f"{cookie} {content}", content=content)
 
 
 def download_manager(content, *, has_tag):
-    return Downloader("", resumer=f"address {content}", content=content, has_tag=has_tag)
+    return VisitorFingerprint("", resumer=f"address {content}", content=content, has_tag=has_tag)
 
 
 # The browser "first" has already downloaded the film. The requests are made `days` days later.
@@ -88,22 +88,22 @@ def download_manager(content, *, has_tag):
         (0, 0, [(browser("first"), WHOLE), (browser("second"), REST), (browser("third"), WHOLE)], 2),
     ],
 )
-def test_a_link_counts_new_downloads_but_not_continued_ones(database, alice, limit, days, requests, downloads):
+def test_link_counts_new_downloads_but_not_resumed_ones(database, alice, limit, days, requests, downloads):
     link_id = make_link(database, alice, "trip", max_downloads=limit)
     database.run(visits.count_download, link_id, browser("first"), WHOLE, "host", WHOLE.length)
     database.age("link_download", "began_at", days * DAY_US)
-    for who, portion in requests:
-        database.run(visits.count_download, link_id, who, portion, "host", portion.length)
+    for downloader, portion in requests:
+        database.run(visits.count_download, link_id, downloader, portion, "host", portion.length)
     assert database.run(Link.get_by_id, link_id).downloads == downloads
 
 
-def test_a_used_up_link_serves_only_its_own_counted_download_and_not_endlessly(database, alice):
+def test_used_up_link_serves_only_counted_download_up_to_byte_limit(database, alice):
     link_id = make_link(database, alice, "trip", max_downloads=1)
     other_id = make_link(database, alice, "other", max_downloads=2)
     database.run(visits.count_download, other_id, browser("second"), WHOLE, "host", 1000)
     name = database.run(visits.count_download, link_id, browser("first"), WHOLE, "host", 1000)
     assert database.events("link.used_up") == 1
-    assert database.run(visits.may_continue, link_id, browser("first", "photo"))
+    assert database.run(visits.can_resume, link_id, browser("first", "photo"))
     with pytest.raises(LinkUsedUp):
         database.run(visits.count_download, link_id, browser("second"), REST, "host", 500)
     database.run(visits.count_sent, link_id, name, more_bytes=2000, size_bytes=1000)
@@ -111,7 +111,7 @@ def test_a_used_up_link_serves_only_its_own_counted_download_and_not_endlessly(d
         database.run(visits.count_sent, link_id, name, more_bytes=1, size_bytes=1000)
 
 
-def test_a_link_counts_its_uploads_and_only_todays_traffic_against_its_limits(database, alice):
+def test_link_limits_count_uploads_and_only_todays_traffic(database, alice):
     make_link(database, alice, "trip", access="upload")
     day = database.run(now) // DAY_US
     for counted_day in (day, day - 1):
@@ -123,17 +123,17 @@ def test_a_link_counts_its_uploads_and_only_todays_traffic_against_its_limits(da
     assert database.run(visits.find, "trip").upload_left_bytes == 0
 
 
-def test_a_download_from_another_link_does_not_open_a_used_up_one(database, alice):
+def test_download_from_another_link_does_not_unlock_used_up_link(database, alice):
     link_id, other_id = (make_link(database, alice, name, max_downloads=1) for name in ("trip", "other"))
     database.run(visits.count_download, link_id, browser("first", "photo"), WHOLE, "host", 1000)
     database.run(visits.count_download, other_id, browser("second"), WHOLE, "host", 500)
-    for who in (browser("second"), download_manager("film", has_tag=True)):
-        assert not database.run(visits.may_continue, link_id, who)
-    review = database.run(visits.find_to_review, link_id)
+    for downloader in (browser("second"), download_manager("film", has_tag=True)):
+        assert not database.run(visits.can_resume, link_id, downloader)
+    review = database.run(visits.find_for_review, link_id)
     assert not review.is_used_up
 
 
-def test_a_repeated_download_allows_only_as_many_bytes_as_the_first(database, alice):
+def test_repeated_download_has_same_byte_limit_as_first(database, alice):
     link_id = make_link(database, alice, "trip", max_downloads=2)
     for _ in range(2):
         name = database.run(visits.count_download, link_id, browser("first"), WHOLE, "host", 1000)

@@ -20,34 +20,34 @@ from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S
-from support.installed import installed
+from support.installed_programs import installed
 from support.program import HOST, free_port
-from support.servers.smtp import Certificate, MailServer
-from support.servers.tcp_proxy import Line
+from support.servers.smtp import SelfSignedCertificate, SmtpServer
+from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow
 
-OPERATOR = "operator@example.org"
+ADMIN_EMAIL = "operator@example.org"
 
 
-def posts(httpserver):
+def webhook_posts(httpserver):
     return [request.get_data(as_text=True) for request, _ in httpserver.log if request.method == "POST"]
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_a_dead_node_is_told_once_also_across_a_restart_through_a_relay(make_cluster, request, tmp_path, engine):
+def test_offline_node_alert_is_emailed_once_via_relay_even_across_restart(make_cluster, request, tmp_path, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    with MailServer(Certificate.make(tmp_path), "plain") as relay:
+    with SmtpServer(SelfSignedCertificate.make(tmp_path), "plain") as relay:
         relay.is_relay = True
         mail = relay.variables(user="", password="", sender="drive@example.org", security="none")
-        alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 0.5, "site_name": "Kribi Drive"}
+        alerts = {"alerts_emails": json.dumps([ADMIN_EMAIL]), "alerts_delay_s": 0.5, "site_name": "Kribi Drive"}
         cluster = make_cluster(nodes=0, database=database, encryption_at_rest=False, **mail, **alerts)
         cluster.start_nodes("node1")
 
         def about_node():
-            return [one for one in relay.received if "node1 is offline" in one.part("plain")]
+            return [email for email in relay.received if "node1 is offline" in email.part("plain")]
 
-        cluster.silence("node1")
+        cluster.take_offline("node1")
         cluster.wait(about_node, what="a mail")
         assert about_node()[0].message["Subject"].startswith("Kribi Drive: ")
         assert "Check its power" in about_node()[0].part("plain")
@@ -60,11 +60,11 @@ def test_a_dead_node_is_told_once_also_across_a_restart_through_a_relay(make_clu
         cluster.wait(
             lambda: "node1 is offline" in about_node()[-1].part("plain").partition("Resolved:")[2], what="the end"
         )
-        news = [one.part("plain").partition("Still unresolved:")[0] for one in about_node()]
+        news = [email.part("plain").partition("Still unresolved:")[0] for email in about_node()]
         assert sum("node1 is offline" in text for text in news) == 2
 
 
-def test_failing_mail_and_campay_are_told_by_the_webhook_and_the_watcher_is_pinged(make_cluster, httpserver):
+def test_email_and_campay_failures_go_to_webhook_and_ping_url_is_called(make_cluster, httpserver):
     httpserver.expect_request("/topic").respond_with_data("")
     httpserver.expect_request("/alive").respond_with_data("")
     cluster = make_cluster(
@@ -82,14 +82,14 @@ def test_failing_mail_and_campay_are_told_by_the_webhook_and_the_watcher_is_ping
     for number in range(3):
         with suppress(grpc.RpcError):
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"person{number}@example.org"))
-    for words in ("Email isn't working", "Campay isn't working"):
-        cluster.wait(lambda words=words: words in "".join(posts(httpserver)), what=words)
+    for phrase in ("Email isn't working", "Campay isn't working"):
+        cluster.wait(lambda words=phrase: words in "".join(webhook_posts(httpserver)), what=phrase)
     assert {"mail", "campay"} <= set(admin_json(cluster, "--status")["warning_codes"])
-    assert "person" not in "".join(posts(httpserver))
+    assert "person" not in "".join(webhook_posts(httpserver))
     assert any(request.path == "/alive" for request, _ in httpserver.log)
 
 
-def test_an_unverified_connection_to_postgres_is_in_status_metrics_and_alerts(
+def test_unverified_postgres_connection_appears_in_status_metrics_and_alerts(
     make_cluster, postgres_database, httpserver
 ):
     httpserver.expect_request("/topic").respond_with_data("")
@@ -102,15 +102,15 @@ def test_an_unverified_connection_to_postgres_is_in_status_metrics_and_alerts(
         alerts_webhook_url=httpserver.url_for("/topic"),
         alerts_delay_s=0.3,
     )
-    cluster.wait(lambda: posts(httpserver), what="the first alert")
-    assert "The connection to PostgreSQL uses sslmode prefer: not verified" in posts(httpserver)[0]
+    cluster.wait(lambda: webhook_posts(httpserver), what="the first alert")
+    assert "The connection to PostgreSQL uses sslmode prefer: not verified" in webhook_posts(httpserver)[0]
     assert "database_exposed" in admin_json(cluster, "--status")["warning_codes"]
     metrics = requests.get(f"http://127.0.0.1:{port}/metrics", timeout=CALL_S).text
     assert 'cloudgrpc_warnings{code="database_exposed",gravity="warning"} 1.0' in metrics
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="needs root to mount a small disk")
-def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_cluster, httpserver):
+def test_low_disk_alerts_early_and_full_disk_alerts_once_without_writing(make_cluster, httpserver):
     httpserver.expect_request("/topic").respond_with_data("")
     httpserver.expect_request("/alive").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_ping_url": httpserver.url_for("/alive")}
@@ -126,7 +126,7 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
     cluster.start_nodes("node1", "node2")
 
     def told(part, words):
-        parts = [one for post in posts(httpserver) for one in post.split("\n\n") if one.startswith(part)]
+        parts = [one for post in webhook_posts(httpserver) for one in post.split("\n\n") if one.startswith(part)]
         return sum(words in one for one in parts)
 
     assert "disk_low" not in admin_json(cluster, "--status")["warning_codes"]
@@ -143,7 +143,7 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
         return told("New", "The database isn't working")
 
     cluster.wait(is_told_full, 120, "the alert of the full disk")
-    assert "disk is full" in "".join(posts(httpserver))
+    assert "disk is full" in "".join(webhook_posts(httpserver))
     filler.unlink()
     cluster.wait(
         lambda: told("Resolved", "The database isn't working") and told("Resolved", "own disk"), what="the end"
@@ -151,22 +151,24 @@ def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_c
     assert told("New", "own disk") == 1
 
 
-def test_a_database_that_does_not_answer_is_told(make_cluster, postgres_database, httpserver):
+def test_unresponsive_database_triggers_alert(make_cluster, postgres_database, httpserver):
     httpserver.expect_request("/topic").respond_with_data("")
-    with Line(postgres_database.port) as line:
+    with TcpProxy(postgres_database.port) as proxy:
         alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_delay_s": 0.3}
-        cluster = make_cluster(nodes=0, database=postgres_database, database_host=line.address, **alerts)
-        line.drop()
-        cluster.wait(lambda: "The database isn't working" in "".join(posts(httpserver)), 120, "the alert")
-        line.is_down = False
+        cluster = make_cluster(nodes=0, database=postgres_database, database_host=proxy.address, **alerts)
+        proxy.drop()
+        cluster.wait(lambda: "The database isn't working" in "".join(webhook_posts(httpserver)), 120, "the alert")
+        proxy.is_down = False
         cluster.wait(
-            lambda: "The database isn't working" in posts(httpserver)[-1].partition("Resolved:")[2], 120, "the end"
+            lambda: "The database isn't working" in webhook_posts(httpserver)[-1].partition("Resolved:")[2],
+            120,
+            "the end",
         )
 
 
-def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, tmp_path):
+def test_unreachable_or_untrusted_proxy_triggers_alert(make_cluster, httpserver, tmp_path):
     httpserver.expect_request("/topic").respond_with_data("")
-    port, certificate = free_port(), Certificate.make(tmp_path)
+    port, certificate = free_port(), SelfSignedCertificate.make(tmp_path)
     cluster = make_cluster(
         nodes=0,
         gateway_behind_proxy=True,
@@ -174,18 +176,20 @@ def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, t
         alerts_webhook_url=httpserver.url_for("/topic"),
         alerts_delay_s=0.3,
     )
-    cluster.wait(lambda: "its proxy isn't running" in "".join(posts(httpserver)), what="the dead proxy")
+    cluster.wait(lambda: "its proxy isn't running" in "".join(webhook_posts(httpserver)), what="the dead proxy")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate.file, certificate.key)
     with HTTPServer("127.0.0.1", port, context):
-        cluster.wait(lambda: "Browsers don't trust 127.0.0.1" in "".join(posts(httpserver)), what="the certificate")
+        cluster.wait(
+            lambda: "Browsers don't trust 127.0.0.1" in "".join(webhook_posts(httpserver)), what="the certificate"
+        )
 
 
-def test_the_status_stops_reporting_a_proxy_as_soon_as_it_runs(make_cluster, tmp_path):
+def test_proxy_warning_clears_as_soon_as_proxy_is_up(make_cluster, tmp_path):
     port = free_port()
-    certificate = Certificate.make(tmp_path)
+    certificate = SelfSignedCertificate.make(tmp_path)
     # The alert check runs once at startup, and not again during this test.
-    alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 3600}
+    alerts = {"alerts_emails": json.dumps([ADMIN_EMAIL]), "alerts_delay_s": 3600}
     cluster = make_cluster(nodes=0, gateway_behind_proxy=True, web_public_url=f"https://127.0.0.1:{port}", **alerts)
     cluster.wait(lambda: "proxy_down" in admin_json(cluster, "--status")["warning_codes"], what="the dead proxy")
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -194,37 +198,37 @@ def test_the_status_stops_reporting_a_proxy_as_soon_as_it_runs(make_cluster, tmp
         assert "proxy_down" not in admin_json(cluster, "--status")["warning_codes"]
 
 
-def test_without_mail_only_the_operator_finds_a_dead_node_under_her_bell(make_cluster):
-    alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 0.3}
+def test_offline_node_notifies_only_admin_in_app_when_email_is_not_set_up(make_cluster):
+    alerts = {"alerts_emails": json.dumps([ADMIN_EMAIL]), "alerts_delay_s": 0.3}
     cluster = make_cluster(nodes=2, encryption_at_rest=False, cluster_accepted_copies=2, **alerts)
-    operator = cluster.enroll(OPERATOR)
+    admin_user = cluster.enroll(ADMIN_EMAIL)
     child = cluster.enroll("child@example.org")
     cluster.kill_gateway()
     cluster.start_gateway(mail_print_codes=False)
 
     def alerts_of(user):
         listed = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=user.token)).notices
-        return [one.line for one in listed if one.subject.startswith("An alert")]
+        return [notice.line for notice in listed if notice.subject.startswith("An alert")]
 
-    cluster.silence("node1")
-    cluster.wait(lambda: "node1 is offline" in "".join(alerts_of(operator)), what="the notice")
+    cluster.take_offline("node1")
+    cluster.wait(lambda: "node1 is offline" in "".join(alerts_of(admin_user)), what="the notice")
     assert alerts_of(child) == []
-    in_french = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=operator.token, language="fr"))
-    assert any("node1 est hors ligne" in one.line for one in in_french.notices)
+    in_french = cluster.history.ListNotices(pb.ListNoticesRequest(session_token=admin_user.token, language="fr"))
+    assert any("node1 est hors ligne" in notice.line for notice in in_french.notices)
 
 
 @pytest.mark.parametrize(
     ("name", "body"),
     [("slack", {"text": "a\n\n&lt;!channel&gt; é"}), ("telegram", {"chat_id": "7", "text": "a\n\n<!channel> é"})],
 )
-def test_a_message_stays_text_in_a_chat(httpserver, name, body):
+def test_chat_webhook_sends_message_as_literal_text(httpserver, name, body):
     httpserver.expect_request("/hook", json=body).respond_with_data("")
     alert_hooks.post(
         Alerts(webhook_url=httpserver.url_for("/hook?chat_id=7"), webhook_format=name), "a", "<!channel> é"
     )
 
 
-def test_a_failed_call_does_not_quote_its_secret_address():
+def test_webhook_error_does_not_leak_secret_url():
     with pytest.raises(AlertNotSent) as failure:
         alert_hooks.post(Alerts(webhook_url=f"http://127.0.0.1:{free_port()}/botSECRET"), "a", "b")
     assert "SECRET" not in str(failure.value)

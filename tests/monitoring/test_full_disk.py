@@ -12,14 +12,14 @@ import pytest
 import requests
 
 from support.clients.admin_cli import admin_json
-from support.clients.grpc_user import CALL_S, refused
-from support.installed import installed
+from support.clients.grpc_user import CALL_S, rejected
+from support.installed_programs import installed
 from support.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
@@ -28,13 +28,13 @@ MOVE_TO_SMALL_DISK = 'cd "$0"; mount -t tmpfs -o size=64m tmpfs "$0"; cp -a . "$
 
 
 @contextmanager
-def small_disk(cluster: Cluster) -> Iterator[Path]:
+def small_disk(cluster: LocalCluster) -> Iterator[Path]:
     """Move a stopped cluster's data to a small disk, and yield a path to that disk.
 
     The disk is only mounted for the cluster's own processes.
     """
-    words = [installed("unshare"), "--mount", "sh", "-ec", MOVE_TO_SMALL_DISK, str(cluster.data)]
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
+    command = [installed("unshare"), "--mount", "sh", "-ec", MOVE_TO_SMALL_DISK, str(cluster.data)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
         assert holder.stdout.readline()
         for program in cluster.programs.values():
             program.prefix = [installed("nsenter"), f"--mount=/proc/{holder.pid}/ns/mnt"]
@@ -47,14 +47,14 @@ def fill(filler: Path) -> None:
             pass
 
 
-def start(cluster: Cluster) -> None:
+def start(cluster: LocalCluster) -> None:
     for name, port in (("gateway", cluster.port), ("node1", cluster.node_port("node1"))):
         cluster.programs[name].start()
         cluster.wait_ready(cluster.programs[name], port)
 
 
 @pytest.mark.parametrize("ending", ["stop", pytest.param("kill", marks=pytest.mark.release)])
-def test_a_gateway_on_a_full_disk_starts_tells_serves_downloads_and_recovers(make_cluster, httpserver, ending):
+def test_gateway_on_full_disk_starts_alerts_serves_downloads_and_recovers(make_cluster, httpserver, ending):
     httpserver.expect_request("/topic").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_delay_s": 0.3}
     settings = {"cluster_accepted_copies": 1, "node_disk_reserve_mb": 0, "web_port": free_port()}
@@ -94,7 +94,7 @@ def test_a_gateway_on_a_full_disk_starts_tells_serves_downloads_and_recovers(mak
         assert requests.get(link, timeout=CALL_S).ok
         assert requests.get(f"{link}?download=1", timeout=CALL_S).content == PHOTO
         if ending == "stop":
-            with refused("UNAVAILABLE", "database_unavailable"):
+            with rejected("UNAVAILABLE", "database_unavailable"):
                 anna.mkdir("holidays")
 
         (disk / "filler").unlink()

@@ -15,31 +15,31 @@ DASHBOARD = json.loads((Path(__file__).parents[2] / "scripts" / "grafana-dashboa
 PANELS: list[dict[str, Any]] = DASHBOARD["panels"]
 
 
-def test_the_data_source_is_chosen_where_it_is_imported() -> None:
-    (chosen,) = [one for one in DASHBOARD["templating"]["list"] if one["type"] == "datasource"]
-    assert chosen["query"] == "prometheus"
+def test_data_source_is_selectable_on_import() -> None:
+    (source,) = [variable for variable in DASHBOARD["templating"]["list"] if variable["type"] == "datasource"]
+    assert source["query"] == "prometheus"
     for panel in PANELS:
-        for asked in [panel, *panel["targets"]] if panel["type"] != "row" else []:
-            assert asked["datasource"] == {"type": "prometheus", "uid": f"${{{chosen['name']}}}"}, panel["title"]
+        for item in [panel, *panel["targets"]] if panel["type"] != "row" else []:
+            assert item["datasource"] == {"type": "prometheus", "uid": f"${{{source['name']}}}"}, panel["title"]
 
 
-def test_every_panel_has_its_own_id_title_and_place() -> None:
+def test_panels_have_unique_ids_and_titles_and_do_not_overlap() -> None:
     assert len({panel["id"] for panel in PANELS}) == len(PANELS)
     assert len({panel["title"] for panel in PANELS}) >= len(PANELS) - 2  # allow two duplicates, such as "Health"
     taken: set[tuple[int, int]] = set()
     for panel in PANELS:
-        place = panel["gridPos"]
-        assert place["x"] + place["w"] <= 24
+        grid = panel["gridPos"]
+        assert grid["x"] + grid["w"] <= 24
         cells = {
             (x, y)
             for x, y in itertools.product(
-                range(place["x"], place["x"] + place["w"]), range(place["y"], place["y"] + place["h"])
+                range(grid["x"], grid["x"] + grid["w"]), range(grid["y"], grid["y"] + grid["h"])
             )
         }
         assert not cells & taken, panel["title"]
         taken |= cells
 
 
-def test_every_panel_that_is_no_row_asks_for_something() -> None:
+def test_every_non_row_panel_has_query() -> None:
     for panel in PANELS:
         assert panel["type"] == "row" or all(target["expr"] for target in panel["targets"]), panel["title"]

@@ -22,20 +22,20 @@ from support.every_rpc import admin_key
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1800)]
 
-FOLDERS, FILES, CHUNKS_OF_A_FILE, ACCOUNTS, EVENTS = 1_000, 100_000, 10, 1_000, 300_000
-CHUNKS = FILES * CHUNKS_OF_A_FILE
+FOLDERS, FILES, CHUNKS_PER_FILE, ACCOUNTS, EVENTS = 1_000, 100_000, 10, 1_000, 300_000
+CHUNKS = FILES * CHUNKS_PER_FILE
 CHUNK_BYTES = 4096
 NODES = 4
 MAX_MIB = 600  # the gateway's memory limit; SQLite caches 64 MB for each of its five connections
 
 # The column "one" counts up from 0. md5 turns it into IDs that are as evenly distributed as random ones.
 SERIES = "WITH RECURSIVE series(one) AS (SELECT 0 UNION ALL SELECT one + 1 FROM series WHERE one < {count} - 1) "
-FILL = [
+INSERTS = [
     (
         ACCOUNTS,
         """INSERT INTO account
@@ -64,7 +64,7 @@ FILL = [
     (
         FILES,
         f"""INSERT INTO version (version_id, entry_id, number, size_bytes, digest, mime_type, created_at)
-        SELECT md5('v' || one), md5('f' || one), 1, {CHUNKS_OF_A_FILE * CHUNK_BYTES}, 'blake3:00', 'text/plain', 1
+        SELECT md5('v' || one), md5('f' || one), 1, {CHUNKS_PER_FILE * CHUNK_BYTES}, 'blake3:00', 'text/plain', 1
         FROM series""",
     ),
     (
@@ -75,7 +75,7 @@ FILL = [
     (
         CHUNKS,
         f"""INSERT INTO extent (version_id, position, chunk_id, length)
-        SELECT md5('v' || (one / {CHUNKS_OF_A_FILE})), one % {CHUNKS_OF_A_FILE}, md5('c' || one), {CHUNK_BYTES}
+        SELECT md5('v' || (one / {CHUNKS_PER_FILE})), one % {CHUNKS_PER_FILE}, md5('c' || one), {CHUNK_BYTES}
         FROM series""",
     ),
     *(
@@ -92,7 +92,7 @@ FILL = [
         SELECT one, 'copy.made', md5('a' || (one % {ACCOUNTS})), 'something happened' FROM series""",
     ),
 ]
-CALM = {
+SETTINGS = {
     "drive_new_account_mb": 8192,
     "upkeep_round_s": 5,
     "upkeep_inventory_s": 1_000_000,  # must not run, because the nodes don't have these chunks
@@ -106,10 +106,10 @@ CALM = {
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_a_million_chunks_are_counted_and_reported_in_bounded_memory(
-    make_cluster: Callable[..., Cluster], request: pytest.FixtureRequest, engine: str
+    make_cluster: Callable[..., LocalCluster], request: pytest.FixtureRequest, engine: str
 ) -> None:
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    cluster = make_cluster(nodes=NODES, database=database, as_deployed=True, **CALM)
+    cluster = make_cluster(nodes=NODES, database=database, as_deployed=True, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
     cluster.stop_gateway()
     fill(cluster, alice)
@@ -128,13 +128,13 @@ def test_a_million_chunks_are_counted_and_reported_in_bounded_memory(
     assert int(peak_kib) / 1024 < MAX_MIB
 
 
-def check_status(cluster: Cluster) -> None:
+def check_status(cluster: LocalCluster) -> None:
     status = cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=admin_key(cluster)), timeout=600)
     assert (status.total_files, status.total_chunks) == (FILES, CHUNKS)
     assert (status.chunks.whole, status.chunks.missing, status.chunks.lost) == (CHUNKS, 0, 0)
 
 
-def check_lists(cluster: Cluster, alice: User) -> None:
+def check_lists(cluster: LocalCluster, alice: GrpcUser) -> None:
     admin = cluster.admin
     key = admin_key(cluster)
     assert len(admin.ListAllNodes(pb.ListNodesRequest(admin_key=key), timeout=CALL_S).nodes) == NODES
@@ -149,25 +149,25 @@ def check_lists(cluster: Cluster, alice: User) -> None:
     events.cancel()
 
 
-def fill(cluster: Cluster, alice: User) -> None:
+def fill(cluster: LocalCluster, alice: GrpcUser) -> None:
     """Insert rows for all files and chunks directly into the database, without storing anything on nodes."""
     ((root,),) = cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{alice.user_id}'")
-    place = cluster.data / "metadata.sqlite3"
-    opened: Any = cluster._connect() if cluster.database else sqlite3.connect(place, timeout=60)
+    path = cluster.data / "metadata.sqlite3"
+    opened: Any = cluster._connect() if cluster.database else sqlite3.connect(path, timeout=60)
     with closing(opened) as connection:
         if not cluster.database:
             connection.create_function(
                 "md5", 1, lambda text: hashlib.md5(text.encode()).hexdigest(), deterministic=True
             )
         with closing(connection.cursor()) as cursor:
-            for count, statement in FILL:
-                told = statement.format(account=alice.user_id, root=root)
+            for count, statement in INSERTS:
+                sql = statement.format(account=alice.user_id, root=root)
                 if cluster.database:
-                    cursor.execute(SERIES.format(count=count) + told)
+                    cursor.execute(SERIES.format(count=count) + sql)
                 else:  # Python's sqlite3 only opens a transaction if the statement starts with INSERT
-                    into, _, selected = told.partition("SELECT")
+                    into, _, selected = sql.partition("SELECT")
                     cursor.execute(f"{into} {SERIES.format(count=count)} SELECT{selected}")
-            used = FILES * CHUNKS_OF_A_FILE * CHUNK_BYTES
+            used = FILES * CHUNKS_PER_FILE * CHUNK_BYTES
             counters = f"used_bytes = {used}, entry_count = {FILES + FOLDERS}, version_count = {FILES}"
             cursor.execute(f"UPDATE account SET {counters} WHERE account_id = '{alice.user_id}'")
             cursor.execute("UPDATE node SET inventory_at = 9000000000000000, scrubbed_at = 9000000000000000")

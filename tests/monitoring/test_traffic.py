@@ -4,33 +4,33 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.actions.monitoring.traffic import Traffic
+from cloudgrpc.actions.monitoring.traffic import TrafficLog
 
 pytestmark = pytest.mark.quick
 
 NOON_S = 1_800_014_400
 
 
-def test_traffic_adds_up_by_half_hours_outlives_a_restart_and_ends_after_a_day(tmp_path):
-    traffic = Traffic(tmp_path)
+def test_traffic_is_summed_per_half_hour_survives_restart_and_expires_after_a_day(tmp_path):
+    traffic = TrafficLog(tmp_path)
     for after_s in (0, 1799, 3600):
         traffic.add(NOON_S + after_s, 5, 1)
     traffic.save()
-    again = Traffic(tmp_path)
-    assert list(again.day(NOON_S + 3600).values()) == [(0, 0)] * 45 + [(10, 2), (0, 0), (5, 1)]
-    assert sum(up for up, _ in again.day(NOON_S + 86400).values()) == 5
+    reloaded = TrafficLog(tmp_path)
+    assert list(reloaded.day(NOON_S + 3600).values()) == [(0, 0)] * 45 + [(10, 2), (0, 0), (5, 1)]
+    assert sum(up for up, _ in reloaded.day(NOON_S + 86400).values()) == 5
 
 
-def test_a_damaged_or_unwritable_record_stops_nothing(tmp_path):
+def test_corrupt_or_unwritable_traffic_file_is_ignored(tmp_path):
     (tmp_path / "traffic.json").write_bytes(b'{"1\xff')
-    for traffic in (Traffic(tmp_path), Traffic(tmp_path / "missing")):
+    for traffic in (TrafficLog(tmp_path), TrafficLog(tmp_path / "missing")):
         traffic.add(NOON_S, 5, 1)
         traffic.save()
         assert traffic.day(NOON_S)[NOON_S] == (5, 1)
 
 
-def test_gateways_of_one_folder_show_their_sum_and_count_no_byte_twice(tmp_path):
-    first, second = Traffic(tmp_path), Traffic(tmp_path, 2)
+def test_gateways_sharing_folder_sum_traffic_without_double_counting(tmp_path):
+    first, second = TrafficLog(tmp_path), TrafficLog(tmp_path, 2)
     for _ in range(2):
         for traffic, up_bytes in ((first, 1), (second, 10)):
             traffic.add(1800, up_bytes, 0)

@@ -7,15 +7,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.monitoring import trends
-from cloudgrpc.core.monitoring.trends import UNKNOWN, Sample
+from cloudgrpc.core.monitoring.trends import UNKNOWN, ProgressSample
 
 pytestmark = pytest.mark.quick
 
 Points = list[tuple[float, float]]
 
 
-def samples(points: Points) -> list[Sample]:
-    return [Sample(at, left) for at, left in points]
+def samples(points: Points) -> list[ProgressSample]:
+    return [ProgressSample(at, left) for at, left in points]
 
 
 @pytest.mark.parametrize(
@@ -35,31 +35,31 @@ def test_the_time_left_is_estimated_from_past_progress(points: Points, seconds: 
     assert trends.seconds_left(samples(points)) == pytest.approx(seconds)
 
 
-def test_once_all_is_done_what_comes_later_is_another_story() -> None:
-    done = trends.recent(samples([(0, 100), (10, 50)]), Sample(20, 0))
-    assert done == [Sample(20, 0)]
-    assert trends.seconds_left(trends.recent(done, Sample(30, 1000))) == UNKNOWN
+def test_trend_resets_when_all_work_is_done() -> None:
+    done = trends.add_sample(samples([(0, 100), (10, 50)]), ProgressSample(20, 0))
+    assert done == [ProgressSample(20, 0)]
+    assert trends.seconds_left(trends.add_sample(done, ProgressSample(30, 1000))) == UNKNOWN
 
 
 def test_samples_older_than_the_window_are_dropped() -> None:
-    kept = trends.recent(samples([(0, 100), (trends.WINDOW_S, 90)]), Sample(trends.WINDOW_S + 1, 80))
-    assert [one.at_s for one in kept] == [trends.WINDOW_S, trends.WINDOW_S + 1]
+    kept = trends.add_sample(samples([(0, 100), (trends.WINDOW_S, 90)]), ProgressSample(trends.WINDOW_S + 1, 80))
+    assert [sample.at_s for sample in kept] == [trends.WINDOW_S, trends.WINDOW_S + 1]
 
 
-def test_samples_that_come_seldom_tell_a_trend_all_the_same() -> None:
-    seldom = 2 * trends.WINDOW_S
-    kept = trends.recent(samples([(0, 200), (seldom, 100)]), Sample(2 * seldom, 50))
-    assert trends.seconds_left(kept) == pytest.approx(seldom)
+def test_infrequent_samples_still_give_estimate() -> None:
+    interval_s = 2 * trends.WINDOW_S
+    kept = trends.add_sample(samples([(0, 200), (interval_s, 100)]), ProgressSample(2 * interval_s, 50))
+    assert trends.seconds_left(kept) == pytest.approx(interval_s)
 
 
 @given(st.floats(0.1, 1e6), st.floats(0.1, 100), st.integers(2, 20))
-def test_what_shrinks_evenly_is_told_exactly(speed: float, span_s: float, count: int) -> None:
+def test_estimate_is_exact_at_constant_speed(speed: float, span_s: float, count: int) -> None:
     total = speed * span_s * count * 2
-    even = [Sample(index * span_s, total - speed * span_s * index) for index in range(count)]
+    even = [ProgressSample(index * span_s, total - speed * span_s * index) for index in range(count)]
     assert trends.seconds_left(even) == pytest.approx(even[-1].left / speed)
 
 
 @given(st.lists(st.floats(0, 1e12), max_size=20))
-def test_whatever_happens_the_time_left_is_a_time_or_unknown(lefts: list[float]) -> None:
-    told = trends.seconds_left([Sample(float(at), left) for at, left in enumerate(lefts)])
-    assert told == UNKNOWN or told >= 0
+def test_estimate_is_always_non_negative_or_unknown(lefts: list[float]) -> None:
+    estimate = trends.seconds_left([ProgressSample(float(at), left) for at, left in enumerate(lefts)])
+    assert estimate == UNKNOWN or estimate >= 0

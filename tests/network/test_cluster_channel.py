@@ -19,11 +19,11 @@ pytestmark = pytest.mark.quick
 DETAILS = "failed to connect to all addresses; last error: UNAVAILABLE: Socket closed"
 
 
-def test_many_calls_that_fail_at_once_look_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    looks: list[str] = []
+def test_concurrent_failures_are_diagnosed_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    diagnosed_hosts: list[str] = []
 
     def look(host: str, *_: Any) -> TlsExpected:
-        looks.append(host)
+        diagnosed_hosts.append(host)
         time.sleep(0.05)
         return TlsExpected(address=host)
 
@@ -33,10 +33,13 @@ def test_many_calls_that_fail_at_once_look_once(monkeypatch: pytest.MonkeyPatch)
     async def fail() -> None:
         link: ClusterChannel[None] = ClusterChannel("127.0.0.1", 1, lambda _: None)
         try:
-            told = [*await asyncio.gather(*(link.why(failure) for _ in range(20))), await link.why(failure)]
+            errors = [
+                *await asyncio.gather(*(link.diagnose_failure(failure) for _ in range(20))),
+                await link.diagnose_failure(failure),
+            ]
         finally:
             await link.close()
-        assert all(isinstance(each, TlsExpected) for each in told)
+        assert all(isinstance(error, TlsExpected) for error in errors)
 
     asyncio.run(fail())
-    assert looks == ["127.0.0.1"]
+    assert diagnosed_hosts == ["127.0.0.1"]

@@ -9,23 +9,23 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from cloudgrpc.admin.client import AdminClient, Kinds, Start
+from cloudgrpc.admin.client import AdminClient, EventSelection, EventStreamStart
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.program import HOST
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
+def test_server_accepts_keepalive_pings_during_idle_request() -> None:
     ping_s = 0.3
 
     def slow(request: bytes, _context: object) -> bytes:
@@ -46,12 +46,14 @@ def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
 
 
 @pytest.mark.soak
-def test_a_monitor_and_a_paused_download_survive_330_quiet_seconds(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, drive_silence_s=600, **CALM)
+def test_event_stream_and_paused_download_survive_330_idle_seconds(make_cluster: Callable[..., LocalCluster]) -> None:
+    cluster = make_cluster(nodes=2, drive_silence_s=600, **IDLE)
     alice, data = cluster.enroll("alice@example.org"), bytes(40 << 20)
     request = pb.DownloadFileRequest(session_token=alice.token, file_id=alice.upload("large", data).file_id)
     with ThreadPoolExecutor(1) as threads, Gateway(cluster.address) as gateway:
-        events = AdminClient(gateway, admin_key(cluster)).events(Kinds(["folder.made"]), Start(after_id=0))
+        events = AdminClient(gateway, admin_key(cluster)).events(
+            EventSelection(["folder.made"]), EventStreamStart(after_id=0)
+        )
         event = threads.submit(next, events)
         download = gateway.stream(gateway.files.DownloadFile, request)
         next(download)

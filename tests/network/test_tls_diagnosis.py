@@ -16,7 +16,7 @@ from support.program import HOST
 
 @pytest.mark.parametrize("tls", [None, rpc.Tls(b"", b"", b"")], ids=["plaintext", "TLS"])
 @pytest.mark.parametrize("flags", [0, socket.MSG_PEEK], ids=["closed", "reset"])
-def test_a_port_that_hangs_up_has_no_fault_of_tls(tls, flags):
+def test_closed_connection_is_not_diagnosed_as_tls_error(tls, flags):
     def hang_up(connection, *_):
         connection.recv(65536, flags)
         connection.close()

@@ -15,15 +15,15 @@ from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import scrubs
 from support.clients.admin_cli import admin, admin_json
-from support.metadata.meta_database import introduction
-from support.settings import CALM
+from support.metadata.meta_database import node_registration
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 GB = 1 << 30
 HOUR = 3_600_000_000
@@ -31,15 +31,15 @@ TWO_COPIES = overcommit.OvercommitPolicy(0, 2, 1)
 
 
 @pytest.mark.slow
-def test_a_huge_claim_is_bounded_by_the_disk_and_by_a_limit_that_outlives_restarts(
-    make_cluster: Callable[..., Cluster],
+def test_claimed_capacity_is_capped_by_disk_and_by_persistent_admin_limit(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
-    cluster = make_cluster(nodes=2, capacity_gb=0.25, **CALM)
+    cluster = make_cluster(nodes=2, capacity_gb=0.25, **IDLE)
     cluster.start_node("box", capacity_gb=1_000_000, node_disk_grows=False)
 
     def box() -> dict[str, Any]:
-        found: dict[str, Any] = admin_json(cluster, "--nodes")[0]
-        return found
+        info: dict[str, Any] = admin_json(cluster, "--nodes")[0]
+        return info
 
     assert GB // 2 < box()["capacity_bytes"] <= shutil.disk_usage(cluster.data).total
     assert admin_json(cluster, "--status")["pool"]["promisable_bytes"] == GB // 2 * 4
@@ -54,7 +54,7 @@ def test_a_huge_claim_is_bounded_by_the_disk_and_by_a_limit_that_outlives_restar
 
 
 @pytest.mark.slow
-def test_a_node_that_cannot_measure_its_disk_keeps_its_capacity(make_cluster: Callable[..., Cluster]) -> None:
+def test_node_keeps_capacity_when_disk_cannot_be_measured(make_cluster: Callable[..., LocalCluster]) -> None:
     cluster = make_cluster(nodes=1, capacity_gb=0.01, node_disk_grows=False)
     (cluster.node_folder("node1") / "quarantine").rmdir()
     before, beats = cluster.rows("SELECT capacity_bytes FROM node"), set()
@@ -69,64 +69,64 @@ def test_a_node_that_cannot_measure_its_disk_keeps_its_capacity(make_cluster: Ca
 
 
 @pytest.mark.slow
-def test_the_capacity_of_an_invitation_limits_the_node_that_joins(tmp_path: Path) -> None:
-    with closing(TlsCluster(tmp_path, nodes=0, **CALM)) as cluster:
+def test_invitation_capacity_limits_joining_node(tmp_path: Path) -> None:
+    with closing(TlsCluster(tmp_path, nodes=0, **IDLE)) as cluster:
         cluster.start()
         code = tmp_path / "code"
-        where = ["--data-dir", str(cluster.data), "--gateway", cluster.address, "--address", cluster.address]
-        invited = cluster.run("certs", "invite", "box", "--capacity", "3GB", "--to", str(code), *where)
+        options = ["--data-dir", str(cluster.data), "--gateway", cluster.address, "--address", cluster.address]
+        invited = cluster.run("certs", "invite", "box", "--capacity", "3GB", "--to", str(code), *options)
         assert invited.returncode == 0, invited.stderr
         cluster.start_node("box", capacity_gb=1_000_000, data=cluster.data, more_words=["--join", str(code)])
         assert cluster.rows("SELECT capacity_bytes FROM node") == [(3 * GB,)]
 
 
-def for_sale(database: Any) -> int:
+def sellable_bytes(database: Any) -> int:
     return int(database.read(overcommit.limit_bytes, TWO_COPIES))
 
 
-def beat(database: Any, node: str, machine: str, offered_bytes: int = 0) -> None:
+def send_heartbeat(database: Any, node: str, machine: str, offered_bytes: int = 0) -> None:
     facts = {"is_read_only": False, "machine": machine, "offered_bytes": offered_bytes}
-    database.run(nodes.heartbeat, node, f"folder of {node}", 0, 0, **facts)
+    database.run(nodes.record_heartbeat, node, f"folder of {node}", 0, 0, **facts)
 
 
 @pytest.mark.parametrize("is_one_away", [False, True])
-def test_a_small_box_in_a_second_zone_does_not_lower_the_storage_for_sale(database: Any, is_one_away: bool) -> None:
+def test_small_remote_node_in_second_zone_does_not_reduce_sellable_storage(database: Any, is_one_away: bool) -> None:
     for node in "ab":
         database.add_node(node, capacity=30 * GB)
-        beat(database, node, "server")
+        send_heartbeat(database, node, "server")
     if is_one_away:
         database.set_offline("b")
-    before = for_sale(database)
+    before = sellable_bytes(database)
     database.add_node("box", capacity=GB)
-    beat(database, "box", "home")
-    assert for_sale(database) == before + GB // 2
+    send_heartbeat(database, "box", "home")
+    assert sellable_bytes(database) == before + GB // 2
 
 
-def test_a_small_box_does_not_lower_the_storage_that_a_single_node_has_for_sale(database: Any) -> None:
+def test_small_remote_node_does_not_reduce_sellable_storage_of_single_node(database: Any) -> None:
     database.add_node("server", capacity=120 * GB)
-    before = for_sale(database)
+    before = sellable_bytes(database)
     database.add_node("box", capacity=GB)
-    assert for_sale(database) == before
+    assert sellable_bytes(database) == before
 
 
-def test_sales_follow_the_capacities_of_heartbeats_and_do_not_grow_while_a_node_is_away(database: Any) -> None:
+def test_sellable_storage_follows_heartbeats_and_does_not_grow_when_node_is_offline(database: Any) -> None:
     database.add_node("small", capacity=40 * GB)
     database.add_node("large", capacity=2000 * GB)
-    assert for_sale(database) == 40 * GB
-    beat(database, "small", "home", 30 * GB)
-    beat(database, "small", "home")
-    assert for_sale(database) == 30 * GB
+    assert sellable_bytes(database) == 40 * GB
+    send_heartbeat(database, "small", "home", 30 * GB)
+    send_heartbeat(database, "small", "home")
+    assert sellable_bytes(database) == 30 * GB
     database.set_offline("small")
-    assert for_sale(database) == 30 * GB
+    assert sellable_bytes(database) == 30 * GB
 
 
-def test_the_storage_that_is_safe_across_zones_follows_machines_and_zones(database: Any) -> None:
+def test_zone_safe_storage_depends_on_machines_and_zones(database: Any) -> None:
     def safe_bytes() -> int:
         return int(database.read(overcommit.safe_across_zones_bytes, TWO_COPIES))
 
     for node, capacity in (("a", 2000 * GB), ("b", 2000 * GB), ("c", 40 * GB)):
         database.add_node(node, capacity=capacity)
-        beat(database, node, "box")
+        send_heartbeat(database, node, "box")
     assert safe_bytes() == 0
     database.sql("UPDATE node SET machine = 'other' WHERE node_id = 'c'")
     assert safe_bytes() == 40 * GB
@@ -137,14 +137,14 @@ def test_the_storage_that_is_safe_across_zones_follows_machines_and_zones(databa
 
 
 @pytest.mark.parametrize("is_released", [False, True])  # released versions only report the machine in heartbeats
-def test_a_silent_disk_stays_in_the_zone_of_its_rebooted_box_and_a_moved_disk_leaves_it(
+def test_offline_disk_keeps_zone_after_host_reboot_but_moved_disk_changes_zone(
     database: Any, is_released: bool
 ) -> None:
     def start(node: str, machine: str) -> list[str]:
-        database.run(nodes.register, replace(introduction(node), machine="" if is_released else machine), HOUR)
+        database.run(nodes.register, replace(node_registration(node), machine="" if is_released else machine), HOUR)
         facts = {"is_read_only": False, "machine": machine, "silence_us": HOUR}
-        database.run(nodes.heartbeat, node, f"folder of {node}", 0, 0, **facts)
-        return [one.machine for one in database.read(nodes.all_nodes)]
+        database.run(nodes.record_heartbeat, node, f"folder of {node}", 0, 0, **facts)
+        return [row.machine for row in database.read(nodes.all_nodes)]
 
     for node in "abc":
         start(node, "first boot")
@@ -154,46 +154,46 @@ def test_a_silent_disk_stays_in_the_zone_of_its_rebooted_box_and_a_moved_disk_le
     assert start("b", "other box") == ["second boot", "other box"]
 
 
-def test_a_copy_that_was_given_up_while_it_was_read_back_is_no_failed_proof(database: Any) -> None:
+def test_copy_marked_for_deletion_during_read_back_is_not_a_failed_proof(database: Any) -> None:
     database.add_node("pool")
     database.put(database.enroll(1000), "a", 10, 10)
     first, second = (chunk for (chunk,) in database.rows("SELECT chunk_id FROM copy"))
     database.sql(f"UPDATE copy SET state = 'doomed' WHERE chunk_id = '{first}'")
-    assert not database.run(scrubs.note_proof, "pool", first, ProofResult.LOST)
-    assert database.run(scrubs.note_proof, "pool", second, ProofResult.LOST)
+    assert not database.run(scrubs.record_proof, "pool", first, ProofResult.LOST)
+    assert database.run(scrubs.record_proof, "pool", second, ProofResult.LOST)
     assert not database.events("node.distrusted")
 
 
 def test_a_distrusted_node_without_chunks_is_put_on_probation_after_a_day(database: Any) -> None:
     database.add_node("box")
     for _ in range(2):
-        database.run(scrubs.note_loss, "box")
-    database.run(scrubs.note_nothing_to_prove, "box")
+        database.run(scrubs.record_loss, "box")
+    database.run(scrubs.record_nothing_to_prove, "box")
     assert not database.events("node.trusted")
 
     database.age("node", "distrusted_at", 24 * HOUR)
-    database.run(scrubs.note_nothing_to_prove, "box")
+    database.run(scrubs.record_nothing_to_prove, "box")
     assert database.events("node.trusted") == 1
 
-    database.run(scrubs.note_loss, "box")
+    database.run(scrubs.record_loss, "box")
     assert database.events("node.distrusted") == 2
 
 
 @pytest.mark.parametrize("is_disk_empty", [False, True])
-def test_a_distrusted_node_with_a_new_folder_is_trusted_only_when_none_of_its_old_copies_counts(
+def test_distrusted_node_with_new_folder_is_trusted_only_once_old_copies_are_gone(
     database: Any, is_disk_empty: bool
 ) -> None:
     database.add_node("pool")
     database.put(database.enroll(100_000), "a", *[1] * (nodes.COPIES_AT_ONCE + 1))
     for _ in range(2):
-        database.run(scrubs.note_loss, "pool")
+        database.run(scrubs.record_loss, "pool")
     database.set_offline("pool")
 
-    database.run(nodes.register, introduction("pool", "another folder"))
+    database.run(nodes.register, node_registration("pool", "another folder"))
     assert not database.events("node.trusted")
 
     # An inventory marks the copies that the node doesn't list as bad. A dishonest node lists them all.
     if is_disk_empty:
         database.sql("UPDATE copy SET state = 'bad'")
-    database.run(nodes.note_inventory, "pool", is_collecting=True, files=0, unknown=0)
+    database.run(nodes.record_inventory, "pool", is_collecting=True, files=0, unknown=0)
     assert database.read(nodes.all_nodes)[0].trust.is_distrusted is not is_disk_empty

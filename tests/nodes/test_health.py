@@ -10,33 +10,33 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
+from cloudgrpc.actions.nodes.node_stats import NodeStats
 from cloudgrpc.config import Cluster
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.nodes.health import Health, Vitals, absent, examine
+from cloudgrpc.core.nodes.health import NodeHealth, NodeVitals, evaluate, offline
 from cloudgrpc.errors import ChunkMissing, CloudError, DiskFailed, DiskFull, NodeUnavailable
 
 pytestmark = pytest.mark.quick
 
 GB = 1 << 30
-WELL = Vitals(heartbeat_age_s=1, silence_s=1, free_bytes=GB, capacity_bytes=2 * GB, error_rate=0, latency_s=0.01)
+HEALTHY = NodeVitals(heartbeat_age_s=1, silence_s=1, free_bytes=GB, capacity_bytes=2 * GB, error_rate=0, latency_s=0.01)
 SETTINGS = Cluster()  # heartbeat every 5 s, offline after 15 s, 10 s timeout, minimum score 0.3 for new chunks
-GONE = NodeUnavailable(node_id="node1", reason="gone")
+UNAVAILABLE = NodeUnavailable(node_id="node1", reason="gone")
 
 
 def score(settings: Cluster = SETTINGS, **vitals: Any) -> float:
-    return look(settings, **vitals).score
+    return health_with(settings, **vitals).score
 
 
-def look(settings: Cluster = SETTINGS, **vitals: Any) -> Health:
-    return examine(dataclasses.replace(WELL, **vitals), settings)
+def health_with(settings: Cluster = SETTINGS, **vitals: Any) -> NodeHealth:
+    return evaluate(dataclasses.replace(HEALTHY, **vitals), settings)
 
 
 # Score
 
 
-def test_a_node_that_lacks_nothing_has_the_whole_score() -> None:
-    assert look() == Health(1.0, latency_s=0.01, error_rate=0, heartbeat_age_s=1)
+def test_healthy_node_has_full_score() -> None:
+    assert health_with() == NodeHealth(1.0, latency_s=0.01, error_rate=0, heartbeat_age_s=1)
     assert score(latency_s=None) == 1
 
 
@@ -60,15 +60,13 @@ def test_a_node_that_lacks_nothing_has_the_whole_score() -> None:
         ({"silence_s": 12.5, "free_bytes": GB // 10, "error_rate": 0.5, "latency_s": 1}, 0.0875),
     ],
 )
-def test_each_factor_follows_its_formula_and_the_score_is_their_product(
-    vitals: dict[str, Any], expected: float
-) -> None:
+def test_score_is_product_of_factors(vitals: dict[str, Any], expected: float) -> None:
     assert score(**vitals) == pytest.approx(expected, abs=1e-6)
 
 
 @given(
     st.builds(
-        Vitals,
+        NodeVitals,
         heartbeat_age_s=st.floats(0, 1e6),
         silence_s=st.floats(0, 1e6),
         free_bytes=st.integers(-GB, 4 * GB),
@@ -82,20 +80,20 @@ def test_each_factor_follows_its_formula_and_the_score_is_their_product(
         [SETTINGS, Cluster(heartbeat_s=5, offline_after_s=6, node_timeout_s=0.05), Cluster(least_health=1)]
     ),
 )
-def test_the_score_is_from_0_to_1_and_what_is_worse_never_raises_it(
-    vitals: Vitals, what: str, more: float, settings: Cluster
+def test_score_is_between_0_and_1_and_never_rises_with_worse_vitals(
+    vitals: NodeVitals, what: str, more: float, settings: Cluster
 ) -> None:
-    found = examine(vitals, settings)
-    assert 0 <= found.score <= 1
-    assert (found.reason == "") == (found.score >= settings.least_health)
+    result = evaluate(vitals, settings)
+    assert 0 <= result.score <= 1
+    assert (result.reason == "") == (result.score >= settings.least_health)
     worse = min(1.0, vitals.error_rate + more) if what == "error_rate" else (getattr(vitals, what) or 0) + more * 20
     changes: list[dict[str, Any]] = [{what: worse}, {"free_bytes": vitals.free_bytes - int(more * GB)}]
     for change in changes:
-        assert examine(dataclasses.replace(vitals, **change), settings).score <= found.score + 1e-12
+        assert evaluate(dataclasses.replace(vitals, **change), settings).score <= result.score + 1e-12
 
 
-def test_a_machine_that_is_merely_slow_still_takes_chunks() -> None:
-    assert look(latency_s=1e9).reason == ""
+def test_slow_node_still_accepts_chunks() -> None:
+    assert health_with(latency_s=1e9).reason == ""
 
 
 # Human-readable reason
@@ -110,28 +108,28 @@ def test_a_machine_that_is_merely_slow_still_takes_chunks() -> None:
         ({"latency_s": 8, "error_rate": 0.4}, "it takes 8.0 s to respond to a small request", True),
     ],
 )
-def test_the_reason_is_the_lowest_factor_in_words(vitals: dict[str, Any], words: str, is_unwell: bool) -> None:
-    found = look(**vitals)
-    assert (found.reason, found.is_unwell) == (words, is_unwell)
+def test_reason_describes_lowest_factor(vitals: dict[str, Any], words: str, is_unwell: bool) -> None:
+    result = health_with(**vitals)
+    assert (result.reason, result.is_unwell) == (words, is_unwell)
 
 
-def test_a_draining_node_is_reported_as_draining_whatever_its_score() -> None:
-    for vitals in (WELL, dataclasses.replace(WELL, error_rate=1)):
-        found = examine(vitals, SETTINGS, problems.Draining())
-        assert (found.problem.code, found.is_unwell) == ("draining", False)
-    assert examine(WELL, SETTINGS, problems.Draining()).score == 1
+def test_draining_node_is_reported_as_draining_regardless_of_score() -> None:
+    for vitals in (HEALTHY, dataclasses.replace(HEALTHY, error_rate=1)):
+        result = evaluate(vitals, SETTINGS, problems.DrainInProgress())
+        assert (result.problem.code, result.is_unwell) == ("draining", False)
+    assert evaluate(HEALTHY, SETTINGS, problems.DrainInProgress()).score == 1
 
 
 @pytest.mark.parametrize(("age_s", "words"), [(16, "16 s"), (600, "10 min"), (7200, "2 hours"), (900_000, "10 days")])
-def test_an_offline_node_has_no_score_and_says_since_when(age_s: float, words: str) -> None:
-    found = absent(dataclasses.replace(WELL, heartbeat_age_s=age_s))
-    assert (found.score, found.reason) == (0, f"offline: its last heartbeat was {words} ago")
+def test_offline_node_scores_zero_and_reports_heartbeat_age(age_s: float, words: str) -> None:
+    result = offline(dataclasses.replace(HEALTHY, heartbeat_age_s=age_s))
+    assert (result.score, result.reason) == (0, f"offline: its last heartbeat was {words} ago")
 
 
 # Request error rate and latency
 
 
-class Clock:
+class FakeHealthClock:
     now = 1000.0
 
     def __call__(self) -> float:
@@ -139,19 +137,19 @@ class Clock:
 
 
 @pytest.fixture
-def clock() -> Clock:
-    return Clock()
+def clock() -> FakeHealthClock:
+    return FakeHealthClock()
 
 
 @pytest.fixture
-def watch(clock: Clock) -> NodeWatch:
-    return NodeWatch(clock)
+def watch(clock: FakeHealthClock) -> NodeStats:
+    return NodeStats(clock)
 
 
-def test_two_failures_say_nothing_yet_and_three_do(watch: NodeWatch) -> None:
+def test_error_rate_is_zero_until_third_failure(watch: NodeStats) -> None:
     rates = []
     for _ in range(3):
-        watch.note("node1", GONE)
+        watch.record_request("node1", UNAVAILABLE)
         rates.append(watch.error_rate("node1"))
     assert rates == [0, 0, 1]
     assert watch.error_rate("node2") == 0
@@ -160,26 +158,26 @@ def test_two_failures_say_nothing_yet_and_three_do(watch: NodeWatch) -> None:
 @pytest.mark.parametrize(
     ("error", "rate"),
     [
-        (GONE, 0.5),
+        (UNAVAILABLE, 0.5),
         (DiskFailed(node_id="node1", reason="r"), 0.5),
         (DiskFull(node_id="node1"), 0),
         (ChunkMissing(chunk_id="c"), 0),
     ],
 )
-def test_only_what_is_the_nodes_fault_counts(watch: NodeWatch, error: CloudError, rate: float) -> None:
+def test_error_rate_counts_only_node_faults(watch: NodeStats, error: CloudError, rate: float) -> None:
     for _ in range(4):
-        watch.note("node1", None)
-        watch.note("node1", error)
+        watch.record_request("node1", None)
+        watch.record_request("node1", error)
     assert watch.error_rate("node1") == pytest.approx(rate)
 
 
-def test_failures_fade_with_time_as_calls_succeed_again(watch: NodeWatch, clock: Clock) -> None:
+def test_error_rate_decays_as_requests_succeed(watch: NodeStats, clock: FakeHealthClock) -> None:
     for _ in range(10):
-        watch.note("node1", GONE)
+        watch.record_request("node1", UNAVAILABLE)
     rates = []
     for _ in range(24):
         clock.now += 5
-        watch.note("node1", None)
+        watch.record_request("node1", None)
         rates.append(watch.error_rate("node1"))
     assert rates == sorted(rates, reverse=True)
     assert rates[0] > 0.85
@@ -187,25 +185,25 @@ def test_failures_fade_with_time_as_calls_succeed_again(watch: NodeWatch, clock:
     assert rates[23] < 0.15
 
 
-def test_many_calls_at_once_do_not_push_out_what_was_a_moment_ago(watch: NodeWatch, clock: Clock) -> None:
-    for outcome in [GONE] * 50 + [None] * 50:
-        watch.note("node1", outcome)
+def test_burst_of_requests_does_not_displace_recent_failures(watch: NodeStats, clock: FakeHealthClock) -> None:
+    for outcome in [UNAVAILABLE] * 50 + [None] * 50:
+        watch.record_request("node1", outcome)
     assert watch.error_rate("node1") == pytest.approx(0.5)
     clock.now += 600
     assert watch.error_rate("node1") == 0  # old failures no longer count
 
 
-def test_a_node_that_starts_anew_has_no_past(watch: NodeWatch) -> None:
+def test_forgetting_node_resets_error_rate(watch: NodeStats) -> None:
     for _ in range(5):
-        watch.note("node1", GONE)
-    watch.forget("node1")
+        watch.record_request("node1", UNAVAILABLE)
+    watch.reset_history("node1")
     assert watch.error_rate("node1") == 0
 
 
-class Slow:
+class SlowNode:
     """A fake node that takes `takes_s` seconds on the test's clock to respond."""
 
-    def __init__(self, clock: Clock, takes_s: float, error: CloudError | None = None) -> None:
+    def __init__(self, clock: FakeHealthClock, takes_s: float, error: CloudError | None = None) -> None:
         self.clock, self.takes_s, self.error = clock, takes_s, error
 
     async def page(self, after: str, limit: int) -> list[str]:
@@ -216,9 +214,9 @@ class Slow:
         return []
 
 
-def test_a_probe_measures_each_node_and_one_that_fails_stops_no_other(watch: NodeWatch, clock: Clock) -> None:
-    stores = {"node1": Slow(clock, 3, GONE), "node2": Slow(clock, 0.5), "node3": Slow(clock, 2)}
-    assert [asyncio.run(watch.probe(*one)) for one in stores.items()] == [False, True, True]
+def test_probe_measures_each_node_and_failure_does_not_affect_others(watch: NodeStats, clock: FakeHealthClock) -> None:
+    stores = {"node1": SlowNode(clock, 3, UNAVAILABLE), "node2": SlowNode(clock, 0.5), "node3": SlowNode(clock, 2)}
+    assert [asyncio.run(watch.probe(*item)) for item in stores.items()] == [False, True, True]
     assert [watch.failing_s(node_id) for node_id in stores] == [2.5, 0, 0]
     assert [watch.latency_s(node_id) for node_id in stores] == [None, 0.5, pytest.approx(2)]
     stores["node2"].takes_s = 1.5
@@ -226,17 +224,17 @@ def test_a_probe_measures_each_node_and_one_that_fails_stops_no_other(watch: Nod
     assert 0.9 < (watch.latency_s("node2") or 0) < 1.1
 
 
-def test_a_gateway_that_stopped_for_a_while_has_only_just_begun_to_hear(watch: NodeWatch, clock: Clock) -> None:
-    heard = []
+def test_awake_time_resets_after_gateway_pause(watch: NodeStats, clock: FakeHealthClock) -> None:
+    awake_times = []
     for passed_s in (0, 4, 40, 4):
         clock.now += passed_s
-        watch.begin_round(asleep_s=15)
-        heard.append(watch.awake_s)
-    assert heard == [0, 4, 0, 4]
+        watch.start_probe_run(asleep_s=15)
+        awake_times.append(watch.awake_s)
+    assert awake_times == [0, 4, 0, 4]
 
 
 def test_a_reported_problem_keeps_its_code_and_facts() -> None:
-    full = problems.Full(used_bytes=2048, capacity_bytes=1024)
+    full = problems.CapacityReached(used_bytes=2048, capacity_bytes=1024)
     assert problems.load(problems.dump(**full.coded(), sentence=str(full))).coded() == full.coded()
 
 
@@ -253,6 +251,6 @@ def test_a_reported_problem_keeps_its_code_and_facts() -> None:
         ("store_refuses", '{"error": "' + "x" * 400 + '"}'),
     ],
 )
-def test_a_problem_without_a_usable_code_keeps_the_sentence_of_the_node(code: str, facts: str) -> None:
+def test_problem_without_usable_code_falls_back_to_node_message(code: str, facts: str) -> None:
     problem = problems.load(problems.dump(code, facts, "full: 1.0 GB of 1.0 GB used"))
     assert (problem.code, str(problem)) == ("reported", "full: 1.0 GB of 1.0 GB used")

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
+from cloudgrpc.actions.nodes.node_stats import NodeStats
 from cloudgrpc.errors import NodeUnavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 # A launcher script that makes the node print the name of each request it gets from the gateway.
-TELLING_NODE = """
+LOGGING_NODE = """
 import runpy
 from cloudgrpc.api.grpc.services.node_disk import NodeDiskService
 
@@ -34,9 +34,9 @@ runpy.run_module("cloudgrpc", run_name="__main__")
 
 
 @pytest.mark.slow
-def test_an_idle_node_is_not_asked_in_each_round(make_cluster: Callable[..., Cluster], tmp_path: Path) -> None:
+def test_idle_node_is_not_polled_on_every_run(make_cluster: Callable[..., LocalCluster], tmp_path: Path) -> None:
     launcher = tmp_path / "launcher.py"
-    launcher.write_text(TELLING_NODE)
+    launcher.write_text(LOGGING_NODE)
     cluster = make_cluster(nodes=0, quick=False, movable=True, cluster_proof_s=3600, cluster_offline_after_s=3600)
     node = cluster.start_node("box", launcher=launcher)
 
@@ -50,20 +50,20 @@ def test_an_idle_node_is_not_asked_in_each_round(make_cluster: Callable[..., Clu
     # The cluster isn't idle until the first backup has been stored and compared.
     cluster.run_round("backups", "change log", "backup copies")
     live(10)
-    calls_before = node.said.count("asked:")
+    calls_before = node.output.count("asked:")
     assert calls_before
     live(12)
-    assert node.said.count("asked:") - calls_before <= 4  # polling on every run would make 30 requests
+    assert node.output.count("asked:") - calls_before <= 4  # polling on every run would make 30 requests
 
 
 @pytest.mark.quick
-def test_a_node_is_probed_in_each_round_while_it_is_used_or_failing() -> None:
+def test_node_is_probed_on_every_run_while_in_use_or_failing() -> None:
     class Answering:
         async def page(self, _after: str, _limit: int) -> list[str]:
             return []
 
     now = [0.0]
-    watch = NodeWatch(lambda: now[0])
+    watch = NodeStats(lambda: now[0])
     assert watch.is_probe_due("box", 120)
     asyncio.run(watch.probe("box", Answering()))
     assert not watch.is_probe_due("box", 120)
@@ -71,8 +71,8 @@ def test_a_node_is_probed_in_each_round_while_it_is_used_or_failing() -> None:
     assert watch.is_probe_due("box", 120)
 
     asyncio.run(watch.probe("box", Answering()))
-    watch.note("box", None)
+    watch.record_request("box", None)
     assert watch.is_probe_due("box", 120)
-    watch.note("box", NodeUnavailable(node_id="box", reason="no answer"))
+    watch.record_request("box", NodeUnavailable(node_id="box", reason="no answer"))
     asyncio.run(watch.probe("box", Answering()))
     assert watch.is_probe_due("box", 120)

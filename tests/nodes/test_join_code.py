@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.nodes.join_code import JoinCode, decoded, encoded
+from cloudgrpc.core.nodes.join_code import JoinCode, decode, encode
 from cloudgrpc.errors import JoinCodeUnreadable
 
 pytestmark = pytest.mark.quick
@@ -25,31 +25,31 @@ codes = st.builds(
 
 
 @given(codes)
-def test_a_join_code_decodes_to_what_was_encoded(code: JoinCode) -> None:
-    assert decoded(encoded(code)) == code
+def test_join_code_round_trip(code: JoinCode) -> None:
+    assert decode(encode(code)) == code
 
 
-def test_it_may_be_broken_into_lines_and_have_space_around_it() -> None:
-    told = encoded(CODE)
-    assert decoded(f"  {told[:80]}\n {told[80:200]}\r\n{told[200:]}\n\n") == CODE
+def test_join_code_ignores_line_breaks_and_surrounding_whitespace() -> None:
+    text = encode(CODE)
+    assert decode(f"  {text[:80]}\n {text[80:200]}\r\n{text[200:]}\n\n") == CODE
 
 
 @given(st.data())
-def test_a_letter_that_is_missing_or_another_is_noticed(data: st.DataObject) -> None:
-    told = encoded(CODE)
-    place = data.draw(st.integers(0, len(told) - 1))
-    instead = data.draw(st.sampled_from(["", "A", "b", "_", "é", "=", "AA"]))
-    if instead != told[place]:
+def test_join_code_with_missing_or_changed_character_is_rejected(data: st.DataObject) -> None:
+    text = encode(CODE)
+    index = data.draw(st.integers(0, len(text) - 1))
+    replacement = data.draw(st.sampled_from(["", "A", "b", "_", "é", "=", "AA"]))
+    if replacement != text[index]:
         with pytest.raises(JoinCodeUnreadable):
-            decoded(told[:place] + instead + told[place + 1 :])
+            decode(text[:index] + replacement + text[index + 1 :])
 
 
 @given(st.text() | st.text().map("join1-".__add__) | st.binary().map(lambda junk: f"join1-{junk.hex()}"))
-def test_text_that_is_no_join_code_is_refused(told: str) -> None:
+def test_arbitrary_text_is_rejected_as_join_code(told: str) -> None:
     with pytest.raises(JoinCodeUnreadable):
-        decoded(told)
+        decode(told)
 
 
-def test_it_fits_the_line_of_any_terminal_and_does_not_show_its_secret() -> None:
-    assert len(encoded(CODE)) < 1024  # the maximum input line length in a macOS terminal
+def test_join_code_fits_terminal_line_and_repr_hides_secret() -> None:
+    assert len(encode(CODE)) < 1024  # the maximum input line length in a macOS terminal
     assert CODE.secret not in repr(CODE)

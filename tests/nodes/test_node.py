@@ -17,9 +17,9 @@ import grpc
 import pytest
 
 from cloudgrpc.actions.nodes import node_disk
-from cloudgrpc.chunks.base import Chunk, checksum_of
+from cloudgrpc.chunks.base import ChunkData, compute_checksum
 from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.core.replication.scrub import Claim
+from cloudgrpc.core.replication.scrub import ExpectedChunk
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -40,21 +40,21 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import (
     NodeServiceStub,
     add_NodeServiceServicer_to_server,
 )
-from cloudgrpc.trust.secrets import Secret
+from cloudgrpc.trust.secrets import SharedSecret
 from support.processes.environment import clean_environment
 from support.program import PATIENCE_S, ROOT, free_port
 from support.servers.chunk_stores import (
-    KNOWN,
+    CLUSTER_SECRET,
     SECRET,
-    Driven,
-    chunk_of,
+    BlockingWrapper,
     driving,
+    make_chunk,
     open_disk,
     random_chunk,
     serving,
     tree,
 )
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -65,7 +65,7 @@ pytestmark = pytest.mark.slow
 REQUESTS = {
     "RegisterNode": pb.RegisterNodeRequest(node_id="node1"),
     "Heartbeat": pb.HeartbeatRequest(node_id="node1"),
-    "StoreChunk": pb.StoreChunkRequest(chunk_id="a" * 32, chunk_data=b"x", checksum=checksum_of(b"x")),
+    "StoreChunk": pb.StoreChunkRequest(chunk_id="a" * 32, chunk_data=b"x", checksum=compute_checksum(b"x")),
     "RetrieveChunk": pb.RetrieveChunkRequest(chunk_id="a" * 32),
     "DeleteChunk": pb.DeleteChunkRequest(chunk_id="a" * 32),
     "ListChunks": pb.ListChunksRequest(),
@@ -78,7 +78,7 @@ REQUESTS = {
 }
 
 
-class Nodes:
+class InProcessNodes:
     """Real nodes running in this process, each with its own folder and port."""
 
     def __init__(self, runner: asyncio.Runner, stack: contextlib.AsyncExitStack, folder: Path) -> None:
@@ -88,20 +88,20 @@ class Nodes:
         return self.runner.run(self._start(node_id, joined, settings))
 
     def remote(self, node_id: str, port: int, secret: str = SECRET) -> Any:
-        return Driven(self.runner, self.runner.run(self._remote(node_id, port, secret)))
+        return BlockingWrapper(self.runner, self.runner.run(self._remote(node_id, port, secret)))
 
     def call(self, node: Any, method: str, request: Any = None, *metadata: tuple[str, str]) -> Any:
         """Call an RPC on a node. Raises: the CloudError that the node returned."""
-        return self.runner.run(_called(node.port, method, request or REQUESTS[method], metadata))
+        return self.runner.run(_call_rpc(node.port, method, request or REQUESTS[method], metadata))
 
-    def refusals(self, node: Any, methods: Iterable[str], *metadata: tuple[str, str]) -> list[CloudError]:
+    def collect_errors(self, node: Any, methods: Iterable[str], *metadata: tuple[str, str]) -> list[CloudError]:
         """Call the given methods concurrently and return their errors. Fail the test if any call succeeds."""
 
         async def call() -> list[CloudError]:
-            calls = [_called(node.port, method, REQUESTS[method], metadata) for method in methods]
-            answers = await asyncio.gather(*calls, return_exceptions=True)
-            assert all(isinstance(answer, CloudError) for answer in answers), answers
-            return answers
+            calls = [_call_rpc(node.port, method, REQUESTS[method], metadata) for method in methods]
+            results = await asyncio.gather(*calls, return_exceptions=True)
+            assert all(isinstance(response, CloudError) for response in results), results
+            return results
 
         return self.runner.run(call())
 
@@ -110,15 +110,17 @@ class Nodes:
         self.stack.callback(disk.close)
         port = await self.stack.enter_async_context(serving(disk, joined=joined))
         remote = await self._remote(node_id, port, SECRET)
-        return SimpleNamespace(port=port, disk=Driven(self.runner, disk), remote=Driven(self.runner, remote))
+        return SimpleNamespace(
+            port=port, disk=BlockingWrapper(self.runner, disk), remote=BlockingWrapper(self.runner, remote)
+        )
 
     async def _remote(self, node_id: str, port: int, secret: str) -> RemoteStore:
-        store = RemoteStore(node_id, "127.0.0.1", port, Secret.of(secret), PATIENCE_S)
+        store = RemoteStore(node_id, "127.0.0.1", port, SharedSecret.from_values(secret), PATIENCE_S)
         self.stack.push_async_callback(store.close)
         return store
 
 
-async def _called(port: int, method: str, request: Any, metadata: Sequence[tuple[str, str]]) -> Any:
+async def _call_rpc(port: int, method: str, request: Any, metadata: Sequence[tuple[str, str]]) -> Any:
     async with grpc.aio.insecure_channel(f"127.0.0.1:{port}", options=rpc.CHANNEL_OPTIONS) as channel:
         stub: Any = getattr(NodeServiceStub(channel), method)
         try:
@@ -128,9 +130,9 @@ async def _called(port: int, method: str, request: Any, metadata: Sequence[tuple
 
 
 @pytest.fixture
-def nodes(tmp_path: Path) -> Iterator[Nodes]:
+def nodes(tmp_path: Path) -> Iterator[InProcessNodes]:
     with driving() as (runner, stack):
-        yield Nodes(runner, stack, tmp_path)
+        yield InProcessNodes(runner, stack, tmp_path)
 
 
 def with_secret(secret: str = SECRET) -> tuple[str, str]:
@@ -138,7 +140,7 @@ def with_secret(secret: str = SECRET) -> tuple[str, str]:
 
 
 @pytest.mark.parametrize("method", REQUESTS)
-def test_without_the_cluster_secret_no_call_gets_through(nodes: Nodes, method: str) -> None:
+def test_every_rpc_requires_cluster_secret(nodes: InProcessNodes, method: str) -> None:
     node = nodes.start("node1")
     before = tree(nodes.folder)
     for metadata in ([], [with_secret("")], [with_secret(SECRET + "x")], [with_secret(SECRET[:-1])]):
@@ -148,21 +150,21 @@ def test_without_the_cluster_secret_no_call_gets_through(nodes: Nodes, method: s
 
 
 @pytest.mark.parametrize("method", ["RegisterNode", "Heartbeat"])
-def test_the_gateways_half_is_not_offered_by_a_node(nodes: Nodes, method: str) -> None:
+def test_node_does_not_offer_gateway_rpcs(nodes: InProcessNodes, method: str) -> None:
     with pytest.raises(NotOffered, match=method):
         nodes.call(nodes.start("node1"), method, None, with_secret())
 
 
-def test_before_it_has_joined_a_node_refuses_chunks(nodes: Nodes) -> None:
+def test_node_rejects_chunk_requests_before_joining(nodes: InProcessNodes) -> None:
     """The calls run concurrently, because the node makes each one wait in case it joins."""
     node = nodes.start("node1", joined=False)
     methods = REQUESTS.keys() - {"RegisterNode", "Heartbeat"}
-    for refusal in nodes.refusals(node, methods, with_secret()):
+    for refusal in nodes.collect_errors(node, methods, with_secret()):
         assert isinstance(refusal, NodeUnavailable)
         assert "hasn't joined" in str(refusal)
 
 
-def test_a_call_meant_for_another_node_is_refused(nodes: Nodes) -> None:
+def test_request_for_another_node_is_rejected(nodes: InProcessNodes) -> None:
     """Otherwise a node that took over another node's port could end up with both copies of a chunk."""
     node = nodes.start("node1")
     mistaken = nodes.remote("node2", node.port)
@@ -172,16 +174,16 @@ def test_a_call_meant_for_another_node_is_refused(nodes: Nodes) -> None:
 
 
 @pytest.mark.parametrize("chunk_id", ["", "../../x", "a" * 31, "A" * 32, "a" * 32 + "\n"])
-def test_no_call_takes_what_is_not_an_id(nodes: Nodes, chunk_id: str) -> None:
+def test_chunk_rpcs_reject_invalid_chunk_id(nodes: InProcessNodes, chunk_id: str) -> None:
     node = nodes.start("node1")
     before = tree(nodes.folder)
     for method, request in {
-        "StoreChunk": pb.StoreChunkRequest(chunk_id=chunk_id, chunk_data=b"x", checksum=checksum_of(b"x")),
+        "StoreChunk": pb.StoreChunkRequest(chunk_id=chunk_id, chunk_data=b"x", checksum=compute_checksum(b"x")),
         "RetrieveChunk": pb.RetrieveChunkRequest(chunk_id=chunk_id),
         "DeleteChunk": pb.DeleteChunkRequest(chunk_id=chunk_id),
         "DeleteChunks": pb.DeleteChunksRequest(chunk_ids=["a" * 32, chunk_id]),
         "RetrieveChunks": pb.RetrieveChunksRequest(chunk_ids=["a" * 32, chunk_id]),
-        "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=one) for one in ("a" * 32, chunk_id)]),
+        "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=id_) for id_ in ("a" * 32, chunk_id)]),
         "CopyChunk": pb.CopyChunkRequest(
             chunk_id=chunk_id, checksum="0" * 32, source_host="127.0.0.1", source_port=node.port
         ),
@@ -191,13 +193,13 @@ def test_no_call_takes_what_is_not_an_id(nodes: Nodes, chunk_id: str) -> None:
     assert tree(nodes.folder) == before
 
 
-def test_a_client_of_the_plain_contract_gets_bytes_and_checksum(nodes: Nodes) -> None:
+def test_plain_grpc_client_can_store_retrieve_and_delete_chunk(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     chunk = random_chunk(4 << 20)
     request = pb.StoreChunkRequest(chunk_id=chunk.chunk_id, chunk_data=chunk.data, checksum=chunk.checksum)
     assert nodes.call(node, "StoreChunk", request, with_secret()).success
-    answer = nodes.call(node, "RetrieveChunk", pb.RetrieveChunkRequest(chunk_id=chunk.chunk_id), with_secret())
-    assert answer == pb.RetrieveChunkResponse(success=True, chunk_data=chunk.data, checksum=chunk.checksum)
+    response = nodes.call(node, "RetrieveChunk", pb.RetrieveChunkRequest(chunk_id=chunk.chunk_id), with_secret())
+    assert response == pb.RetrieveChunkResponse(success=True, chunk_data=chunk.data, checksum=chunk.checksum)
     assert nodes.call(node, "DeleteChunk", pb.DeleteChunkRequest(chunk_id=chunk.chunk_id), with_secret()).success
     with pytest.raises(ChunkMissing):
         nodes.call(node, "RetrieveChunk", pb.RetrieveChunkRequest(chunk_id=chunk.chunk_id), with_secret())
@@ -212,16 +214,16 @@ def test_a_client_of_the_plain_contract_gets_bytes_and_checksum(nodes: Nodes) ->
         (pb.ListChunksRequest(page_token="../x"), "page_token"),
     ],
 )
-def test_a_list_that_makes_no_sense_is_refused(nodes: Nodes, request_: pb.ListChunksRequest, field: str) -> None:
+def test_list_chunks_rejects_invalid_request(nodes: InProcessNodes, request_: pb.ListChunksRequest, field: str) -> None:
     with pytest.raises(InvalidField, match=field):
         nodes.call(nodes.start("node1"), "ListChunks", request_, with_secret())
 
 
-def test_lists_come_whole_or_in_pages(nodes: Nodes) -> None:
+def test_list_chunks_returns_full_list_or_pages(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     ids = sorted(chunk.chunk_id for chunk in [random_chunk(1) for _ in range(7)])
     for chunk_id in ids:
-        node.remote.put(chunk_of(b"x", chunk_id))
+        node.remote.put(make_chunk(b"x", chunk_id))
     whole = nodes.call(node, "ListChunks", pb.ListChunksRequest(node_id="node1"), with_secret())
     assert (list(whole.chunk_ids), whole.total_chunks, whole.next_page_token) == (ids, 7, "")
     seen: list[str] = []
@@ -238,7 +240,7 @@ def test_lists_come_whole_or_in_pages(nodes: Nodes) -> None:
     assert exact.next_page_token == ""
 
 
-def test_the_longest_whole_list_fits_a_message_and_a_longer_one_is_refused() -> None:
+def test_largest_unpaged_list_fits_in_message_and_larger_is_rejected() -> None:
     class ManyIds:
         name = "node1"
         chunk_count = 0
@@ -248,7 +250,7 @@ def test_the_longest_whole_list_fits_a_message_and_a_longer_one_is_refused() -> 
 
     store: Any = ManyIds()
     disk = node_disk.NodeDisk(store, lambda _host, _port: pytest.fail("no copy was asked for"))
-    store.chunk_count = node_disk.MAX_WHOLE_LIST
+    store.chunk_count = node_disk.MAX_UNPAGED_IDS
     page = asyncio.run(disk.list_ids("", 0, ""))
     reply = pb.ListChunksResponse(chunk_ids=page.chunk_ids, total_chunks=page.total, next_page_token=page.next_token)
     assert 0 <= rpc.MESSAGE_BYTES - reply.ByteSize() < 200
@@ -257,21 +259,21 @@ def test_the_longest_whole_list_fits_a_message_and_a_longer_one_is_refused() -> 
         asyncio.run(disk.list_ids("", 0, ""))
 
 
-def test_many_chunks_are_deleted_in_one_call_but_not_too_many(nodes: Nodes) -> None:
+def test_delete_chunks_deletes_batch_and_rejects_oversized_batch(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     chunks = [random_chunk() for _ in range(5)]
     for chunk in chunks:
         node.remote.put(chunk)
     ids = [chunk.chunk_id for chunk in chunks]
-    answer = nodes.call(node, "DeleteChunks", pb.DeleteChunksRequest(chunk_ids=[*ids, "0" * 32]), with_secret())
-    assert answer.success
-    assert list(answer.failed_chunk_ids) == []
+    response = nodes.call(node, "DeleteChunks", pb.DeleteChunksRequest(chunk_ids=[*ids, "0" * 32]), with_secret())
+    assert response.success
+    assert list(response.failed_chunk_ids) == []
     assert node.disk.chunk_count == 0
     with pytest.raises(InvalidField, match="chunk_ids"):
         nodes.call(node, "DeleteChunks", pb.DeleteChunksRequest(chunk_ids=["0" * 32] * 10_001), with_secret())
 
 
-def test_too_many_chunks_in_one_call_are_refused_and_none_is_kept(nodes: Nodes) -> None:
+def test_store_chunks_rejects_oversized_batch_and_stores_nothing(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     chunk = random_chunk(1)
     many = [pb.StoreChunkRequest(chunk_id=chunk.chunk_id, chunk_data=chunk.data, checksum=chunk.checksum)] * 1001
@@ -283,18 +285,18 @@ def test_too_many_chunks_in_one_call_are_refused_and_none_is_kept(nodes: Nodes) 
     assert node.disk.chunk_count == 1
 
 
-def test_a_node_reads_its_chunks_and_tells_which_are_whole(nodes: Nodes) -> None:
+def test_verify_chunks_reports_intact_corrupt_and_missing_chunks(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
-    whole, damaged, mistaken = random_chunk(5000), random_chunk(6000), random_chunk(7000)
-    for chunk in (whole, damaged, mistaken):
+    intact, damaged, mistaken = random_chunk(5000), random_chunk(6000), random_chunk(7000)
+    for chunk in (intact, damaged, mistaken):
         node.remote.put(chunk)
-    place = node.disk.path / damaged.chunk_id[:2] / damaged.chunk_id
-    place.write_bytes(place.read_bytes()[:-8] + b"damaged!")
+    chunk_path = node.disk.path / damaged.chunk_id[:2] / damaged.chunk_id
+    chunk_path.write_bytes(chunk_path.read_bytes()[:-8] + b"damaged!")
     claims = [
-        *(Claim(chunk.chunk_id, chunk.checksum, len(chunk.data)) for chunk in (whole, damaged)),
-        Claim(mistaken.chunk_id, whole.checksum, 7000),
-        Claim("0" * 32, whole.checksum, 1),
-        Claim(whole.chunk_id, "", 5000),
+        *(ExpectedChunk(chunk.chunk_id, chunk.checksum, len(chunk.data)) for chunk in (intact, damaged)),
+        ExpectedChunk(mistaken.chunk_id, intact.checksum, 7000),
+        ExpectedChunk("0" * 32, intact.checksum, 1),
+        ExpectedChunk(intact.chunk_id, "", 5000),
     ]
     verified = node.remote.verify(claims)
     kinds = [type(outcome) for outcome in verified.outcomes]
@@ -305,17 +307,17 @@ def test_a_node_reads_its_chunks_and_tells_which_are_whole(nodes: Nodes) -> None
     assert bytes(node.remote.get(mistaken.chunk_id).data) == mistaken.data
 
 
-def test_more_chunks_than_one_call_may_read_are_refused(nodes: Nodes) -> None:
+def test_verify_chunks_rejects_oversized_batch(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     claims = [pb.ChunkClaim(chunk_id="0" * 32)] * 1001
     with pytest.raises(InvalidField, match="chunks"):
         nodes.call(node, "VerifyChunks", pb.VerifyChunksRequest(chunks=claims), with_secret())
-    answer = nodes.call(node, "VerifyChunks", pb.VerifyChunksRequest(chunks=claims[:1000]), with_secret())
-    assert {outcome.error_code for outcome in answer.outcomes} == {"chunk_missing"}
-    assert len(answer.outcomes) == 1000
+    response = nodes.call(node, "VerifyChunks", pb.VerifyChunksRequest(chunks=claims[:1000]), with_secret())
+    assert {outcome.error_code for outcome in response.outcomes} == {"chunk_missing"}
+    assert len(response.outcomes) == 1000
 
 
-def test_a_remote_store_deletes_more_than_one_call_may(nodes: Nodes) -> None:
+def test_remote_store_deletes_more_chunks_than_request_limit(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     chunk = random_chunk()
     node.remote.put(chunk)
@@ -323,7 +325,7 @@ def test_a_remote_store_deletes_more_than_one_call_may(nodes: Nodes) -> None:
     assert node.disk.chunk_count == 0
 
 
-def test_a_node_copies_a_chunk_from_another(nodes: Nodes) -> None:
+def test_copy_chunk_copies_from_another_node(nodes: InProcessNodes) -> None:
     source, target = nodes.start("node1"), nodes.start("node2")
     chunk = random_chunk(4 << 20)
     source.remote.put(chunk)
@@ -334,12 +336,12 @@ def test_a_node_copies_a_chunk_from_another(nodes: Nodes) -> None:
     assert target.disk.chunk_count == 1
 
 
-def test_copies_share_a_connection_and_make_a_new_one_after_an_outage(nodes: Nodes) -> None:
+def test_copy_chunk_reuses_connection_and_reconnects_after_outage(nodes: InProcessNodes) -> None:
     source, target = nodes.start("node1"), nodes.start("node2")
     *chunks, last = (random_chunk() for _ in range(4))
     for chunk in (*chunks, last):
         source.remote.put(chunk)
-    with Line(source.port) as line:
+    with TcpProxy(source.port) as line:
         port = int(line.address.rpartition(":")[2])
         for chunk in chunks:
             target.remote.copy_from(chunk.chunk_id, chunk.checksum, "127.0.0.1", port)
@@ -347,21 +349,21 @@ def test_copies_share_a_connection_and_make_a_new_one_after_an_outage(nodes: Nod
     for _ in range(2):  # the second attempt finds the port closed
         with pytest.raises(NodeUnavailable):
             target.remote.copy_from(last.chunk_id, last.checksum, "127.0.0.1", port)
-    with Line(source.port, port):
+    with TcpProxy(source.port, port):
         target.remote.copy_from(last.chunk_id, last.checksum, "127.0.0.1", port)
     assert target.disk.chunk_count == 4
 
 
-def test_a_copy_of_other_bytes_than_asked_for_is_not_kept(nodes: Nodes) -> None:
+def test_copy_chunk_discards_data_with_unexpected_checksum(nodes: InProcessNodes) -> None:
     source, target = nodes.start("node1"), nodes.start("node2")
     chunk = random_chunk()
     source.remote.put(chunk)
     with pytest.raises(ChunkCorrupt):
-        target.remote.copy_from(chunk.chunk_id, checksum_of(b"what was asked for"), "127.0.0.1", source.port)
+        target.remote.copy_from(chunk.chunk_id, compute_checksum(b"what was asked for"), "127.0.0.1", source.port)
     assert target.disk.chunk_count == 0
 
 
-def test_a_copy_of_a_damaged_chunk_is_not_kept(nodes: Nodes) -> None:
+def test_copy_chunk_discards_corrupt_source_chunk(nodes: InProcessNodes) -> None:
     source, target = nodes.start("node1"), nodes.start("node2")
     chunk = random_chunk()
     source.remote.put(chunk)
@@ -372,7 +374,7 @@ def test_a_copy_of_a_damaged_chunk_is_not_kept(nodes: Nodes) -> None:
     assert target.disk.chunk_count == 0
 
 
-def test_a_copy_from_a_dead_node_says_so(nodes: Nodes) -> None:
+def test_copy_chunk_reports_dead_source_missing_chunk_and_invalid_source(nodes: InProcessNodes) -> None:
     target = nodes.start("node1")
     with pytest.raises(NodeUnavailable):
         target.remote.copy_from("a" * 32, "0" * 32, "127.0.0.1", free_port())
@@ -382,10 +384,12 @@ def test_a_copy_from_a_dead_node_says_so(nodes: Nodes) -> None:
         target.remote.copy_from("a" * 32, "0" * 32, "", 0)
 
 
-def test_a_copy_that_fails_at_its_source_does_not_count_against_the_target(nodes: Nodes) -> None:
+def test_copy_failure_at_source_is_not_blamed_on_target(nodes: InProcessNodes) -> None:
     async def blamed(port: int) -> list[type]:
         seen: list[type] = []
-        store = RemoteStore("node1", "127.0.0.1", port, KNOWN, PATIENCE_S, watch=lambda one: seen.append(type(one)))
+        store = RemoteStore(
+            "node1", "127.0.0.1", port, CLUSTER_SECRET, PATIENCE_S, watch=lambda one: seen.append(type(one))
+        )
         nodes.stack.push_async_callback(store.close)
         with pytest.raises(NodeUnavailable):
             await store.copy_from("a" * 32, "0" * 32, "127.0.0.1", free_port())
@@ -395,7 +399,7 @@ def test_a_copy_that_fails_at_its_source_does_not_count_against_the_target(nodes
     assert nodes.runner.run(blamed(free_port())) == [NodeUnavailable]
 
 
-def test_a_dead_node_is_unavailable_and_names_itself(nodes: Nodes) -> None:
+def test_dead_node_raises_unavailable_with_node_id(nodes: InProcessNodes) -> None:
     remote = nodes.remote("node7", free_port())
     for call in (
         lambda: remote.put(random_chunk()),
@@ -407,7 +411,7 @@ def test_a_dead_node_is_unavailable_and_names_itself(nodes: Nodes) -> None:
             call()
 
 
-def test_a_server_that_is_no_node_is_unavailable(nodes: Nodes) -> None:
+def test_server_without_node_service_is_unavailable(nodes: InProcessNodes) -> None:
     async def start() -> tuple[grpc.aio.Server, int]:
         server = grpc.aio.server()
         port = server.add_insecure_port("127.0.0.1:0")
@@ -420,20 +424,20 @@ def test_a_server_that_is_no_node_is_unavailable(nodes: Nodes) -> None:
     nodes.runner.run(server.stop(None))
 
 
-def test_a_wrong_secret_is_named_as_such(nodes: Nodes) -> None:
+def test_wrong_secret_raises_cluster_secret_wrong(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
     with pytest.raises(ClusterSecretWrong):
         nodes.remote("node1", node.port, "another secret").put(random_chunk())
 
 
-def test_closing_a_store_fails_its_calls_and_cancels_nobody() -> None:
+def test_closing_store_fails_pending_calls_without_cancelling_callers() -> None:
     async def main(port: int) -> None:
-        store = RemoteStore("node1", "127.0.0.1", port, KNOWN, 30)
-        under_way = asyncio.create_task(store.get("a" * 32))
+        store = RemoteStore("node1", "127.0.0.1", port, CLUSTER_SECRET, 30)
+        pending = asyncio.create_task(store.get("a" * 32))
         await asyncio.sleep(0.05)
         await store.close()
         with pytest.raises(NodeUnavailable, match="closed"):
-            await under_way
+            await pending
         with pytest.raises(NodeUnavailable, match="closed"):
             await store.get("a" * 32)
 
@@ -441,11 +445,11 @@ def test_closing_a_store_fails_its_calls_and_cancels_nobody() -> None:
         asyncio.run(main(silent.getsockname()[1]))
 
 
-def test_bytes_that_a_node_sends_damaged_are_not_taken(nodes: Nodes) -> None:
+def test_remote_store_rejects_corrupt_data_from_node(nodes: InProcessNodes) -> None:
     node = nodes.start("node1")
 
-    async def lie(chunk_id: str, make: Callable[[Chunk], bytes]) -> bytes:
-        return make(Chunk(chunk_id, b"not what the checksum says", checksum_of(b"what it says")))
+    async def lie(chunk_id: str, make: Callable[[ChunkData], bytes]) -> bytes:
+        return make(ChunkData(chunk_id, b"not what the checksum says", compute_checksum(b"what it says")))
 
     node.disk.inner.get_as = lie
     with pytest.raises(ChunkCorrupt):
@@ -468,7 +472,7 @@ class Gateway(NodeServiceServicer):
             self.registered.append(request)
             self.changed.notify_all()
         if self.refusals and (refusal := self.refusals.pop(0)):
-            self._refuse(context, refusal)
+            self._reject(context, refusal)
         return pb.RegisterNodeResponse(success=True, cluster_id="c1", pool_capacity_bytes=5 << 30, heartbeat_s=0.05)
 
     def Heartbeat(self, request: pb.HeartbeatRequest, context: Any) -> pb.HeartbeatResponse:  # noqa: N802
@@ -476,17 +480,17 @@ class Gateway(NodeServiceServicer):
             self.heard.append(request)
             self.changed.notify_all()
         if self.heartbeat_refusals:
-            self._refuse(context, self.heartbeat_refusals.pop(0))
+            self._reject(context, self.heartbeat_refusals.pop(0))
         if self.forgets:
             self.forgets -= 1
-            self._refuse(context, NodeUnknown(node_id=request.node_id))
+            self._reject(context, NodeUnknown(node_id=request.node_id))
         return pb.HeartbeatResponse(success=True)
 
     def wait_for(self, what: Any) -> None:
         with self.changed:
             assert self.changed.wait_for(what, PATIENCE_S)
 
-    def _refuse(self, context: Any, error: CloudError) -> None:
+    def _reject(self, context: Any, error: CloudError) -> None:
         context.set_trailing_metadata(rpc.trailers_of(error))
         context.abort(rpc.status_of(error), str(error))
 
@@ -522,8 +526,8 @@ def node_process(
         "CLOUDGRPC_CLUSTER_SECRET": SECRET,
         "CLOUDGRPC_NODE_ZONE": zone,
     }
-    words = ["node", "--host", host, "--cpus", "3", *more, "--", node_id, str(port), capacity_gb]
-    command = [sys.executable, "-m", "cloudgrpc", *words]
+    args = ["node", "--host", host, "--cpus", "3", *more, "--", node_id, str(port), capacity_gb]
+    command = [sys.executable, "-m", "cloudgrpc", *args]
     process = subprocess.Popen(
         command, env=environment, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     )
@@ -535,23 +539,28 @@ def node_process(
         process.communicate()
 
 
-def test_a_node_registers_heartbeats_and_stops_when_asked(tmp_path: Path) -> None:
+def test_node_registers_sends_heartbeats_and_stops_on_sigterm(tmp_path: Path) -> None:
     gateway = Gateway()
     with running_gateway(gateway) as gateway_port, node_process(tmp_path, gateway_port) as process:
         gateway.wait_for(lambda: len(gateway.heard) >= 2)
         process.send_signal(signal.SIGTERM)
         out, err = process.communicate(timeout=PATIENCE_S)
-    said = gateway.registered[0]
+    request = gateway.registered[0]
     assert process.returncode == 0
-    assert f"node1 listens on 127.0.0.1:{said.port}, stores up to 512.0 MB in {tmp_path}/node_storage_node1" in out
+    assert f"node1 listens on 127.0.0.1:{request.port}, stores up to 512.0 MB in {tmp_path}/node_storage_node1" in out
     assert "5.0 GB" in out.partition("joining")[2]
-    assert (said.node_id, said.host, said.cpu_cores, said.storage_capacity) == ("node1", "127.0.0.1", 3, 1 << 29)
-    assert said.cluster_id == ""
-    assert gateway.heard[0].instance_id == said.instance_id
+    assert (request.node_id, request.host, request.cpu_cores, request.storage_capacity) == (
+        "node1",
+        "127.0.0.1",
+        3,
+        1 << 29,
+    )
+    assert request.cluster_id == ""
+    assert gateway.heard[0].instance_id == request.instance_id
     assert "Traceback" not in err
 
 
-def test_a_node_tells_its_zone_and_why_it_is_read_only(tmp_path: Path) -> None:
+def test_node_reports_zone_and_read_only_reason(tmp_path: Path) -> None:
     disk = open_disk(tmp_path / "node_storage_node1")
     asyncio.run(disk.put(random_chunk(1 << 20)))
     disk.close()
@@ -566,13 +575,17 @@ def test_a_node_tells_its_zone_and_why_it_is_read_only(tmp_path: Path) -> None:
             gateway.wait_for(lambda gateway=gateway: gateway.heard)
             process.terminate()
             out, _ = process.communicate(timeout=PATIENCE_S)
-        told = gateway.registered[-1]
-        assert (told.zone, told.read_only, told.read_only_reason) == (zone, True, "full: 1.0 MB of 524.3 KB used")
+        request = gateway.registered[-1]
+        assert (request.zone, request.read_only, request.read_only_reason) == (
+            zone,
+            True,
+            "full: 1.0 MB of 524.3 KB used",
+        )
         assert gateway.heard[-1].read_only_reason == "full: 1.0 MB of 524.3 KB used"
         assert "not accepting new chunks: full: 1.0 MB of 524.3 KB used" in out
 
 
-def test_a_node_waits_for_its_gateway_and_says_so_once(tmp_path: Path) -> None:
+def test_node_waits_for_gateway_and_logs_it_once(tmp_path: Path) -> None:
     gateway, port = Gateway(), free_port()
     with node_process(tmp_path, port) as process:
         assert process.stderr is not None
@@ -585,7 +598,7 @@ def test_a_node_waits_for_its_gateway_and_says_so_once(tmp_path: Path) -> None:
     assert "waiting" not in err
 
 
-def test_a_forgotten_node_registers_again_with_its_cluster(tmp_path: Path) -> None:
+def test_forgotten_node_registers_again_with_cluster_id(tmp_path: Path) -> None:
     gateway = Gateway()
     gateway.forgets = 1
     with running_gateway(gateway) as gateway_port, node_process(tmp_path, gateway_port):
@@ -594,7 +607,7 @@ def test_a_forgotten_node_registers_again_with_its_cluster(tmp_path: Path) -> No
     assert len({request.instance_id for request in gateway.registered}) == 1
 
 
-def test_a_node_that_was_in_outlives_a_secret_that_is_changed_too_early(tmp_path: Path) -> None:
+def test_joined_node_survives_premature_secret_change(tmp_path: Path) -> None:
     """The node rereads its secret file and keeps retrying, so an admin can fix steps done in the wrong order."""
     gateway = Gateway()
     gateway.heartbeat_refusals = [ClusterSecretWrong(), ClusterSecretWrong(), NodeUnknown(node_id="node1")]
@@ -607,7 +620,7 @@ def test_a_node_that_was_in_outlives_a_secret_that_is_changed_too_early(tmp_path
     assert "waiting for the gateway" in err
 
 
-def test_a_node_whose_id_is_taken_tries_again(tmp_path: Path) -> None:
+def test_node_retries_registration_when_id_is_taken(tmp_path: Path) -> None:
     gateway = Gateway()
     gateway.refusals = [NodeIdTaken(node_id="node1"), NodeIdTaken(node_id="node1")]
     with running_gateway(gateway) as gateway_port, node_process(tmp_path, gateway_port) as process:
@@ -626,7 +639,7 @@ def test_a_node_whose_id_is_taken_tries_again(tmp_path: Path) -> None:
         InvalidField(field="f", reason="r"),
     ],
 )
-def test_a_refusal_that_waiting_does_not_mend_ends_the_node(tmp_path: Path, refusal: CloudError) -> None:
+def test_node_exits_on_permanent_registration_error(tmp_path: Path, refusal: CloudError) -> None:
     gateway = Gateway()
     gateway.refusals = [refusal]
     with running_gateway(gateway) as gateway_port, node_process(tmp_path, gateway_port) as process:
@@ -635,7 +648,7 @@ def test_a_refusal_that_waiting_does_not_mend_ends_the_node(tmp_path: Path, refu
     assert f"{refusal}\n{refusal.hint}" in err
 
 
-def test_a_node_of_another_cluster_ends_and_keeps_its_own(tmp_path: Path) -> None:
+def test_node_of_other_cluster_exits_and_keeps_its_cluster_id(tmp_path: Path) -> None:
     disk = open_disk(tmp_path / "node_storage_node1")
     asyncio.run(disk.adopt("c2"))
     disk.close()
@@ -658,7 +671,7 @@ def test_a_node_of_another_cluster_ends_and_keeps_its_own(tmp_path: Path) -> Non
         ({"more": ["--zone", "room 1"]}, "zone 'room 1' must be 1 to 63 letters, digits,"),
     ],
 )
-def test_a_node_refuses_to_start_wrongly_and_makes_nothing(tmp_path: Path, settings: Any, words: str) -> None:
+def test_node_rejects_invalid_arguments_without_creating_files(tmp_path: Path, settings: Any, words: str) -> None:
     with node_process(tmp_path / "data", 1, **settings) as process:
         _, err = process.communicate(timeout=PATIENCE_S)
     assert err.startswith(words)
@@ -666,7 +679,7 @@ def test_a_node_refuses_to_start_wrongly_and_makes_nothing(tmp_path: Path, setti
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_port_in_use_is_named(tmp_path: Path) -> None:
+def test_node_reports_port_in_use(tmp_path: Path) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
         with node_process(tmp_path, 1, port=port) as process:
@@ -675,7 +688,7 @@ def test_a_port_in_use_is_named(tmp_path: Path) -> None:
     assert f"Port {port} on 127.0.0.1 is in use by another program." in err
 
 
-def test_a_node_ends_with_its_parent_when_told_to(tmp_path: Path) -> None:
+def test_exit_with_parent_stops_node_when_stdin_closes(tmp_path: Path) -> None:
     with node_process(tmp_path, free_port(), more=["--exit-with-parent"]) as process:
         assert process.stdout is not None
         assert "listens" in process.stdout.readline()

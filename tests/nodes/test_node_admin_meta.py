@@ -16,14 +16,14 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import node_admin, nodes
 from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.meta.replication import copies, orphans, scrubs
-from cloudgrpc.meta.transfers import committing, uploads
-from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
+from cloudgrpc.meta.transfers import upload_commit, uploads
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult
 from support.metadata import meta_database
-from support.metadata.meta_database import HOUR, KEEP, NOT_IDS, SECOND, Meta, plan
+from support.metadata.meta_database import HOUR, INVALID_IDS, KEEP, SECOND, Meta, plan
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.nodes.node_admin import Draining, Loss
+    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 pytestmark = pytest.mark.quick
 
@@ -34,11 +34,11 @@ KEY = "anna's key"
 @pytest.fixture
 def alice(database: Meta) -> Caller:
     """Create a user and exactly three nodes."""
-    person = database.enroll(quota=1 << 40)
+    user = database.enroll(quota=1 << 40)
     database.sql("DELETE FROM node")
     for node_id in NODES:
         database.add_node(node_id)
-    return person
+    return user
 
 
 def put(database: Meta, person: Caller, *on: str) -> str:
@@ -46,87 +46,87 @@ def put(database: Meta, person: Caller, *on: str) -> str:
     return chunk_id
 
 
-def drain(database: Meta, node_id: str, factor: int = 2) -> Draining:
+def drain(database: Meta, node_id: str, factor: int = 2) -> DrainResult:
     return database.run(node_admin.drain, node_id, factor, KEY)
 
 
-def remove(database: Meta, node_id: str, *, is_lost: bool = False) -> Loss:
+def remove(database: Meta, node_id: str, *, is_lost: bool = False) -> NodeRemovalLoss:
     return database.run(node_admin.remove, node_id, KEY, is_lost=is_lost)
 
 
-def draining(database: Meta) -> set[str]:
-    return {one.node_id for one in database.read(nodes.all_nodes) if one.draining_at is not None}
+def draining_node_ids(database: Meta) -> set[str]:
+    return {node.node_id for node in database.read(nodes.all_nodes) if node.draining_at is not None}
 
 
 # Draining
 
 
-def test_a_drain_says_how_many_copies_there_will_be_and_is_asked_once(database: Meta, alice: Caller) -> None:
+def test_drain_reports_copy_counts_and_is_idempotent(database: Meta, alice: Caller) -> None:
     put(database, alice, "node1", "node2")
     first, again = drain(database, "node1", 3), drain(database, "node1", 3)
     assert (first.copies_wanted, first.copies_before, first.is_new, first.copies_left) == (2, 3, True, 1)
     assert (again.copies_wanted, again.copies_before, again.is_new) == (2, 3, False)
-    assert draining(database) == {"node1"}
+    assert draining_node_ids(database) == {"node1"}
     assert database.events("node.draining") == 1
     event = database.run(Event.get, Event.kind == "node.draining")
     assert (event.node_id, KEY in event.details) == ("node1", True)
 
 
-def test_a_drain_is_taken_back(database: Meta, alice: Caller) -> None:
+def test_undrain_cancels_drain(database: Meta, alice: Caller) -> None:
     drain(database, "node1", 3)
     back = database.run(node_admin.undrain, "node1", 3, KEY)
     assert (back.copies_wanted, back.copies_before, back.is_new) == (3, 2, True)
     assert not database.run(node_admin.undrain, "node1", 3, KEY).is_new
-    assert draining(database) == set()
+    assert draining_node_ids(database) == set()
     assert database.events("node.undrained") == 1
 
 
-def test_the_last_node_that_stays_cannot_be_drained(database: Meta, alice: Caller) -> None:
+def test_last_remaining_node_cannot_be_drained(database: Meta, alice: Caller) -> None:
     drain(database, "node1")
     drain(database, "node2")
-    found = database.digest()
+    before = database.digest()
     with pytest.raises(LastNode):
         drain(database, "node3")
     with pytest.raises(NodeUnknown):
         drain(database, "node9")
     with pytest.raises(NodeUnknown):
         database.run(node_admin.undrain, "node9", 2, KEY)
-    assert database.digest() == found
+    assert database.digest() == before
 
 
-def test_of_all_nodes_drained_at_once_one_stays(database: Meta, alice: Caller) -> None:
-    answers = database.race([functools.partial(node_admin.drain, one, 2, KEY) for one in NODES])
-    assert Counter(type(one).__name__ for one in answers) == {"Draining": 2, "LastNode": 1}
-    assert len(draining(database)) == 2
+def test_concurrent_drains_of_all_nodes_leave_one_node(database: Meta, alice: Caller) -> None:
+    results = database.race([functools.partial(node_admin.drain, item, 2, KEY) for item in NODES])
+    assert Counter(type(item).__name__ for item in results) == {"DrainResult": 2, "LastNode": 1}
+    assert len(draining_node_ids(database)) == 2
 
 
-def test_copies_left_are_all_that_keep_a_node_from_being_removed(database: Meta, alice: Caller) -> None:
+def test_copies_left_counts_every_copy_that_blocks_removal(database: Meta, alice: Caller) -> None:
     chunk_ids = [put(database, alice, "node1", "node2") for _ in range(3)]
     database.sql(f"UPDATE copy SET state = 'doomed' WHERE chunk_id = '{chunk_ids[0]}' AND node_id = 'node1'")
-    database.lose(chunk_ids[1], "node1")
+    database.mark_copy_bad(chunk_ids[1], "node1")
     database.send(database.begin(alice, "open", 5), 0, 5, on=["node1", "node3"])
-    assert [database.read(node_admin.copies_left, one) for one in NODES] == [4, 3, 1]
-    assert database.read(node_admin.copies_stuck, "node1") == 0
-    database.lose(chunk_ids[1], "node2")
-    assert [database.read(node_admin.copies_stuck, one) for one in NODES] == [1, 1, 0]
+    assert [database.read(node_admin.count_copies, node_id) for node_id in NODES] == [4, 3, 1]
+    assert database.read(node_admin.count_stuck_copies, "node1") == 0
+    database.mark_copy_bad(chunk_ids[1], "node2")
+    assert [database.read(node_admin.count_stuck_copies, node_id) for node_id in NODES] == [1, 1, 0]
 
 
-def test_that_a_node_is_drained_is_told_once_a_drain_when_nothing_is_left(database: Meta, alice: Caller) -> None:
+def test_drained_event_is_recorded_once_per_drain_when_node_is_empty(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1", "node2")
-    assert not database.run(node_admin.note_drained, "node3")  # node3 is empty, but isn't being drained
+    assert not database.run(node_admin.record_drained, "node3")  # node3 is empty, but isn't being drained
     drain(database, "node1")
     database.sql("UPDATE copy SET state = 'doomed' WHERE node_id = 'node1'")
-    assert not database.run(node_admin.note_drained, "node1")  # the node hasn't confirmed the deletion yet
+    assert not database.run(node_admin.record_drained, "node1")  # the node hasn't confirmed the deletion yet
     database.run(orphans.confirm_deleted, "node1", [chunk_id])
-    assert database.run(node_admin.note_drained, "node1")
-    assert not database.run(node_admin.note_drained, "node1")
+    assert database.run(node_admin.record_drained, "node1")
+    assert not database.run(node_admin.record_drained, "node1")
     database.run(node_admin.undrain, "node1", 2, KEY)
     drain(database, "node1")
-    assert database.run(node_admin.note_drained, "node1")
+    assert database.run(node_admin.record_drained, "node1")
     assert database.events("node.drained") == 2
 
 
-def test_copies_on_a_draining_node_count_for_nothing_but_are_read(database: Meta, alice: Caller) -> None:
+def test_copies_on_draining_node_are_readable_but_not_counted(database: Meta, alice: Caller) -> None:
     chunk_id = put(database, alice, "node1", "node2")
     drain(database, "node1")
     (short,) = database.read(meta_database.shortages, 2, HOUR, 10)
@@ -140,46 +140,46 @@ def test_copies_on_a_draining_node_count_for_nothing_but_are_read(database: Meta
 # Removing
 
 
-def test_an_empty_node_is_removed_and_its_folder_is_remembered(database: Meta, alice: Caller) -> None:
+def test_removing_empty_node_remembers_its_folder(database: Meta, alice: Caller) -> None:
     put(database, alice, "node1", "node2")
     lost = remove(database, "node3")
     assert (lost.copies, lost.chunks, lost.files, lost.names) == (0, 0, 0, [])
-    assert {one.node_id for one in database.read(nodes.all_nodes)} == {"node1", "node2"}
+    assert {node.node_id for node in database.read(nodes.all_nodes)} == {"node1", "node2"}
     assert database.run(RemovedNode.get).instance_id == "folder of node3"
     assert database.events("node.removed") == 1
     with pytest.raises(NodeUnknown):
         remove(database, "node3")
 
 
-@pytest.mark.parametrize("node_id", NOT_IDS)
-def test_nothing_is_done_with_what_is_no_node(database: Meta, alice: Caller, node_id: str) -> None:
-    found = database.digest()
+@pytest.mark.parametrize("node_id", INVALID_IDS)
+def test_node_operations_reject_invalid_node_id(database: Meta, alice: Caller, node_id: str) -> None:
+    before = database.digest()
     for action in (
         functools.partial(drain, database, node_id),
         functools.partial(database.run, node_admin.undrain, node_id, 2, KEY),
-        functools.partial(database.read, node_admin.loss, node_id),
+        functools.partial(database.read, node_admin.calculate_loss, node_id),
         functools.partial(remove, database, node_id),
         functools.partial(remove, database, node_id, is_lost=True),
-        functools.partial(database.run, scrubs.ask, node_id, KEY),
+        functools.partial(database.run, scrubs.request_pass, node_id, KEY),
     ):
         with pytest.raises(NodeUnknown):
             action()
-    assert database.digest() == found
+    assert database.digest() == before
 
 
 @pytest.mark.parametrize("state", ["good", "bad", "doomed"])
-def test_a_node_with_any_copy_is_not_removed(database: Meta, alice: Caller, state: str) -> None:
+def test_node_with_copy_in_any_state_cannot_be_removed(database: Meta, alice: Caller, state: str) -> None:
     put(database, alice, "node1", "node2")
     database.sql(f"UPDATE copy SET state = '{state}' WHERE node_id = 'node1'")
-    found = database.digest()
+    before = database.digest()
     with pytest.raises(NodeNotEmpty, match="stores 1 chunk"):
         remove(database, "node1")
     with pytest.raises(NodeNotOffline):
         remove(database, "node1", is_lost=True)
-    assert database.digest() == found
+    assert database.digest() == before
 
 
-def test_a_node_with_what_an_upload_has_sent_is_not_removed(database: Meta, alice: Caller) -> None:
+def test_node_with_chunks_of_open_upload_cannot_be_removed(database: Meta, alice: Caller) -> None:
     upload_id = database.begin(alice, "open", 5)
     database.send(upload_id, 0, 5, on=["node1", "node2"])
     with pytest.raises(NodeNotEmpty):
@@ -187,7 +187,7 @@ def test_a_node_with_what_an_upload_has_sent_is_not_removed(database: Meta, alic
     database.commit(upload_id, quorum=2)
 
 
-def test_with_a_lost_node_go_chunks_of_which_no_other_node_has_a_good_copy(database: Meta, alice: Caller) -> None:
+def test_removing_lost_node_loses_chunks_without_good_copy_elsewhere(database: Meta, alice: Caller) -> None:
     folder = database.mkdir(alice, "papers")
     database.put(alice, "alone", 10, 10, on=["node1"], parent_id=folder)
     trashed = database.put(alice, "trashed", 10, on=["node1"])
@@ -195,96 +195,96 @@ def test_with_a_lost_node_go_chunks_of_which_no_other_node_has_a_good_copy(datab
     purged = database.put(alice, "purged", 10, on=["node1"])
     database.run(changes.purge, alice, purged)
     shared, damaged = put(database, alice, "node1", "node2"), put(database, alice, "node1", "node2")
-    database.lose(damaged, "node2")
+    database.mark_copy_bad(damaged, "node2")
     bad = put(database, alice, "node1")
-    database.lose(bad, "node1")
+    database.mark_copy_bad(bad, "node1")
     database.orphan(alice, on=["node1"])
     database.set_offline("node1")
-    would = database.read(node_admin.loss, "node1")
+    predicted = database.read(node_admin.calculate_loss, "node1")
     lost = remove(database, "node1", is_lost=True)
-    assert (lost.copies, lost.files) == (would.copies, would.files) == (8, 4)
-    assert lost.chunks == would.chunks
-    assert list(lost.names) == list(would.names)
-    told = {name.removeprefix(f"{alice.email}: ") for name in lost.names}
-    assert {"/papers/alone", "/trashed"} < told
-    assert "/purged" not in told
+    assert (lost.copies, lost.files) == (predicted.copies, predicted.files) == (8, 4)
+    assert lost.chunks == predicted.chunks
+    assert list(lost.names) == list(predicted.names)
+    paths = {name.removeprefix(f"{alice.email}: ") for name in lost.names}
+    assert {"/papers/alone", "/trashed"} < paths
+    assert "/purged" not in paths
     assert [database.state(one, "node1") for one in (shared, damaged, bad)] == [None] * 3
     assert database.state(shared, "node2") == "good"
     assert [one.chunk_id for one in database.read(meta_database.shortages, 2, HOUR, 10)] == [shared]
-    database.check_books(alice)
+    database.check_consistency(alice)
 
 
-def test_many_lost_files_are_counted_and_some_are_named(database: Meta, alice: Caller) -> None:
-    for _ in range(node_admin.NAMED + 5):
+def test_loss_counts_all_files_but_limits_listed_names(database: Meta, alice: Caller) -> None:
+    for _ in range(node_admin.MAX_LISTED_FILES + 5):
         put(database, alice, "node1")
-    lost = database.read(node_admin.loss, "node1")
-    assert (lost.files, len(lost.names)) == (node_admin.NAMED + 5, node_admin.NAMED)
+    lost = database.read(node_admin.calculate_loss, "node1")
+    assert (lost.files, len(lost.names)) == (node_admin.MAX_LISTED_FILES + 5, node_admin.MAX_LISTED_FILES)
 
 
-def test_an_upload_ends_clearly_when_too_few_nodes_are_left_of_its_own(database: Meta, alice: Caller) -> None:
+def test_upload_fails_when_node_removal_leaves_it_below_quorum(database: Meta, alice: Caller) -> None:
     upload_id = database.begin(alice, "gone", 10)
     database.send(upload_id, 0, 10, on=["node1", "node2"])
     database.set_offline("node1")
     remove(database, "node1", is_lost=True)
     with pytest.raises(UploadEnded):
         database.commit(upload_id, quorum=2)
-    assert database.run(uploads.abandon, upload_id)
-    database.check_books(alice)
+    assert database.run(uploads.abort, upload_id)
+    database.check_consistency(alice)
 
 
-def test_a_receipt_that_comes_after_its_node_was_removed_counts_for_nothing(database: Meta, alice: Caller) -> None:
+def test_acknowledgement_from_removed_node_is_ignored(database: Meta, alice: Caller) -> None:
     remove(database, "node1")
     for name, quorum, on in (("one", 2, ("node1", "node2")), ("two", 2, ("node1", "node2", "node3"))):
-        upload_id, planned = database.begin(alice, name, 10), Planned(0, new_id())
+        upload_id, planned = database.begin(alice, name, 10), PlannedChunk(0, new_id())
         database.run(plan, upload_id, planned)
-        stored = [Stored(planned.chunk_id, 10, "sum", on)]
+        stored = [StoredChunk(planned.chunk_id, 10, "sum", on)]
         if len(on) - 1 < quorum:
             with pytest.raises(UploadEnded):
-                database.run(committing.commit, upload_id, stored, "d", quorum, KEEP)
-            assert database.run(uploads.abandon, upload_id)
+                database.run(upload_commit.commit, upload_id, stored, "d", quorum, KEEP)
+            assert database.run(uploads.abort, upload_id)
         else:
-            database.run(committing.commit, upload_id, stored, "d", quorum, KEEP)
-            assert [database.state(planned.chunk_id, one) for one in on] == [None, "good", "good"]
+            database.run(upload_commit.commit, upload_id, stored, "d", quorum, KEEP)
+            assert [database.state(planned.chunk_id, node_id) for node_id in on] == [None, "good", "good"]
     assert not database.run(copies.add_good, planned.chunk_id, "node1")
     with pytest.raises(NodeUnknown):
         database.compare("node1", planned.chunk_id)
-    database.check_books(alice)
+    database.check_consistency(alice)
 
 
-def test_whatever_commits_while_its_node_is_removed_keeps_its_quorum_or_ends(database: Meta, alice: Caller) -> None:
+def test_commit_racing_node_removal_keeps_quorum_or_fails(database: Meta, alice: Caller) -> None:
     for turn in range(4):
         database.add_node("going", instance_id=f"folder{turn}")
         database.set_offline("going")
         ready = []
         for number in range(4):
-            upload_id, planned = database.begin(alice, f"{turn}-{number}", 10), Planned(0, new_id())
+            upload_id, planned = database.begin(alice, f"{turn}-{number}", 10), PlannedChunk(0, new_id())
             database.run(plan, upload_id, planned)
             on = ("node1", "going") if number % 2 else ("node1", "node2", "going")
-            ready.append((upload_id, Stored(planned.chunk_id, 10, "sum", on)))
+            ready.append((upload_id, StoredChunk(planned.chunk_id, 10, "sum", on)))
         removal = functools.partial(node_admin.remove, "going", KEY, is_lost=True)
-        commits = [functools.partial(committing.commit, one, [stored], "d", 2, KEEP) for one, stored in ready]
+        commits = [functools.partial(upload_commit.commit, one, [stored], "d", 2, KEEP) for one, stored in ready]
         *ended, lost = database.race([*commits, removal])
-        assert isinstance(lost, node_admin.Loss), lost
-        for answer, (upload_id, stored) in zip(ended, ready, strict=True):
-            assert isinstance(answer, Answer | UploadEnded), answer
-            if isinstance(answer, Answer):
+        assert isinstance(lost, node_admin.NodeRemovalLoss), lost
+        for result, (upload_id, stored) in zip(ended, ready, strict=True):
+            assert isinstance(result, UploadResult | UploadEnded), result
+            if isinstance(result, UploadResult):
                 # The upload committed either before the removal, which then reported lost copies, or after it, on the
                 # remaining nodes.
                 kept = sum(database.state(stored.chunk_id, one) == "good" for one in stored.node_ids)
                 assert kept == len(stored.node_ids) - 1
                 assert kept >= 2 or lost.copies
             else:
-                assert database.run(uploads.abandon, upload_id)
+                assert database.run(uploads.abort, upload_id)
     assert not database.rows("SELECT 1 FROM copy WHERE node_id = 'going'")
-    database.check_books(alice)
+    database.check_consistency(alice)
 
 
-def test_asking_for_repair_ends_the_waiting_for_nodes_that_are_away(database: Meta, alice: Caller) -> None:
+def test_repair_now_skips_delay_for_nodes_already_offline(database: Meta, alice: Caller) -> None:
     put(database, alice, "node1", "node2")
     database.set_offline("node2", for_us=SECOND)
-    database.run(node_admin.ask_for_repair, KEY, is_now=False)
+    database.run(node_admin.request_repair, KEY, is_now=False)
     assert database.read(meta_database.shortages, 2, HOUR, 10) == []
-    database.run(node_admin.ask_for_repair, KEY, is_now=True)
+    database.run(node_admin.request_repair, KEY, is_now=True)
     assert len(database.read(meta_database.shortages, 2, HOUR, 10)) == 1
     database.sql(f"UPDATE node SET offline_since_at = {database.run(now) + 1} WHERE node_id = 'node2'")
     assert database.read(meta_database.shortages, 2, HOUR, 10) == []  # node2 went offline after the request

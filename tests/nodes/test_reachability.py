@@ -10,25 +10,25 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
-from cloudgrpc.actions.nodes.nodes import Nodes
-from cloudgrpc.actions.replication.scrub import MAX_STALLS, Scrub
+from cloudgrpc.actions.nodes.node_stats import NodeStats
+from cloudgrpc.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.actions.replication.scrub import MAX_STALLS, ChunkScrubber
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import Cluster as Settings
 from cloudgrpc.config import Upkeep
 from cloudgrpc.errors import NodeIdTaken
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.servers.data_folder import ON_TRIAL
-from cloudgrpc.system.meters import Meters
+from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
+from cloudgrpc.system.meters import ProcessMetrics
 from support.faults.backdating import execute
-from support.metadata.meta_database import GB, introduction
+from support.metadata.meta_database import GB, node_registration
 from support.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.metadata.meta_database import Meta
 
 HOUR = 3_600_000_000
@@ -40,61 +40,61 @@ def is_online(database: Meta) -> bool:
     return database.read(nodes.all_nodes)[0].is_online
 
 
-def test_only_an_answer_brings_an_unreachable_node_back(database: Meta) -> None:
+def test_unreachable_node_comes_back_only_after_responding(database: Meta) -> None:
     database.add_node("node1")
-    assert database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+    assert database.run(nodes.mark_unreachable, "node1", HOUR, HOUR)
     since = database.read(nodes.all_nodes)[0].offline_since_at
-    assert not database.run(nodes.heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
+    assert not database.run(nodes.record_heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
     database.add_node("node1")
-    assert not database.run(nodes.note_answer, "node1", "another folder")
+    assert not database.run(nodes.record_probe_response, "node1", "another folder")
     with pytest.raises(NodeIdTaken):
-        database.run(nodes.register, introduction("node1", "another folder"), HOUR)
+        database.run(nodes.register, node_registration("node1", "another folder"), HOUR)
     assert (is_online(database), database.read(nodes.all_nodes)[0].offline_since_at) == (False, since)
     assert database.read(overcommit.limit_bytes, ONE_COPY) == 0
 
-    assert database.run(nodes.note_answer, "node1", "folder of node1")
-    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+    assert database.run(nodes.record_probe_response, "node1", "folder of node1")
+    assert not database.run(nodes.mark_unreachable, "node1", HOUR, HOUR)
     assert database.read(overcommit.limit_bytes, ONE_COPY) == GB
     assert (database.events("node.unreachable"), database.events("node.returned")) == (1, 1)
 
 
-def test_a_node_without_heartbeats_is_not_called_unreachable(database: Meta) -> None:
+def test_node_without_heartbeats_is_not_marked_unreachable(database: Meta) -> None:
     database.add_node("node1")
     database.age("node", "last_heartbeat_at", 2 * HOUR)
-    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+    assert not database.run(nodes.mark_unreachable, "node1", HOUR, HOUR)
 
 
 @pytest.mark.parametrize("way", ["heartbeat", "restart", "new disk"])
-def test_a_node_that_returns_is_not_called_unreachable_for_the_time_it_was_away(database: Meta, way: str) -> None:
+def test_returning_node_is_not_marked_unreachable_for_time_offline(database: Meta, way: str) -> None:
     database.add_node("node1")
     database.set_offline("node1")
-    again = introduction("node1", "another folder" if way == "new disk" else "")
+    again = node_registration("node1", "another folder" if way == "new disk" else "")
     if way == "heartbeat":
-        database.run(nodes.heartbeat, "node1", again.instance_id, 0, 0, is_read_only=False, silence_us=HOUR)
+        database.run(nodes.record_heartbeat, "node1", again.instance_id, 0, 0, is_read_only=False, silence_us=HOUR)
     else:
         database.run(nodes.register, again, HOUR)
-    assert not database.run(nodes.call_unreachable, "node1", HOUR, 2 * HOUR)
+    assert not database.run(nodes.mark_unreachable, "node1", HOUR, 2 * HOUR)
 
     database.age("node", "answered_at", HOUR + 1)
     database.run(nodes.register, again, HOUR)
-    assert database.run(nodes.call_unreachable, "node1", HOUR, 2 * HOUR), "registering again gains it no time"
+    assert database.run(nodes.mark_unreachable, "node1", HOUR, 2 * HOUR), "registering again gains it no time"
 
 
-def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> None:
+def test_single_partitioned_gateway_does_not_take_node_offline(database: Meta) -> None:
     database.add_node("node1")
     now = [0.0]
 
     async def run() -> None:
-        closed = RemoteStore("node1", HOST, free_port(), Secret(), 5)
-        cut_off = Nodes(database.database, Settings(), "", NodeWatch(lambda: now[0]), lambda _: closed)
-        await database.database.run(nodes.note_answer, "node1", "folder of node1")  # answered another gateway
+        closed = RemoteStore("node1", HOST, free_port(), FakeSecret(), 5)
+        cut_off = NodeRegistry(database.database, Settings(), "", NodeStats(lambda: now[0]), lambda _: closed)
+        await database.database.run(nodes.record_probe_response, "node1", "folder of node1")  # answered another gateway
         while not cut_off.health((await cut_off.view())["node1"]).is_unreachable:
             now[0] += 20
             await cut_off.probe()
-        assert await cut_off.read_elsewhere() == {"node1"}
+        assert await cut_off.find_reachable_elsewhere() == {"node1"}
 
         await asyncio.to_thread(database.age, "node", "answered_at", HOUR)
-        cut_off.forget_view()
+        cut_off.invalidate_view()
         await cut_off.probe()
         assert not (await cut_off.view())["node1"].is_online
         await cut_off.close()
@@ -102,23 +102,23 @@ def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> No
     asyncio.run(run())
 
 
-def test_a_gateway_that_is_cut_off_from_a_node_fails_none_of_its_proofs(database: Meta) -> None:
+def test_partitioned_gateway_does_not_fail_node_proofs(database: Meta) -> None:
     database.add_node("pool")
     database.put(database.enroll(1000), "a", 10, 10)
     database.sql("UPDATE node SET inventory_at = 1, proved_at = 1")
     now = [0.0]
 
     async def run() -> None:
-        closed = RemoteStore("pool", HOST, free_port(), Secret(), 5)
+        closed = RemoteStore("pool", HOST, free_port(), FakeSecret(), 5)
         settings = Settings(proof_s=1e-9, offline_after_s=3600)
-        cut_off = Nodes(database.database, settings, "", NodeWatch(lambda: now[0]), lambda _: closed)
-        await database.database.run(nodes.note_answer, "pool", "folder of pool")  # answered another gateway
-        while not await cut_off.read_elsewhere():
+        cut_off = NodeRegistry(database.database, settings, "", NodeStats(lambda: now[0]), lambda _: closed)
+        await database.database.run(nodes.record_probe_response, "pool", "folder of pool")  # answered another gateway
+        while not await cut_off.find_reachable_elsewhere():
             now[0] += 1000
             await cut_off.probe()
-        scrub = Scrub(database.database, cut_off, Upkeep(), lambda: 0, Meters())
+        scrub = ChunkScrubber(database.database, cut_off, Upkeep(), lambda: 0, ProcessMetrics())
         for _ in range(2 * MAX_STALLS):
-            await scrub.prove()
+            await scrub.run_proofs()
         await cut_off.close()
 
     asyncio.run(run())
@@ -126,7 +126,7 @@ def test_a_gateway_that_is_cut_off_from_a_node_fails_none_of_its_proofs(database
 
 
 @pytest.mark.parametrize(("attempts", "state"), [(2 * MAX_STALLS, "good"), (288, "bad")])
-def test_a_node_whose_line_is_down_whenever_it_is_asked_fails_a_proof_only_after_a_day_online(
+def test_node_that_never_responds_fails_proof_only_after_a_day_online(
     database: Meta, attempts: int, state: str
 ) -> None:
     database.add_node("pool")
@@ -134,11 +134,11 @@ def test_a_node_whose_line_is_down_whenever_it_is_asked_fails_a_proof_only_after
     database.sql("UPDATE node SET inventory_at = 1, proved_at = 1")
 
     async def run() -> None:
-        closed = RemoteStore("pool", HOST, free_port(), Secret(), 5)
-        known = Nodes(database.database, Settings(proof_s=1e-9), "", NodeWatch(), lambda _: closed)
-        scrub = Scrub(database.database, known, Upkeep(), lambda: 0, Meters())
+        closed = RemoteStore("pool", HOST, free_port(), FakeSecret(), 5)
+        known = NodeRegistry(database.database, Settings(proof_s=1e-9), "", NodeStats(), lambda _: closed)
+        scrub = ChunkScrubber(database.database, known, Upkeep(), lambda: 0, ProcessMetrics())
         for _ in range(attempts):
-            await scrub.prove()
+            await scrub.run_proofs()
         await known.close()
 
     asyncio.run(run())
@@ -146,13 +146,13 @@ def test_a_node_whose_line_is_down_whenever_it_is_asked_fails_a_proof_only_after
     assert not database.events("node.distrusted")
 
 
-class Secret:
+class FakeSecret:
     current, accepted = "secret", ("secret",)
 
 
 @pytest.mark.slow
-def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaired(
-    make_cluster: Callable[..., Cluster],
+def test_unreadable_node_with_heartbeats_is_reported_and_repaired(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = make_cluster(nodes=3, upkeep_repair_delay_s=600)
     user = cluster.enroll("anna@example.org")
@@ -176,19 +176,19 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
     assert any("node1 is sending heartbeats, but no gateway can read" in line for line in status["warnings"])
 
     execute(cluster, f"UPDATE node SET offline_since_at = offline_since_at - {HOUR} WHERE node_id = 'node1'")
-    cluster.wait(lambda: all({"node2", "node3"} <= set(cluster.holders(one)) for one in held), what="repair")
+    cluster.wait(lambda: all({"node2", "node3"} <= set(cluster.holders(chunk)) for chunk in held), what="repair")
     kept = {path.name for path in probed.with_name("away").iterdir()}  # a chunk ID may start with ff
-    assert all(one in kept or "node1" in cluster.holders(one) for one in held), "repair deletes nothing"
+    assert all(chunk in kept or "node1" in cluster.holders(chunk) for chunk in held), "repair deletes nothing"
     probed.unlink()
     probed.with_name("away").rename(probed)
     cluster.wait(lambda: len(cluster.online()) == 3, what="node1 counting again")
 
 
-def test_a_node_with_a_new_disk_joins_while_a_release_is_on_trial(make_cluster: Callable[..., Cluster]) -> None:
+def test_node_with_new_disk_joins_while_upgrade_can_still_roll_back(make_cluster: Callable[..., LocalCluster]) -> None:
     cluster = make_cluster(nodes=1)
     cluster.stop_gateway()
     cluster.kill("node1")
-    (cluster.data / ON_TRIAL).touch()
+    (cluster.data / UPGRADE_TEST_MARKER).touch()
     cluster.start_gateway()
     shutil.rmtree(cluster.node_folder("node1"))
     cluster.start_node("node1")

@@ -5,16 +5,16 @@ from __future__ import annotations
 import pytest
 
 from support.clients.admin_cli import admin_key
-from support.clients.browser_tab import PROGRAMS, Tab, launched
-from support.clients.console_tab import Console
-from support.installed import installed
+from support.clients.browser_tab import CHROMIUM_PROGRAMS, BrowserTab, launch_browser
+from support.clients.console_tab import ConsoleTab
+from support.installed_programs import installed
 
 
 # Not session-scoped, because Playwright's event loop would break every later `asyncio.run`.
 @pytest.fixture(scope="module")
 def chromium():
-    installed(*PROGRAMS)
-    with launched() as browser:
+    installed(*CHROMIUM_PROGRAMS)
+    with launch_browser() as browser:
         yield browser
 
 
@@ -24,7 +24,7 @@ def visit(chromium):
     tabs = []
 
     def open_tab(who, path="/", *how, **options):
-        tab = Tab(chromium, getattr(who, "cluster", who), *how, **options)
+        tab = BrowserTab(chromium, getattr(who, "cluster", who), *how, **options)
         tabs.append(tab)
         if who is not tab.cluster:
             tab.sign_in_as(who)
@@ -43,7 +43,7 @@ def console(chromium):
     tabs = []
 
     def open_console(cluster, path="", *how):
-        tab = Console(chromium, cluster, *how, permissions=["clipboard-read", "clipboard-write"])
+        tab = ConsoleTab(chromium, cluster, *how, permissions=["clipboard-read", "clipboard-write"])
         tabs.append(tab)
         tab.page.goto(f"/admin{path}")
         tab.enter(admin_key(cluster))

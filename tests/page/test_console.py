@@ -15,12 +15,12 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.grpc_user import refused
-from support.cluster import Cluster
+from support.clients.grpc_user import rejected
+from support.cluster import LocalCluster
 from support.database_snapshot import DatabaseSnapshot
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
@@ -32,8 +32,8 @@ ASKS_BEFORE_LEAVING = "!dispatchEvent(new Event('beforeunload', { cancelable: tr
 @pytest.fixture(scope="module")
 def shop(tmp_path_factory):
     with SandboxServer() as sandbox:
-        settings = {**CALM, **sandbox.variables(), "web_port": free_port()}
-        cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=1, capacity_gb=100, **settings)
+        settings = {**IDLE, **sandbox.variables(), "web_port": free_port()}
+        cluster = LocalCluster(tmp_path_factory.mktemp("shop"), nodes=1, capacity_gb=100, **settings)
         try:
             yield cluster.start()
         finally:
@@ -41,7 +41,7 @@ def shop(tmp_path_factory):
 
 
 @pytest.fixture
-def pair(tmp_path):
+def two_nodes(tmp_path):
     cluster = TlsCluster(tmp_path, nodes=2, web_port=free_port(), upkeep_inventory_s=3600)
     try:
         yield cluster.start()
@@ -49,7 +49,7 @@ def pair(tmp_path):
         cluster.close()
 
 
-def test_a_class_list_is_invited_and_its_unclear_cell_is_offered_for_correction(shop, console):
+def test_bulk_invite_sends_valid_entries_and_keeps_ambiguous_one_for_correction(shop, console):
     tab = console(shop, "/people", "phone")
     dialog = tab.page.get_by_role("dialog")
     tab.page.get_by_role("button", name="Invite", exact=True).click()
@@ -59,13 +59,13 @@ def test_a_class_list_is_invited_and_its_unclear_cell_is_offered_for_correction(
     assert shop.rows("SELECT email FROM invitation") == [("zoe@class.example",)]
 
 
-def test_the_overview_shows_what_compression_saves(pair, console):
-    pair.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
-    console(pair).sees("Compression is saving 6 MB on the nodes.")
+def test_overview_shows_compression_savings(two_nodes, console):
+    two_nodes.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
+    console(two_nodes).sees("Compression is saving 6 MB on the nodes.")
 
 
-def test_console_returns_older_database_to_state_on_nodes(make_cluster, console):
-    cluster = make_cluster(nodes=1, web_port=free_port(), **(CALM | {"cluster_heartbeat_s": 0.5}))
+def test_console_restores_outdated_database_from_nodes(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **(IDLE | {"cluster_heartbeat_s": 0.5}))
     alice = cluster.enroll("alice@example.org")
     cluster.run_round("backups")
     with closing(DatabaseSnapshot(cluster)) as snapshot:
@@ -73,7 +73,7 @@ def test_console_returns_older_database_to_state_on_nodes(make_cluster, console)
             alice.upload(name, b"newer")
             cluster.run_round("change log")
         cluster.kill_gateway()
-        snapshot.put_back()
+        snapshot.restore()
     cluster.start_gateway()
     cluster.run_round("timelines")
 
@@ -89,8 +89,8 @@ def test_console_returns_older_database_to_state_on_nodes(make_cluster, console)
     assert sorted(cluster.login(alice.email).names()) == ["a", "b"]
 
 
-def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_cluster, console):
-    cluster = make_cluster(nodes=1, web_port=free_port(), node_disk_reserve_mb=1_000_000_000, **CALM)
+def test_warnings_and_node_problem_are_shown_in_both_languages(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), node_disk_reserve_mb=1_000_000_000, **IDLE)
     tab = console(cluster)
     warnings = tab.page.locator("b")  # the event list contains the same text
     expect(warnings.filter(has_text=re.compile("node1 isn't accepting new chunks: .* kept in reserve"))).to_be_visible()
@@ -102,67 +102,67 @@ def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_clu
     expect(tab.page.get_by_text(re.compile(f"^{problem}")).first).to_be_visible()
 
 
-def test_jobs_that_were_given_up_are_shown_in_both_languages(make_cluster, console):
-    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
+def test_permanently_failed_jobs_are_shown_in_both_languages(make_cluster, console):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE)
     cluster.change(
         "INSERT INTO job (kind, subject, created_at, reason, given_up_at)"
         " SELECT 'video_copy', 'film', created_at, 'data_lost', created_at FROM cluster"
     )
-    for how, words in ((("desktop", "en"), "were aborted"), (("phone", "fr"), "ont été abandonnées")):
+    for how, text in ((("desktop", "en"), "were aborted"), (("phone", "fr"), "ont été abandonnées")):
         tab = console(cluster, "", *how)
-        warning = tab.page.locator("b", has_text=words)
+        warning = tab.page.locator("b", has_text=text)
         expect(warning).to_contain_text("1 video_copy (data_lost)")
         expect(tab.page.get_by_text("cloudgrpc admin retry-previews")).to_be_visible()
 
 
-def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(make_cluster, visit, console):
+def test_admin_publishes_terms_and_messages_everyone_without_locking_users_out(make_cluster, visit, console):
     def change(setting, label, text):
-        row = operator.page.get_by_role("listitem").filter(has_text=operator.say(setting))
-        row.get_by_role("button", name=operator.say("Change")).click()
+        row = admin_tab.page.get_by_role("listitem").filter(has_text=admin_tab.say(setting))
+        row.get_by_role("button", name=admin_tab.say("Change")).click()
         if label == "Pays":
-            expect(operator.page.locator("dialog")).to_contain_text("Pays de nos serveurs")
-        operator.page.locator("dialog").get_by_label(label).fill(text)
-        operator.answer("Save")
+            expect(admin_tab.page.locator("dialog")).to_contain_text("Pays de nos serveurs")
+        admin_tab.page.locator("dialog").get_by_label(label).fill(text)
+        admin_tab.answer("Save")
 
-    drive = make_cluster(nodes=1, web_port=free_port(), **CALM)
-    user = drive.enroll("old@example.org")
+    cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE)
+    user = cluster.enroll("old@example.org")
     user.mkdir("Photos de mariage")
-    operator = console(drive, "/settings", "desktop", "fr")
+    admin_tab = console(cluster, "/settings", "desktop", "fr")
     change("Server countries", "Pays", "Cameroun")
-    operator.page.get_by_role("link", name="Version").wait_for()
-    her = visit(user, "/", "phone", "fr")
-    her.sees("Please read and accept our latest terms. You can still access your files.")
-    her.lists("Photos de mariage")
-    her.press("Read", "link")
-    expect(her.page.locator("main")).to_contain_text("Ce texte est un modèle")
+    admin_tab.page.get_by_role("link", name="Version").wait_for()
+    user_tab = visit(user, "/", "phone", "fr")
+    user_tab.sees("Please read and accept our latest terms. You can still access your files.")
+    user_tab.lists("Photos de mariage")
+    user_tab.press("Read", "link")
+    expect(user_tab.page.locator("main")).to_contain_text("Ce texte est un modèle")
 
     change("Terms and privacy", "Français", "Nos règles.\n<i>Relues.")
-    her.press("I accept")
-    expect(her.page.get_by_role("alert")).to_contain_text("Les conditions ont changé")
-    expect(her.page.locator("main")).to_contain_text("<i>Relues.")
-    her.is_accessible()
-    assert not drive.rows("SELECT version FROM acceptance")
+    user_tab.press("I accept")
+    expect(user_tab.page.get_by_role("alert")).to_contain_text("Les conditions ont changé")
+    expect(user_tab.page.locator("main")).to_contain_text("<i>Relues.")
+    user_tab.assert_accessible()
+    assert not cluster.rows("SELECT version FROM acceptance")
 
-    operator.page.goto("/admin/people")
-    operator.press("Message everyone")
-    operator.page.get_by_label("Français").fill("Arrêt dimanche <b>à 8 h.")
-    operator.answer("Send")
-    her.page.goto("/")
-    note = her.page.locator(".note", has_text="Arrêt dimanche <b>à 8 h.")
+    admin_tab.page.goto("/admin/people")
+    admin_tab.press("Message everyone")
+    admin_tab.page.get_by_label("Français").fill("Arrêt dimanche <b>à 8 h.")
+    admin_tab.answer("Send")
+    user_tab.page.goto("/")
+    note = user_tab.page.locator(".note", has_text="Arrêt dimanche <b>à 8 h.")
     expect(note).to_be_visible()
     note.get_by_role("link").click()
-    expect(her.page.locator(".notices li")).to_contain_text("Un message du responsable")
-    expect(her.page.locator(".bell")).to_have_text("")
-    her.press("Read", "link")
-    her.press("I accept")
-    her.lists("Photos de mariage")
-    expect(her.page.locator(".note.warn")).to_have_count(0)
-    assert len(drive.rows("SELECT version FROM acceptance")) == 1
+    expect(user_tab.page.locator(".notices li")).to_contain_text("Un message du responsable")
+    expect(user_tab.page.locator(".bell")).to_have_text("")
+    user_tab.press("Read", "link")
+    user_tab.press("I accept")
+    user_tab.lists("Photos de mariage")
+    expect(user_tab.page.locator(".note.warn")).to_have_count(0)
+    assert len(cluster.rows("SELECT version FROM acceptance")) == 1
 
 
-def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(make_cluster, chromium, console, visit):
+def test_abuse_report_without_javascript_leads_to_takedown_explained_to_owner(make_cluster, chromium, console, visit):
     note, reason = "<img src=x onerror=alert(1)> On me demande mon code MoMo", "Reason (shown to the user)"
-    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
+    cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE)
     owner = cluster.enroll("paul@example.cm")
     url = owner.link(owner.upload("gagnez.txt", b"Envoyez votre code").file_id).url
     with chromium.new_context(locale="fr", java_script_enabled=False, viewport={"width": 360, "height": 640}) as phone:
@@ -177,7 +177,7 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         expect(tab.page.get_by_text("Liens signalés qui attendent un administrateur : 1.")).to_be_visible()
         tab.press("Review", "link")
         expect(tab.page.get_by_text(note)).to_be_visible()
-        tab.is_accessible()
+        tab.assert_accessible()
         tab.press("Review")
         with tab.context.expect_page() as opened:
             tab.press("Open link (files may be harmful)", "link")
@@ -205,43 +205,45 @@ def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(
         tab.page.goto("/admin/links")  # as for a complaint received by email
         tab.press("Take down")
         tab.answer("Take down", {reason: "Plainte"})
-        with refused("PERMISSION_DENIED", "content_taken_down"):
+        with rejected("PERMISSION_DENIED", "content_taken_down"):
             owner.link(owner.resolve("/gagnez.txt").file.file_id)
 
 
-def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):
-    alice, content = pair.enroll("alice@example.org"), os.urandom(1 << 20)
+def test_cluster_recovers_from_dead_node_using_only_console(two_nodes, console):
+    alice, content = two_nodes.enroll("alice@example.org"), os.urandom(1 << 20)
     file_id = alice.upload("thesis.pdf", content).file_id
-    tab = console(pair)
+    tab = console(two_nodes)
     tab.sees(HEALTHY)
     tab.sees("1 MB in the last 24 hours")
-    pair.silence("node2")
+    two_nodes.take_offline("node2")
     tab.sees("node2 has been offline")
     expect(tab.page.get_by_title("node.offline")).to_be_visible()
     expect(tab.page.locator("h1")).not_to_contain_text(HEALTHY)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.press("View node2", "link")
     tab.press("Remove")
     tab.sees("No files will be lost.")
     tab.answer("Remove node2")
     tab.press("Add node")
     tab.answer("Continue", {"Name": "box", "Node address": "0.0.0.0"})
-    assert tab.copied("Copy").endswith(" | sudo cloudgrpc setup node --join - --yes --capacity 2")
-    assert tab.copied("Copy command").startswith("cloudgrpc node box ")
+    assert tab.press_and_read_clipboard("Copy").endswith(" | sudo cloudgrpc setup node --join - --yes --capacity 2")
+    assert tab.press_and_read_clipboard("Copy command").startswith("cloudgrpc node box ")
     tab.press("Close")
     tab.press("Add node")
     tab.answer("Continue")
-    command, code = shlex.split(tab.copied("Copy")), tab.copied("Copy code")
+    command, code = shlex.split(tab.press_and_read_clipboard("Copy")), tab.press_and_read_clipboard("Copy code")
     assert command[:3] + command[4:] == ["cloudgrpc", "node", "node3", "2", "--host", "127.0.0.1", "--join", "-"]
     assert code not in tab.page.content()
     tab.sees("Waiting for node3")
-    (pair.folder / "code").write_text(code)
-    pair.start_node("node3", data=pair.folder / "other", more_words=["--join", str(pair.folder / "code")])
+    (two_nodes.folder / "code").write_text(code)
+    two_nodes.start_node(
+        "node3", data=two_nodes.folder / "other", more_words=["--join", str(two_nodes.folder / "code")]
+    )
     tab.sees("node3 has joined")
     tab.press("Close")
     tab.press("Overview", "link")
     tab.sees(HEALTHY)
-    pair.silence("node1")
+    two_nodes.take_offline("node1")
     assert alice.download(file_id) == content
 
     # The last copy of a file can't be discarded with a click.
@@ -249,7 +251,7 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.press("View node1", "link")
     tab.press("Remove")
     tab.answer("Remove node1")
-    pair.silence("node3")
+    two_nodes.take_offline("node3")
     tab.press("Overview", "link")
     tab.sees("Some files can't be read until an offline node comes back online.")
     tab.press("View node3", "link")
@@ -259,19 +261,19 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     expect(tab.page.get_by_role("button", name="Remove node3")).to_be_disabled()
     tab.press("Cancel")
     tab.press("Overview", "link")
-    pair.kill_gateway()
+    two_nodes.kill_gateway()
     tab.sees("The cluster's status is unknown.")
 
 
 @pytest.mark.soak
-def test_an_account_is_managed_in_french_on_a_phone(shop, console):
+def test_account_management_in_french_on_phone(shop, console):
     tab = console(shop, "/people", "phone", "fr")
     tab.press("Create account")
     tab.answer("Create", {"Name": "<b>Aïcha</b>", "Email address": "aicha@example.cm"})
     expect(tab.page.locator("h1")).to_have_text("<b>Aïcha</b>")
     tab.press("Create key")
     tab.answer("Create", {"Name": "backup"})
-    assert tab.copied("Copy").startswith("cgk_")
+    assert tab.press_and_read_clipboard("Copy").startswith("cgk_")
     tab.press("Close")
     tab.press("Revoke")
     tab.answer("Revoke")
@@ -287,7 +289,7 @@ def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     # The account's button is above that of the link, which may still be listed.
     tab.page.get_by_role("button", name=tab.say("Disable"), exact=True).first.tap()
     tab.answer("Disable", {"Reason (shown to the user)": "impayé"})
-    with refused("PERMISSION_DENIED", "account_disabled"):
+    with rejected("PERMISSION_DENIED", "account_disabled"):
         shop.login("aicha@example.cm")
     tab.press("Enable")
     tab.answer("Enable")
@@ -295,20 +297,20 @@ def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     expect(tab.page.locator(".events")).to_contain_text("Compte bloqué · aicha@example.cm · operator")
     expect(tab.page.locator(".events")).to_contain_text("Espace fixé à 2,5")
     expect(tab.page.locator(".events [lang=en]")).to_have_count(0)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.press("Delete")
     tab.answer("Delete", {"Type {name} to continue": "aicha@example.cm"}, name="aicha@example.cm")
-    with refused("NOT_FOUND"):
+    with rejected("NOT_FOUND"):
         shop.login("aicha@example.cm")
 
 
-def test_payments_are_decided_and_exported(shop, console):
-    buyer = shop.enroll("buyer@example.org")
-    before = buyer.quota()
-    paid = buyer.buy("237670000001").payment_id
-    shop.wait(lambda: buyer.payment(paid).status == "completed")
-    odd = buyer.buy("237670000021").payment_id
-    shop.wait(lambda: buyer.payment(odd) and shop.rows("SELECT 1 FROM payment WHERE attention <> ''"))
+def test_payments_can_be_closed_refunded_and_exported(shop, console):
+    customer = shop.enroll("buyer@example.org")
+    before = customer.quota()
+    paid = customer.buy("237670000001").payment_id
+    shop.wait(lambda: customer.payment(paid).status == "completed")
+    mismatched = customer.buy("237670000021").payment_id
+    shop.wait(lambda: customer.payment(mismatched) and shop.rows("SELECT 1 FROM payment WHERE attention <> ''"))
     console(shop, "/payments", "phone", "fr").page.get_by_text("FCFA au lieu de").first.wait_for()
     tab = console(shop)
     tab.press("Review", "link")
@@ -317,19 +319,19 @@ def test_payments_are_decided_and_exported(shop, console):
     tab.press("Details")
     tab.press("Record refund")
     tab.answer("Record refund", {"Reason (shown to the user)": "=1+1"})
-    assert buyer.quota() == before
+    assert customer.quota() == before
     tab.press("Close")
     _, file = tab.download(lambda: tab.press("Download as CSV"))
     rows = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
     assert [(row["status"], row["refund_reason"]) for row in rows] == [("failed", ""), ("refunded", "'=1+1")]
 
 
-def test_console_and_terminal_show_fees_with_their_cents(make_cluster, console):
+def test_fees_are_shown_with_cents_in_console_and_cli(make_cluster, console):
     with SandboxServer() as campay:
-        shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM, **campay.variables())
-        buyer = shop.enroll("buyer@example.org")
-        paid = buyer.buy("237670000001").payment_id
-        shop.wait(lambda: buyer.payment(paid).status == "completed")
+        shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE, **campay.variables())
+        customer = shop.enroll("buyer@example.org")
+        paid = customer.buy("237670000001").payment_id
+        shop.wait(lambda: customer.payment(paid).status == "completed")
 
         assert "0.20 XAF" in admin(shop, "sales")
         expect(console(shop, "/payments").page.get_by_text("9.80 XAF").first).to_be_visible()
@@ -340,8 +342,8 @@ def test_console_and_terminal_show_fees_with_their_cents(make_cluster, console):
         assert month["fees_xaf"] == "0,2"
 
 
-def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cluster, console, visit):
-    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)
+def test_changing_country_suggests_its_currency_and_customers_see_no_other(make_cluster, console, visit):
+    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE)
     tab = console(shop, "/settings")
     tab.change("Country and currency")
     tab.field("Country").select_option(label="Senegal")
@@ -368,9 +370,9 @@ def test_a_new_country_proposes_its_currency_and_customers_see_only_that(make_cl
     assert not re.search(r"XAF|FCFA|MTN|Campay|\+237", phone.page.locator("body").text_content())
 
 
-def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, console, visit):
+def test_voucher_is_sold_redeemed_once_and_appears_in_sales(make_cluster, console, visit):
     # cash sales don't need a Campay account
-    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)
+    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE)
     tab = console(shop, "/settings")
     tab.change("Seller details on receipts")
     tab.answer("Save", {"Name": "Ndi & <Fils>", "Address": "Rue Joss, Douala", "Tax number": "M0123"})
@@ -397,27 +399,27 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()
     tab.answer("Revoke")
 
-    buyer = shop.enroll("cash@example.org")
-    drive = visit(buyer, "/storage", "phone", "fr")
-    drive.page.get_by_text(drive.say("I have a voucher")).tap()
+    customer = shop.enroll("cash@example.org")
+    customer_tab = visit(customer, "/storage", "phone", "fr")
+    customer_tab.page.get_by_text(customer_tab.say("I have a voucher")).tap()
     for code, answer in (
         (lost["code"], "Ce bon n\u2019existe pas"),
         (sold["code"].lower(), "Vous aurez alors"),
     ):
-        drive.field("Voucher code").fill(code)
-        drive.press("Check voucher")
-        expect(drive.page.locator("main")).to_contain_text(answer)
+        customer_tab.field("Voucher code").fill(code)
+        customer_tab.press("Check voucher")
+        expect(customer_tab.page.locator("main")).to_contain_text(answer)
     assert not shop.rows("SELECT 1 FROM payment")
-    drive.press("Redeem")
-    expect(drive.page.locator("main")).to_contain_text("Vous avez maintenant 3 Go")
+    customer_tab.press("Redeem")
+    expect(customer_tab.page.locator("main")).to_contain_text("Vous avez maintenant 3 Go")
     for fact in ("Numéro du reçu1", "2 Go pour 7 jours", "2 500 FCFA", "Ndi & <Fils>Rue Joss, Douala", "M0123"):
-        expect(drive.page.locator(".receipt")).to_contain_text(fact)
+        expect(customer_tab.page.locator(".receipt")).to_contain_text(fact)
 
     tab.sees("redeemed")
     tab.press("Sales", "link")
-    expect(tab.page.get_by_role("row").filter(has_text=buyer.email)).to_contain_text("2 GB")
+    expect(tab.page.get_by_role("row").filter(has_text=customer.email)).to_contain_text("2 GB")
     expect(tab.page.get_by_role("row").nth(1)).to_contain_text("2,500 XAF")
-    tab.is_accessible()
+    tab.assert_accessible()
     _, file = tab.download(lambda: tab.press("Export all as CSV"))
     row = next(csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines()))
     period = datetime.fromisoformat(row["valid_until"]) - datetime.fromisoformat(row["valid_from"])
@@ -425,7 +427,7 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
 
 
 @pytest.mark.soak
-def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop, console):
+def test_owner_changes_settings_and_viewer_sees_them_read_only(shop, console):
     tab = console(shop, "/settings")
     tab.change("Prices")
     tab.answer("Save", {"Price (XAF)": "1234"})
@@ -435,7 +437,7 @@ def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop,
     tab.press("Keys", "link")
     tab.press("Create key")
     tab.answer("Create", {"Name": "marie"})
-    key = tab.copied("Copy")
+    key = tab.press_and_read_clipboard("Copy")
     tab.press("Close")
     tab.press("Sign out")
     tab.enter("wrong")
@@ -451,8 +453,8 @@ def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop,
     tab.sees("No problems found")
 
 
-def test_a_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_cluster, console):
-    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
+def test_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_cluster, console):
+    cluster = make_cluster(nodes=2, web_port=free_port(), **IDLE)
     cluster.change("UPDATE node SET distrusted_at = 1 WHERE node_id = 'node1'")
     french = console(cluster, "/nodes/node1", "phone", "fr")
     expect(french.page.get_by_text("non fiable")).to_be_visible()
@@ -467,10 +469,10 @@ def test_a_distrusted_node_is_shown_and_can_be_limited_and_trusted_again(make_cl
     cluster.wait(lambda: cluster.rows(changed) == [(1 << 29, None)], what="node1 limited and trusted")
 
 
-def test_the_overview_of_a_family_shows_the_real_space_and_the_folder_of_a_dead_disk(make_cluster, console):
+def test_family_overview_shows_real_capacity_and_folder_of_failed_disk(make_cluster, console):
     family = {"site_sells": "false", "drive_shared_space": "true", "cluster_accepted_copies": 2}
     cluster = make_cluster(nodes=2, web_port=free_port(), **family)
-    cluster.silence("node2")
+    cluster.take_offline("node2")
     folder = cluster.data / "node_storage_node2"
     folder.rename(cluster.folder / "unplugged")
     folder.symlink_to("/mnt/absent/node_storage_node2")

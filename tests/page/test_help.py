@@ -9,9 +9,9 @@ from playwright.sync_api import expect
 
 from cloudgrpc.languages.folders import FOLDER
 from support.clients.admin_cli import admin
-from support.clients.browser_tab import SOURCES, translations_in
+from support.clients.browser_tab import SOURCES, load_translations
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -23,42 +23,42 @@ CONTACTS = {
 
 
 @pytest.fixture(scope="module")
-def drive(make_shared_cluster):
-    cluster = make_shared_cluster(nodes=1, web_port=free_port(), site_contact_email="aide@example.cm", **CALM)
+def help_cluster(make_shared_cluster):
+    cluster = make_shared_cluster(nodes=1, web_port=free_port(), site_contact_email="aide@example.cm", **IDLE)
     admin(cluster, "site", "set", "--contact-phone", "233 42 00 00", "--contact-whatsapp", "+237 670 00 00 00", "--yes")
     return cluster
 
 
-def shows_contact(tab):
+def expect_contacts(tab):
     for name, address in CONTACTS.items():
         expect(tab.page.get_by_role("link", name=name)).to_have_attribute("href", address)
 
 
-def loaded(tab):
+def loaded_urls(tab):
     return " ".join(tab.page.evaluate("performance.getEntriesByType('resource').map((one) => one.name)"))
 
 
 @pytest.mark.parametrize("language", ["en", "fr"])
-def test_a_stranger_reads_the_guide_and_loads_only_what_she_opens(visit, drive, language):
-    tab = visit(drive, "/trash#secret", "phone", language)
-    shows_contact(tab)
-    assert not re.search("help|later", loaded(tab))
+def test_visitor_reads_guide_and_loads_only_opened_topics(visit, help_cluster, language):
+    tab = visit(help_cluster, "/trash#secret", "phone", language)
+    expect_contacts(tab)
+    assert not re.search("help|later", loaded_urls(tab))
     tab.press("Help", "link")
     topics = tab.page.locator("details")
     expect(topics).to_have_count(6)
-    assert ".webp" not in loaded(tab)
+    assert ".webp" not in loaded_urls(tab)
     for topic in topics.all():
         topic.locator("summary").tap()
         expect(topic.locator(f"img[src$='-{language}.webp']")).to_have_js_property("naturalWidth", 432)
-    shows_contact(tab)
-    tab.is_accessible()
+    expect_contacts(tab)
+    tab.assert_accessible()
     tab.press("Sign in", "link")
     expect(tab.page).to_have_url(f"{tab.address}/trash#secret")
 
 
-def test_the_account_has_the_contact_and_the_guide(visit, drive):
-    tab = visit(drive.enroll("aicha@example.cm"), "/account", "phone")
-    shows_contact(tab)
+def test_account_page_links_to_contact_details_and_guide(visit, help_cluster):
+    tab = visit(help_cluster.enroll("aicha@example.cm"), "/account", "phone")
+    expect_contacts(tab)
     tab.press("Help", "link")
     tab.sees("Recover your files")
     with tab.page.expect_popup() as opened:
@@ -66,14 +66,14 @@ def test_the_account_has_the_contact_and_the_guide(visit, drive):
     expect(opened.value.locator("body")).to_contain_text("preact (MIT)")
 
 
-def test_a_page_that_sends_people_to_the_operator_has_the_contact(visit, drive):
-    tab = visit(drive.enroll("buyer@example.cm"), "/buy", "phone")
+def test_page_that_refers_users_to_admin_shows_contact_details(visit, help_cluster):
+    tab = visit(help_cluster.enroll("buyer@example.cm"), "/buy", "phone")
     tab.sees("Ask the admin for more storage.")
-    shows_contact(tab)
+    expect_contacts(tab)
 
 
-def test_the_guide_quotes_only_words_that_the_page_has():
-    texts = translations_in(FOLDER / "fr")
+def test_guide_quotes_only_labels_that_exist_in_web_app():
+    texts = load_translations(FOLDER / "fr")
     guide = (SOURCES / "features" / "help" / "guide.ts").read_text(encoding="utf-8")
     steps = [(english, french) for english, french in texts.items() if english in guide]
     bold = re.compile("<b>(.*?)</b>")

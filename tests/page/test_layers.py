@@ -12,7 +12,7 @@ pytestmark = pytest.mark.quick
 
 violations = runpy.run_path(str(ROOT / "scripts" / "page_layers.py"))["violations"]
 
-ORDERLY = {
+VALID_MODULES = {
     "lib/api.ts": "",
     "ui/menu.tsx": 'import { call } from "../lib/api.ts";',
     "features/files/list.tsx": 'import { openMenu } from "../../ui/menu.tsx";',
@@ -25,8 +25,8 @@ ORDERLY = {
 }
 
 
-def test_imports_that_point_down_and_use_public_modules_pass() -> None:
-    assert list(violations(ORDERLY)) == []
+def test_downward_imports_of_public_modules_pass() -> None:
+    assert list(violations(VALID_MODULES)) == []
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def test_imports_that_point_down_and_use_public_modules_pass() -> None:
         ("features/links/index.ts", 'export { share } from "./later.ts";', "a first visit would load it"),
     ],
 )
-def test_a_module_that_breaks_a_rule_is_named_with_the_reason(module: str, text: str, reason: str) -> None:
-    [found] = violations({**ORDERLY, module: text})
-    assert reason in found
-    assert module in found or "features/files -> " in found
+def test_layer_violation_reports_module_and_reason(module: str, text: str, reason: str) -> None:
+    [violation] = violations({**VALID_MODULES, module: text})
+    assert reason in violation
+    assert module in violation or "features/files -> " in violation

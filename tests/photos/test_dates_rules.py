@@ -42,8 +42,8 @@ CHANGED_NS, CHANGED = 1_710_490_000 * 10**9, "2024-03-15T08:06:40"
         ("a.jpg", (1 << 63) - 1, STORED),
     ],
 )
-def test_a_name_dates_a_file_before_its_time_of_change(name, modified_ns, expected):
-    assert dates.text(dates.by_name(name, modified_ns, STORED_AT, UTC)) == expected
+def test_date_in_file_name_takes_priority_over_modification_time(name, modified_ns, expected):
+    assert dates.text(dates.from_name(name, modified_ns, STORED_AT, UTC)) == expected
 
 
 @pytest.mark.parametrize(
@@ -60,9 +60,9 @@ def test_a_name_dates_a_file_before_its_time_of_change(name, modified_ns, expect
         ),
     ],
 )
-def test_the_date_in_a_file_counts_if_it_can_be_right(written, name, expected):
-    found = dates.by_content([written], name, STORED_AT, UTC)
-    assert (found and dates.text(found)) == expected
+def test_embedded_date_is_used_only_if_plausible(written, name, expected):
+    result = dates.from_content([written], name, STORED_AT, UTC)
+    assert (result and dates.text(result)) == expected
 
 
 @pytest.mark.parametrize(
@@ -80,46 +80,46 @@ def test_the_date_in_a_file_counts_if_it_can_be_right(written, name, expected):
         ("logo.svg", "image/svg+xml", ""),
     ],
 )
-def test_type_or_name_make_a_file_a_picture(name, mime_type, kind):
-    assert media.kind_of(name, mime_type) == kind
+def test_media_kind_is_detected_from_mime_type_or_name(name, mime_type, kind):
+    assert media.detect_kind(name, mime_type) == kind
 
 
 @given(st.sampled_from(list(media.CHUNKS_READ)), st.integers(1, 40 * CHUNK_BYTES))
-def test_a_decoder_gets_both_ends_of_a_file_and_never_much(kind, size):
-    parts = media.parts(kind, size)
+def test_decoder_gets_start_and_end_of_file_within_size_limit(kind, size):
+    parts = media.ranges_to_decode(kind, size)
     assert (parts[0][0], sum(parts[-1])) == (0, size)
     assert sum(length for _, length in parts) <= min(size, 64 << 20)
     assert all(offset % CHUNK_BYTES == 0 and length > 0 for offset, length in parts)
 
 
 @pytest.mark.parametrize(("zone", "expected"), [("Africa/Douala", "01T00:30"), ("America/Toronto", "31T18:30")])
-def test_times_in_utc_are_moved_into_the_owners_zone(zone, expected):
-    zone, moment = ZoneInfo(zone), 1_704_065_400  # 23:30 on the last day of 2023
-    found = {
-        dates.by_content(["2099:01:01 00:00:00", "2023-12-31T23:30:00Z"], "a.mp4", STORED_AT, zone),
-        dates.by_content(["2023-12-31T23:30:00Z"], "PXL_20231231_233000123.mp4", STORED_AT, zone),
-        dates.by_name(f"FB_IMG_{moment}000.jpg", None, STORED_AT, zone),
-        dates.by_name("a.jpg", moment * 10**9, STORED_AT, zone),
-        dates.by_name("a.jpg", None, moment * 10**6, zone),
+def test_utc_times_are_converted_to_owners_time_zone(zone, expected):
+    zone, timestamp_s = ZoneInfo(zone), 1_704_065_400  # 23:30 on the last day of 2023
+    result = {
+        dates.from_content(["2099:01:01 00:00:00", "2023-12-31T23:30:00Z"], "a.mp4", STORED_AT, zone),
+        dates.from_content(["2023-12-31T23:30:00Z"], "PXL_20231231_233000123.mp4", STORED_AT, zone),
+        dates.from_name(f"FB_IMG_{timestamp_s}000.jpg", None, STORED_AT, zone),
+        dates.from_name("a.jpg", timestamp_s * 10**9, STORED_AT, zone),
+        dates.from_name("a.jpg", None, timestamp_s * 10**6, zone),
     }
-    assert [dates.text(one)[8:16] for one in found] == [expected]
+    assert [dates.text(taken_at)[8:16] for taken_at in result] == [expected]
 
 
 # The web app's rules are tested with the same cases.
-SIDE_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/side_names.json").read_text("utf-8"))
+SIDECAR_NAMES = json.loads((ROOT / "cloudgrpc/web/src/features/backup/takeout/side_names.json").read_text("utf-8"))
 
 
-@pytest.mark.parametrize(("side", "name"), SIDE_NAMES["fitting"] + SIDE_NAMES["fittingWithoutEnding"])
-def test_a_side_file_and_its_photo_find_each_other(side, name):
+@pytest.mark.parametrize(("side", "name"), SIDECAR_NAMES["fitting"] + SIDECAR_NAMES["fittingWithoutEnding"])
+def test_sidecar_and_photo_names_match_in_both_directions(side, name):
     assert side in takeout.sidecar_names(name, is_motion=name.endswith("MP4"))
     assert any(first <= name < end for first, end in takeout.photo_ranges(side))
 
 
-def test_a_side_file_is_known_by_its_name_alone_only_if_that_has_the_ending_of_a_photo():
-    assert all(takeout.is_side_file(side, 500) for side, _ in SIDE_NAMES["fitting"])
-    assert not takeout.is_side_file("package.json", 500)
+def test_sidecar_is_recognised_by_name_only_if_it_includes_photo_extension():
+    assert all(takeout.is_sidecar(side, 500) for side, _ in SIDECAR_NAMES["fitting"])
+    assert not takeout.is_sidecar("package.json", 500)
 
 
-@pytest.mark.parametrize(("side", "name"), [*SIDE_NAMES["notFitting"], ("a.jpg.json", "a.mp4")])
-def test_a_side_file_does_not_date_a_photo_of_a_similar_name(side, name):
+@pytest.mark.parametrize(("side", "name"), [*SIDECAR_NAMES["notFitting"], ("a.jpg.json", "a.mp4")])
+def test_sidecar_does_not_match_photo_with_similar_name(side, name):
     assert side not in takeout.sidecar_names(name)

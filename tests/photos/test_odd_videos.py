@@ -12,7 +12,7 @@ import pytest
 
 from cloudgrpc.decoder.messages import Conversion, Request
 from cloudgrpc.decoder.process import Decoder
-from support.installed import NEWER_FFMPEGS, installed
+from support.installed_programs import NEWER_FFMPEGS, installed
 from support.media_files import is_upright, video
 
 pytestmark = pytest.mark.slow
@@ -32,45 +32,45 @@ def decode(request, tmp_path, monkeypatch):
         pytest.skip("needs a newer ffmpeg in TEST_FFMPEG, which .ci/run --release installs")
     assert ffmpeg.exists()
 
-    def run(film):
+    def run(clip):
         # The decoder's worker looks up programs in PATH. The test's input videos are always made with the system
         # ffmpeg.
         with monkeypatch.context() as environment:
             environment.setenv("PATH", str(ffmpeg.parent), prepend=os.pathsep)
-            thumbnail, copy = asyncio.run(thumbnail_and_copy(film, tmp_path))
-        return thumbnail, codecs_of(copy) if copy else []
+            thumbnail, copy = asyncio.run(make_thumbnail_and_copy(clip, tmp_path))
+        return thumbnail, probe_codecs(copy) if copy else []
 
     return run
 
 
-async def thumbnail_and_copy(film, folder):
+async def make_thumbnail_and_copy(clip, folder):
     pieces = []
 
     async def content():
-        yield film
+        yield clip
 
     async def take(piece):
         pieces.append(piece)
 
     decoder = Decoder(folder)
     try:
-        result = await decoder.decode(Request(len(film), [(0, len(film))], MAX_BYTES, MAX_BYTES), content())
-        await decoder.convert(Conversion(len(film), "video", MAX_BYTES), content(), take)
+        result = await decoder.decode(Request(len(clip), [(0, len(clip))], MAX_BYTES, MAX_BYTES), content())
+        await decoder.convert(Conversion(len(clip), "video", MAX_BYTES), content(), take)
     finally:
         await decoder.close()
     return result.thumbnail, b"".join(pieces)
 
 
-def codecs_of(film):
-    found = json.loads(
-        subprocess.check_output(["ffprobe", "-v", "error", "-show_streams", "-of", "json", "-"], input=film)
+def probe_codecs(clip):
+    info = json.loads(
+        subprocess.check_output(["ffprobe", "-v", "error", "-show_streams", "-of", "json", "-"], input=clip)
     )
-    return [stream["codec_name"] for stream in found["streams"]]
+    return [stream["codec_name"] for stream in info["streams"]]
 
 
-def remuxed(film, folder, options):
+def remux(clip, folder, options):
     """Remux the video with the given ffmpeg options, without decoding its video stream."""
-    (folder / "before.mp4").write_bytes(film)
+    (folder / "before.mp4").write_bytes(clip)
     command = ["ffmpeg", "-v", "error", "-y", "-i", "before.mp4", *options.split(), "-c:v", "copy", "after.mp4"]
     subprocess.run(command, cwd=folder, check=True)
     return (folder / "after.mp4").read_bytes()
@@ -84,18 +84,18 @@ def remuxed(film, folder, options):
         ("h264", "colour_primaries=0:transfer_characteristics=0:matrix_coefficients=3"),
     ],
 )
-def test_a_video_with_reserved_colour_tags_gets_a_thumbnail_and_a_copy(decode, tmp_path, codec, tags):
-    film = remuxed(video(seconds=1, is_hevc=codec == "hevc"), tmp_path, f"-bsf:v {codec}_metadata={tags}")
-    thumbnail, codecs = decode(film)
+def test_video_with_reserved_colour_tags_gets_thumbnail_and_copy(decode, tmp_path, codec, tags):
+    clip = remux(video(seconds=1, is_hevc=codec == "hevc"), tmp_path, f"-bsf:v {codec}_metadata={tags}")
+    thumbnail, codecs = decode(clip)
     assert thumbnail
     assert is_upright(thumbnail)
     assert codecs == ["h264"]
 
 
 @pytest.mark.parametrize(("track_count", "expected"), [(2, ["h264", "aac"]), (1, ["h264"])])
-def test_a_copy_skips_the_spatial_sound_of_an_iphone(decode, tmp_path, track_count, expected):
+def test_video_copy_skips_iphone_spatial_audio(decode, tmp_path, track_count, expected):
     sounds = "-map 1:a " * track_count
-    film = remuxed(video(seconds=1), tmp_path, f"-f lavfi -i sine=duration=1 -map 0:v {sounds} -c:a aac")
+    clip = remux(video(seconds=1), tmp_path, f"-f lavfi -i sine=duration=1 -map 0:v {sounds} -c:a aac")
     # There is no free APAC encoder, so relabel the first audio track as APAC and hide its real codec's description.
-    spatial = film.replace(b"mp4a", b"apac", 1).replace(b"esds", b"dapa", 1)
+    spatial = clip.replace(b"mp4a", b"apac", 1).replace(b"esds", b"dapa", 1)
     assert decode(spatial)[1] == expected

@@ -11,21 +11,21 @@ from cloudgrpc.errors import TooManyHiddenDays
 from cloudgrpc.meta.accounts import exports
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.photos import on_this_day
-from cloudgrpc.meta.photos.on_this_day import ChoicesChange
+from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferencesUpdate
 
 pytestmark = pytest.mark.quick
 
 TODAY = date(2025, 3, 15)
 
 
-def take(database, person, *moments):
+def add_photos(database, person, *timestamps):
     """Store photos with timestamps such as "20240315_183000" in their names, and return their IDs."""
-    return [database.put(person, f"IMG_{moment}.jpg", 1) for moment in moments]
+    return [database.put(person, f"IMG_{timestamp}.jpg", 1) for timestamp in timestamps]
 
 
-def listed(database, person, today=TODAY):
-    days = database.read(on_this_day.earlier_days, person, today)
-    return {str(one.day): [photo.entry.name[4:-4] for photo in one.photos] for one in days}
+def photos_by_day(database, person, today=TODAY):
+    days = database.read(on_this_day.list_earlier_days, person, today)
+    return {str(item.day): [photo.entry.name[4:-4] for photo in item.photos] for item in days}
 
 
 @pytest.mark.parametrize(
@@ -39,54 +39,62 @@ def listed(database, person, today=TODAY):
         ("2023-01-01", ""),
     ],
 )
-def test_each_day_has_one_anniversary_a_year(today, days):
-    found = anniversaries.earlier_days(date.fromisoformat(today), first_year=2023, last_year=2025)
-    assert list(map(str, found)) == days.split()
+def test_each_day_has_one_anniversary_per_year(today, days):
+    result = anniversaries.find_earlier_days(date.fromisoformat(today), first_year=2023, last_year=2025)
+    assert list(map(str, result)) == days.split()
 
 
-def test_a_day_runs_from_midnight_to_midnight_of_the_camera_in_any_zone(database, alice, bob):
+def test_day_boundaries_follow_camera_clock_in_any_time_zone(database, alice, bob):
     database.sql("UPDATE account SET time_zone = 'Pacific/Kiritimati'")
-    take(database, alice, "20240314_235959", "20240315_000000", "20240315_235959", "20240316_000000")
-    take(database, alice, "20250315_080000", "19650315_120000")
-    take(database, bob, "20230315_120000")
-    (deleted_id,) = take(database, alice, "20220315_120000")
+    add_photos(database, alice, "20240314_235959", "20240315_000000", "20240315_235959", "20240316_000000")
+    add_photos(database, alice, "20250315_080000", "19650315_120000")
+    add_photos(database, bob, "20230315_120000")
+    (deleted_id,) = add_photos(database, alice, "20220315_120000")
     database.run(changes.trash, alice, deleted_id)
-    assert listed(database, alice) == {
+    assert photos_by_day(database, alice) == {
         "2024-03-15": ["20240315_235959", "20240315_000000"],
         "1965-03-15": ["19650315_120000"],
     }
 
 
-def test_the_row_has_only_a_few_photos_of_the_latest_days(database, alice):
-    take(database, alice, *(f"20240315_12000{second}" for second in range(6)))
-    take(database, alice, *(f"{year}0315_120000" for year in range(2010, 2024)))
-    found = listed(database, alice)
-    assert list(found) == [f"{year}-03-15" for year in range(2024, 2012, -1)]
-    assert len(found["2024-03-15"]) == 3
+def test_on_this_day_limits_days_and_photos_per_day(database, alice):
+    add_photos(database, alice, *(f"20240315_12000{second}" for second in range(6)))
+    add_photos(database, alice, *(f"{year}0315_120000" for year in range(2010, 2024)))
+    result = photos_by_day(database, alice)
+    assert list(result) == [f"{year}-03-15" for year in range(2024, 2012, -1)]
+    assert len(result["2024-03-15"]) == 3
 
 
-def test_a_hidden_day_stays_hidden_in_later_years_and_only_for_its_owner(database, alice, bob):
+def test_hidden_day_stays_hidden_in_later_years_for_its_owner_only(database, alice, bob):
     for person in (alice, bob):
-        take(database, person, "20240315_120000", "20230315_120000")
+        add_photos(database, person, "20240315_120000", "20230315_120000")
     for _ in range(2):
-        database.run(on_this_day.choose, alice.account_id, ChoicesChange(day_to_hide=date(2024, 3, 15)))
-    assert list(listed(database, alice)) == list(listed(database, alice, date(2031, 3, 15))) == ["2023-03-15"]
-    assert len(listed(database, bob)) == 2
+        database.run(
+            on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(day_to_hide=date(2024, 3, 15))
+        )
+    assert (
+        list(photos_by_day(database, alice))
+        == list(photos_by_day(database, alice, date(2031, 3, 15)))
+        == ["2023-03-15"]
+    )
+    assert len(photos_by_day(database, bob)) == 2
 
-    database.run(on_this_day.choose, alice.account_id, ChoicesChange(is_enabled=False))
-    assert listed(database, alice) == {}
-    exported = database.read(exports.person, alice.account_id)["account"]
+    database.run(on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(is_enabled=False))
+    assert photos_by_day(database, alice) == {}
+    exported = database.read(exports.read_profile, alice.account_id)["account"]
     assert (exported["shows_on_this_day"], exported["hidden_days"]) == (False, ["2024-03-15"])
 
-    database.run(on_this_day.choose, alice.account_id, ChoicesChange(is_enabled=True))
-    assert list(listed(database, alice)) == ["2023-03-15"]
-    database.run(on_this_day.choose, alice.account_id, ChoicesChange(day_to_show=date(2024, 3, 15)))
-    assert len(listed(database, alice)) == 2
+    database.run(on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(is_enabled=True))
+    assert list(photos_by_day(database, alice)) == ["2023-03-15"]
+    database.run(
+        on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(day_to_show=date(2024, 3, 15))
+    )
+    assert len(photos_by_day(database, alice)) == 2
 
 
-def test_hiding_a_day_beyond_the_limit_is_refused(database, alice):
+def test_hiding_too_many_days_is_rejected(database, alice):
     days = [TODAY - timedelta(days=number + 1) for number in range(on_this_day.MAX_HIDDEN_DAYS)]
     database.sql("INSERT INTO hidden_day VALUES " + ", ".join(f"('{alice.account_id}', '{day}')" for day in days))
     with pytest.raises(TooManyHiddenDays):
-        database.run(on_this_day.choose, alice.account_id, ChoicesChange(day_to_hide=TODAY))
+        database.run(on_this_day.update_preferences, alice.account_id, OnThisDayPreferencesUpdate(day_to_hide=TODAY))
     assert database.read(on_this_day.choices, alice.account_id).hidden_days == days

@@ -5,20 +5,20 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.core.photos import takeout
-from cloudgrpc.core.photos.takeout import SideFacts
-from cloudgrpc.meta.files import changes, copying, folder_lists, searching, trash
-from cloudgrpc.meta.files.changes import Move
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.core.photos.takeout import SidecarMetadata
+from cloudgrpc.meta.files import changes, copying, file_search, folder_lists, trash
+from cloudgrpc.meta.files.changes import MoveTarget
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.links import links, visits
-from cloudgrpc.meta.photos import dating, side_files, sidecar_matching
+from cloudgrpc.meta.photos import photo_dates, sidecar_files, sidecar_matching
 from cloudgrpc.meta.sharing import sharing
 from links.test_visits_meta import POLICY
-from photos.test_hiding_meta import IN_2019, file_of, shown
+from photos.test_hidden_photos_meta import IN_2019, read_entry, shown
 from support.metadata.meta_database import KEEP, LIMITS, put_file
 
 pytestmark = pytest.mark.quick
 
-ARCHIVED = SideFacts(IN_2019, hides_photo=True)
+ARCHIVED = SidecarMetadata(IN_2019, hides_photo=True)
 LONG = "Screenshot_2023-07-04-18-30-12-345_com.whatsap"
 NAMES = ["a.jpg.json", "a.json", ".nomedia"]
 
@@ -35,13 +35,13 @@ def folder(database, alice, bob):
 def read_sidecars(database, owner, facts=ARCHIVED):
     """Do the background work: date every photo, and read the queued sidecar files, which all contain `facts`."""
     for (version_id,) in database.rows("SELECT version_id FROM media"):
-        database.run(dating.redate, version_id)
+        database.run(photo_dates.refresh_date, version_id)
     for (version_id,) in database.rows("SELECT version_id FROM side_file WHERE NOT is_read"):
-        database.run(dating.note_side_file, version_id, owner.account_id, facts)
+        database.run(photo_dates.record_sidecar, version_id, owner.account_id, facts)
 
 
 def send_as_visitor(database, owner, folder_id, name):
-    subject = links.Subject(entry_id=folder_id)
+    subject = links.LinkTarget(entry_id=folder_id)
     link = database.run(links.create, owner, subject, {"access": "drop"}, POLICY, digest="digest", sealed_token="")
     guest = database.read(visits.find, "digest").guest
     upload_id = database.begin(guest, name, 1, parent_id=folder_id, link_id=link.link_id)
@@ -51,7 +51,7 @@ def send_as_visitor(database, owner, folder_id, name):
 
 def listed(database, person, folder_id):
     page = database.read(
-        folder_lists.page, person, folder_id, with_trash=False, after=None, limit=9, with_side_files=False
+        folder_lists.list_page, person, folder_id, with_trash=False, after=None, limit=9, with_side_files=False
     )
     return [file.name for file in page.files]
 
@@ -72,13 +72,15 @@ def test_other_peoples_sidecar_changes_no_photo_and_stays_visible(database, alic
         case "upload":
             file_id = database.put(bob, name, 1, parent_id=folder)
         case "copy":
-            file_id = database.run(copying.copy, bob, database.put(bob, name, 1), CopyTo(folder), LIMITS, KEEP).entry_id
+            file_id = database.run(
+                copying.copy, bob, database.put(bob, name, 1), CopyTarget(folder), LIMITS, KEEP
+            ).entry_id
         case "rename":
             file_id = database.put(alice, "other.jpg.json", 1, parent_id=folder)
-            database.run(changes.move, bob, file_id, Move(None, name), LIMITS)
+            database.run(changes.move, bob, file_id, MoveTarget(None, name), LIMITS)
         case "move":
             file_id = database.put(alice, name, 1, parent_id=database.mkdir(alice, "Private", folder))
-            database.run(changes.move, bob, file_id, Move(folder), LIMITS)
+            database.run(changes.move, bob, file_id, MoveTarget(folder), LIMITS)
         case "restore":
             file_id = database.put(alice, name, 1, parent_id=database.mkdir(alice, "Private", folder))
             database.run(changes.trash, bob, file_id)
@@ -87,8 +89,8 @@ def test_other_peoples_sidecar_changes_no_photo_and_stays_visible(database, alic
 
     assert (shown(database, alice), dated_by_sidecar(database)) == (["/Trip/a.jpg"], [])
     assert name in listed(database, alice, folder)
-    assert f"/Trip/{name}" in [one.path for one in database.read(searching.recent, alice, None, 9)[0]]
-    withheld_from_links = database.read(side_files.among, [file_of(database, alice, file_id)])
+    assert f"/Trip/{name}" in [one.path for one in database.read(file_search.list_recent, alice, None, 9)[0]]
+    withheld_from_links = database.read(sidecar_files.find_ids, [read_entry(database, alice, file_id)])
     assert bool(withheld_from_links) == name.endswith(".json")
 
 
@@ -121,20 +123,20 @@ def test_member_overwriting_owners_nomedia_reveals_nothing(database, alice, bob,
 
 def test_nomedia_counts_again_once_owner_renames_it_back(database, alice, bob, folder):
     file_id = database.put(alice, ".nomedia", parent_id=folder)
-    database.run(changes.move, bob, file_id, Move(None, "other"), LIMITS)
-    database.run(changes.move, alice, file_id, Move(None, ".nomedia"), LIMITS)
+    database.run(changes.move, bob, file_id, MoveTarget(None, "other"), LIMITS)
+    database.run(changes.move, alice, file_id, MoveTarget(None, ".nomedia"), LIMITS)
     assert shown(database, alice) == []
 
 
 @pytest.mark.parametrize("name", NAMES)
 def test_visitors_sidecar_stays_foreign_when_owner_copies_or_moves_it(database, alice, folder, name):
     file_id = send_as_visitor(database, alice, folder, name)
-    database.run(copying.copy, alice, folder, CopyTo("", "Copy"), LIMITS, KEEP)
+    database.run(copying.copy, alice, folder, CopyTarget("", "Copy"), LIMITS, KEEP)
     copied_to, moved_to = (database.mkdir(alice, one) for one in ("Copied", "Moved"))
     for folder_id in (copied_to, moved_to):
         database.put(alice, "a.jpg", 1, parent_id=folder_id)
-    database.run(copying.copy, alice, file_id, CopyTo(copied_to), LIMITS, KEEP)
-    database.run(changes.move, alice, file_id, Move(moved_to), LIMITS)
+    database.run(copying.copy, alice, file_id, CopyTarget(copied_to), LIMITS, KEEP)
+    database.run(changes.move, alice, file_id, MoveTarget(moved_to), LIMITS)
     read_sidecars(database, alice)
     assert len(shown(database, alice)) == 4
 
@@ -142,10 +144,10 @@ def test_visitors_sidecar_stays_foreign_when_owner_copies_or_moves_it(database, 
 def test_edited_copies_are_hidden_unless_they_have_their_own_sidecar(database, alice):
     for name in ("a.jpg", "a-modificato.jpg", "a-animation.gif", "a-0001.jpg", "a-beach.jpg"):
         database.put(alice, name, 1)
-    sidecars = {"a.jpg.json": ARCHIVED, "a-beach.jpg.json": SideFacts(IN_2019)}
-    version_ids = {name: file_of(database, alice, database.put(alice, name, 1)).version_id for name in sidecars}
+    sidecars = {"a.jpg.json": ARCHIVED, "a-beach.jpg.json": SidecarMetadata(IN_2019)}
+    version_ids = {name: read_entry(database, alice, database.put(alice, name, 1)).version_id for name in sidecars}
     for name, facts in sidecars.items():
-        database.run(dating.note_side_file, version_ids[name], alice.account_id, facts)
+        database.run(photo_dates.record_sidecar, version_ids[name], alice.account_id, facts)
     assert shown(database, alice) == ["/a-0001.jpg", "/a-beach.jpg"]
 
 
@@ -166,8 +168,8 @@ def test_sidecar_matching_reads_bounded_number_of_similar_names(database, alice)
     )
 
     for name in (f"{LONG}.json", f"{names[-1]}.json"):
-        version_id = file_of(database, alice, database.put(alice, name, 1)).version_id
-        database.run(dating.note_side_file, version_id, alice.account_id, ARCHIVED)
+        version_id = read_entry(database, alice, database.put(alice, name, 1)).version_id
+        database.run(photo_dates.record_sidecar, version_id, alice.account_id, ARCHIVED)
     assert dated_by_sidecar(database) == names[-1:]
 
 

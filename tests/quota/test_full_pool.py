@@ -12,77 +12,77 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
-from support.clients.admin_cli import admin, admin_json, exit_code_of
+from support.clients.admin_cli import admin, admin_exit_code, admin_json
 from support.clients.file_transfers import content
-from support.clients.grpc_user import CALL_S, refused
+from support.clients.grpc_user import CALL_S, rejected
 from support.faults.backdating import execute
-from support.faults.failing_nodes import CHUNK, told
-from support.faults.wrong_clock import AHEAD, wait_rounds
+from support.faults.failing_nodes import CHUNK, result_or_error_code
+from support.faults.wrong_clock import AHEAD, wait_for_clock_checks
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def tiny_pool(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start two nodes with space for one chunk each."""
     return make_shared_cluster(
         nodes=2, movable=True, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100
     )
 
 
-def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator_can(tiny: Cluster) -> None:
-    alice = tiny.enroll("alice@example.org")
+def test_full_pool_frees_deleted_files_but_admin_must_reclaim_backed_up_ones(tiny_pool: LocalCluster) -> None:
+    alice = tiny_pool.enroll("alice@example.org")
 
     def is_stored() -> bool:
-        return not isinstance(told(lambda: alice.upload("file", content(CHUNK))), str)
+        return not isinstance(result_or_error_code(lambda: alice.upload("file", content(CHUNK))), str)
 
     def delete_a_minute_ago() -> None:
         alice.delete(alice.resolve("/file").file.file_id, permanent=True)
-        tiny.wait(lambda: not tiny.rows("SELECT 1 FROM extent"))
+        tiny_pool.wait(lambda: not tiny_pool.rows("SELECT 1 FROM extent"))
         execute(
-            tiny,
+            tiny_pool,
             "UPDATE backup SET began_at = began_at - 60000000",
             "UPDATE chunk SET unreferenced_at = unreferenced_at - 60000000, created_at = created_at - 60000000",
         )
 
     assert is_stored()
     delete_a_minute_ago()
-    tiny.wait(is_stored, what="room")
-    admin(tiny, "backup", tiny.folder / "drive.backup")
+    tiny_pool.wait(is_stored, what="room")
+    admin(tiny_pool, "backup", tiny_pool.folder / "drive.backup")
     delete_a_minute_ago()
-    tiny.wait(lambda: "8.0 MB  deleted but retained" in admin(tiny, "--status"))
-    status = admin(tiny, "--status")
+    tiny_pool.wait(lambda: "8.0 MB  deleted but retained" in admin(tiny_pool, "--status"))
+    status = admin(tiny_pool, "--status")
     # The backup and its change log also take up a few kilobytes.
     assert re.search(r"8\.[01] of 8\.4 MB, 9[56]%", status)
     assert re.search(r"pool is 9[56]% full: add a node, or free up 8\.0 MB", status)
-    assert "will lose 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
-    with refused("RESOURCE_EXHAUSTED", "pool_full"):
+    assert "will lose 4.0 MB" in admin(tiny_pool, "reclaim", "--dry-run")
+    with rejected("RESOURCE_EXHAUSTED", "pool_full"):
         alice.upload("file", content(CHUNK))
-    assert "Freed 8.0 MB" in admin(tiny, "reclaim", "--yes")
-    assert not tiny.chunk_files("node1")
-    tiny.wait(lambda: admin_json(tiny, "--status")["disk"]["used_bytes"] < CHUNK / 10)
+    assert "Freed 8.0 MB" in admin(tiny_pool, "reclaim", "--yes")
+    assert not tiny_pool.chunk_files("node1")
+    tiny_pool.wait(lambda: admin_json(tiny_pool, "--status")["disk"]["used_bytes"] < CHUNK / 10)
 
 
-def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tiny: Cluster) -> None:
-    bob = tiny.enroll("bob@example.org")
-    tiny.wait(lambda: not isinstance(told(lambda: bob.upload("file", b"content")), str))
-    admin(tiny, "node", "drain", "node2", "--yes", "--wait")
-    tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.MISSING)
-    status = admin_json(tiny, "--status", exit_code=Exit.MISSING)
+def test_status_warns_until_cluster_has_promised_number_of_copies(tiny_pool: LocalCluster) -> None:
+    bob = tiny_pool.enroll("bob@example.org")
+    tiny_pool.wait(lambda: not isinstance(result_or_error_code(lambda: bob.upload("file", b"content")), str))
+    admin(tiny_pool, "node", "drain", "node2", "--yes", "--wait")
+    tiny_pool.wait(lambda: admin_exit_code(tiny_pool, "--status") == Exit.MISSING)
+    status = admin_json(tiny_pool, "--status", exit_code=Exit.MISSING)
     assert status["state"] != "healthy"
     assert status["health"] <= 0.5
     assert any("only 1 of the 2 expected copies" in line for line in status["warnings"])
-    admin(tiny, "node", "undrain", "node2", "--yes")
-    tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.OK)
+    admin(tiny_pool, "node", "undrain", "node2", "--yes")
+    tiny_pool.wait(lambda: admin_exit_code(tiny_pool, "--status") == Exit.OK)
 
 
-def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
-    make_cluster: Callable[..., Cluster],
+def test_surplus_copies_are_kept_until_node_on_other_machine_confirms_time(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = make_cluster(nodes=2, movable=True)
     carol = cluster.enroll("carol@example.org")
@@ -91,7 +91,7 @@ def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
     execute(cluster, "DELETE FROM lease")
     cluster.set_wrong_clock(AHEAD)
     cluster.start_gateway(cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
-    wait_rounds(cluster, 10)
+    wait_for_clock_checks(cluster, 10)
     assert cluster.holders(chunk_id) == ["node1", "node2"]
     secret = ((rpc.SECRET_KEY, (cluster.data / "secrets" / "cluster.key").read_text().strip()),)
     at = int((time.time() + AHEAD.total_seconds()) * 1e6)
@@ -101,7 +101,7 @@ def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(
     cluster.wait(lambda: len(cluster.holders(chunk_id)) == 1, what="the surplus copy going")
 
 
-def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster]) -> None:
+def test_extra_versions_are_evicted_when_pool_is_full(make_cluster: Callable[..., LocalCluster]) -> None:
     settings = {"drive_new_account_mb": 100, "drive_overcommit": 100, "drive_keep_versions": 2}
     cluster = make_cluster(nodes=2, capacity_gb=18 / 1024, **settings)
     ada, bob = cluster.enroll("ada@example.org"), cluster.enroll("bob@example.org")
@@ -114,11 +114,11 @@ def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster
     assert cluster.rows(extra) == [(1000,), (CHUNK,)]
     bob.upload("film", content(CHUNK * 7 // 4))
     cluster.wait(lambda: len(cluster.rows(extra)) < 2)
-    wait_rounds(cluster, 3)
+    wait_for_clock_checks(cluster, 3)
     assert cluster.rows(extra) == [(1000,)]
 
 
-def test_extra_versions_stay_although_a_small_second_node_is_full(make_cluster: Callable[..., Cluster]) -> None:
+def test_extra_versions_are_kept_when_only_small_second_node_is_full(make_cluster: Callable[..., LocalCluster]) -> None:
     cluster = make_cluster(nodes=1, drive_new_account_mb=100, drive_keep_versions=2)
     cluster.start_node("box", capacity_gb=18 / 1024)
     ada = cluster.enroll("ada@example.org")
@@ -129,6 +129,6 @@ def test_extra_versions_stay_although_a_small_second_node_is_full(make_cluster: 
     ada.upload("film", content(CHUNK * 7 // 4))
     cluster.wait(lambda: "too_small" in admin_json(cluster, "--status")["warning_codes"], what="the full box")
     # The gateway briefly caches the state of the nodes, so a single run might not see that the remote node is full.
-    wait_rounds(cluster, 3)
+    wait_for_clock_checks(cluster, 3)
     cluster.run_round("reclaiming")
     assert cluster.rows("SELECT size_bytes FROM version WHERE is_extra") == [(CHUNK,)]

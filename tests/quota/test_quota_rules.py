@@ -8,13 +8,13 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.accounts.quota import Balance, Shortage, credit_for
+from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, credit_for
 
 pytestmark = pytest.mark.quick
 
 # This drive has 25 bytes left.
-BUSY = Balance(quota_bytes=100, used_bytes=60, reserved_bytes=20, credit_bytes=5, ended_credit_bytes=3)
-OVER_QUOTA = Balance(quota_bytes=100, used_bytes=150)
+BUSY = QuotaBalance(quota_bytes=100, used_bytes=60, reserved_bytes=20, credit_bytes=5, ended_credit_bytes=3)
+OVER_QUOTA = QuotaBalance(quota_bytes=100, used_bytes=150)
 
 
 @pytest.mark.parametrize(
@@ -22,41 +22,43 @@ OVER_QUOTA = Balance(quota_bytes=100, used_bytes=150)
     [
         pytest.param(BUSY.fits, 25, id="a change"),
         pytest.param(OVER_QUOTA.fits, 0, id="a change above the quota"),
-        pytest.param(lambda size: BUSY.may_reserve(size, credit_bytes=0), 25, id="an upload"),
-        pytest.param(lambda size: BUSY.may_reserve(size, credit_bytes=10), 35, id="an upload with a credit"),
-        pytest.param(lambda size: BUSY.may_reserve(size, credit_bytes=60), 80, id="uploads as large as the drive"),
-        pytest.param(lambda size: BUSY.may_replace(size, yielding_bytes=1), 29, id="a new version"),
-        pytest.param(lambda size: BUSY.may_commit(size, freed_bytes=10), 35, id="a commit that frees too little"),
-        pytest.param(lambda size: BUSY.lacking_bytes(size) <= 10, 30, id="a change that empties the trash"),
-        pytest.param(lambda size: BUSY.reserving(10, credit_bytes=4).fits(size), 19, id="a change beside an upload"),
+        pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=0), 25, id="an upload"),
+        pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=10), 35, id="an upload with a credit"),
+        pytest.param(lambda size: BUSY.can_reserve(size, credit_bytes=60), 80, id="uploads as large as the drive"),
+        pytest.param(lambda size: BUSY.can_replace(size, yielding_bytes=1), 29, id="a new version"),
+        pytest.param(lambda size: BUSY.can_commit(size, freed_bytes=10), 35, id="a commit that frees too little"),
+        pytest.param(lambda size: BUSY.shortfall_bytes(size) <= 10, 30, id="a change that empties the trash"),
+        pytest.param(
+            lambda size: BUSY.with_reservation(10, credit_bytes=4).fits(size), 19, id="a change beside an upload"
+        ),
     ],
 )
-def test_this_much_fits_and_no_byte_more(allows, max_bytes):
+def test_balance_allows_exact_limit_and_rejects_one_more_byte(allows, max_bytes):
     assert allows(max_bytes)
     assert not allows(max_bytes + 1)
 
 
-def test_nothing_must_be_deleted_for_an_upload_that_has_not_finished():
-    balance, uncovered_bytes = BUSY.overdrawing(40)
+def test_unfinished_upload_does_not_force_deletion():
+    balance, uncovered_bytes = BUSY.with_overdraft(40)
     assert (uncovered_bytes, balance.left_bytes, balance.overdraft_bytes) == (15, -15, 0)
     assert replace(balance, ended_credit_bytes=0).overdraft_bytes == 15
 
 
 @pytest.mark.parametrize(("promised_bytes", "credit_bytes"), [(0, 10), (25, 5), (40, 0)])
-def test_an_old_version_pays_for_only_one_upload(promised_bytes, credit_bytes):
+def test_old_version_gives_credit_to_only_one_upload(promised_bytes, credit_bytes):
     assert credit_for(size_bytes=10, freed_bytes=30, promised_bytes=promised_bytes) == credit_bytes
 
 
 @pytest.mark.parametrize(
     ("shortage", "needed_bytes", "is_freeing_enough"),
     [
-        (Shortage(100, kept_bytes=89, past_bytes=9), 0, False),
-        (Shortage(100, kept_bytes=90, past_bytes=1), 80, True),
-        (Shortage(100, kept_bytes=100, past_bytes=10), 100, False),
-        (Shortage(100, kept_bytes=100, past_bytes=11), 100, True),
-        (Shortage(100, kept_bytes=80, waiting_bytes=30, past_bytes=10), 120, True),
-        (Shortage(8 << 30, kept_bytes=8 << 30), 1 << 30, False),
+        (QuotaShortage(100, kept_bytes=89, past_bytes=9), 0, False),
+        (QuotaShortage(100, kept_bytes=90, past_bytes=1), 80, True),
+        (QuotaShortage(100, kept_bytes=100, past_bytes=10), 100, False),
+        (QuotaShortage(100, kept_bytes=100, past_bytes=11), 100, True),
+        (QuotaShortage(100, kept_bytes=80, waiting_bytes=30, past_bytes=10), 120, True),
+        (QuotaShortage(8 << 30, kept_bytes=8 << 30), 1 << 30, False),
     ],
 )
-def test_a_nearly_full_drive_says_what_would_suffice(shortage, needed_bytes, is_freeing_enough):
+def test_shortage_reports_needed_storage_and_whether_freeing_is_enough(shortage, needed_bytes, is_freeing_enough):
     assert (shortage.needed_bytes, shortage.is_freeing_enough) == (needed_bytes, is_freeing_enough)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.errors import QuotaExceeded, TooManySlow, TooManyUploads, UploadEnded
 from cloudgrpc.meta.files import auto_free, changes, copying, storage_use
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.links import links, visits
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import sharing
@@ -30,7 +30,7 @@ def request_of_other(request, database, owner, bob):
     if request.param == "member":
         database.run(sharing.share, owner, folder_id, bob.email, sharing.Terms("write", None))
         return lambda size: upload_request(bob, new_id(), size, parent_id=folder_id)
-    subject = links.Subject(entry_id=folder_id)
+    subject = links.LinkTarget(entry_id=folder_id)
     link = database.run(links.create, owner, subject, {"access": "drop"}, POLICY, digest="digest", sealed_token="")
     guest = database.read(visits.find, "digest").guest
     return lambda size: upload_request(guest, new_id(), size, parent_id=folder_id, link_id=link.link_id)
@@ -42,21 +42,21 @@ def reserve(database, request):
 
 def test_owners_upload_cancels_only_as_many_reservations_as_needed(database, owner, request_of_other):
     small_id, large_id = (reserve(database, request_of_other(size)) for size in (50, 349))
-    assert database.read(storage_use.storage_usage, owner.account_id).kept_bytes == 0
+    assert database.read(storage_use.get_summary, owner.account_id).kept_bytes == 0
     database.put(owner, "own", 100)
-    assert database.used(owner.account_id) == database.counted(owner.account_id) == (100, 50)
+    assert database.used(owner.account_id) == database.recount_usage(owner.account_id) == (100, 50)
     database.send(small_id, 0, 50)
     with pytest.raises(UploadEnded):
         database.commit(large_id)
 
 
 def test_owners_copy_cancels_reservation_instead_of_deleting_trash(database, owner, request_of_other):
-    database.run(auto_free.choose, owner, is_on=True)
+    database.run(auto_free.set_enabled, owner, is_on=True)
     database.run(changes.trash, owner, database.put(owner, "deleted", 100))
     file_id = database.put(owner, "own", 100)
     reserve(database, request_of_other(200))
-    database.run(copying.copy, owner, file_id, CopyTo("", "copy"), LIMITS, KEEP)
-    assert database.used(owner.account_id) == database.counted(owner.account_id) == (300, 0)
+    database.run(copying.copy, owner, file_id, CopyTarget("", "copy"), LIMITS, KEEP)
+    assert database.used(owner.account_id) == database.recount_usage(owner.account_id) == (300, 0)
 
 
 def test_sent_bytes_do_not_give_way_and_only_owner_has_priority(database, owner, request_of_other):
@@ -70,7 +70,7 @@ def test_sent_bytes_do_not_give_way_and_only_owner_has_priority(database, owner,
 
 
 def test_other_peoples_uploads_do_not_use_up_owners_upload_count(database, owner, request_of_other, monkeypatch):
-    monkeypatch.setattr(items, "UPLOADS", items.ItemLimit(1, 1 << 30))
+    monkeypatch.setattr(item_limits, "UPLOADS", item_limits.ItemLimit(1, 1 << 30))
     for request_for in (request_of_other, lambda size: upload_request(owner, new_id(), size)):
         reserve(database, request_for(0))
         with pytest.raises(TooManyUploads):

@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 from cloudgrpc.config import GIB, MIB
-from cloudgrpc.core.accounts.shared_quotas import followed_capacity, is_measured_capacity
+from cloudgrpc.core.accounts.shared_quotas import is_measured_capacity, next_capacity
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import accounts, overcommit, shared_quotas
@@ -20,9 +20,9 @@ from cloudgrpc.meta.nodes import nodes
 from support.clients.admin_cli import admin, admin_json
 from support.executable import RELEASE_0_5_0
 from support.program import ROOT
-from support.settings import CALM
+from support.settings import IDLE
 
-FAMILY = {"site_sells": "false", "cluster_accepted_copies": 2, **CALM}
+FAMILY = {"site_sells": "false", "cluster_accepted_copies": 2, **IDLE}
 NAMED = {"drive_shared_space": "true", "drive_new_account_mb": 0}
 UNNAMED = {"drive_overcommit": 1000, "drive_new_account_mb": 100}
 
@@ -39,15 +39,15 @@ def set_disks(database, *sizes_gb):
         database.run(nodes.register, node)
 
 
-def followed_gb(database, policy):
-    for account_id in database.read(shared_quotas.outdated, policy):
-        database.run(shared_quotas.follow, account_id, policy)
-    assert database.read(shared_quotas.outdated, policy) == []
-    return database.read(lambda: [one.quota_bytes / GIB for one in Account.select().order_by(Account.email)])
+def sync_quotas_gb(database, policy):
+    for account_id in database.read(shared_quotas.list_outdated, policy):
+        database.run(shared_quotas.update_quota, account_id, policy)
+    assert database.read(shared_quotas.list_outdated, policy) == []
+    return database.read(lambda: [account.quota_bytes / GIB for account in Account.select().order_by(Account.email)])
 
 
 @pytest.mark.parametrize("settings", [NAMED, UNNAMED], ids=["named", "as 0.5.0 wrote it"])
-def test_a_further_disk_raises_all_quotas_except_those_that_the_operator_has_set(make_cluster, settings):
+def test_added_disk_raises_all_quotas_except_those_set_by_admin(make_cluster, settings):
     cluster = make_cluster(nodes=2, capacity_gb=0.25, **FAMILY, **settings)
     cluster.enroll("a@example.org")
     admin(cluster, "user", "add", "b@example.org", "B", "--quota", "100MB", "--yes")
@@ -66,7 +66,7 @@ def test_a_further_disk_raises_all_quotas_except_those_that_the_operator_has_set
 
 
 @pytest.mark.slow
-def test_a_drive_that_release_0_5_0_has_filled_follows_a_further_disk(make_cluster, tmp_path):
+def test_quotas_track_added_disk_after_upgrade_from_0_5_0(make_cluster, tmp_path):
     as_setup_wrote = UNNAMED | {"drive_new_account_mb": 1024}
     cluster = make_cluster(nodes=2, capacity_gb=1.5, start=False, **FAMILY, **as_setup_wrote)
     cluster.checkout = tmp_path / "release"
@@ -89,49 +89,49 @@ def test_a_drive_that_release_0_5_0_has_filled_follows_a_further_disk(make_clust
     assert mother.download(photo.file_id) == b"before"
 
 
-def test_a_node_of_setup_outgrows_its_first_capacity(make_cluster):
+def test_node_created_by_setup_grows_beyond_initial_capacity(make_cluster):
     cluster = make_cluster(nodes=1, capacity_gb=0.1, node_disk_grows=False, **FAMILY, **UNNAMED)
     node = cluster.node("node1")
     node.stop()
     node.environment |= {"NODE_IS_LOCAL": "yes", "CAPACITY_GB": "0.1"}
     node.start()
     cluster.wait_joined("node1")
-    assert "up to 102.4 MB" not in node.said
+    assert "up to 102.4 MB" not in node.output
     cluster.enroll("a@example.org")
     assert quotas_mb(cluster) == [pytest.approx(shutil.disk_usage(cluster.data).free * 0.7 / MIB, rel=0.25)]
 
 
 @pytest.mark.parametrize(("written_gb", "expected_gb"), [(900, 2000), (100, 100)], ids=["by setup", "by the operator"])
-def test_accounts_of_an_earlier_release_follow_if_setup_chose_their_quota(database, written_gb, expected_gb):
+def test_quotas_from_earlier_release_track_disks_if_chosen_by_setup(database, written_gb, expected_gb):
     set_disks(database, 900.6, 950)
     database.run(accounts.create, "a@example.org", "A", written_gb * GIB)
     database.run(accounts.create, "limited@example.org", "L", 5 * GIB)
     database.run(Account.update(follows_disks=None).execute)
-    database.run(schema.fill_restored, [name for name in schema.steps() if name != "0021_lasting"])
+    database.run(schema.fill_restored, [name for name in schema.list_applied_migrations() if name != "0021_lasting"])
 
     set_disks(database, 2000, 2000)
     policy = OvercommitPolicy(written_gb * GIB, 2, 1000, accepted_copies=2, has_shared_quotas=True, is_unnamed=True)
-    assert followed_gb(database, policy) == [expected_gb, 5]
+    assert sync_quotas_gb(database, policy) == [expected_gb, 5]
     assert database.read(overcommit.new_quota_bytes, policy) == expected_gb * GIB
 
 
-def test_a_quota_ignores_small_changes_and_never_falls_below_what_is_stored(database):
+def test_quota_ignores_small_changes_and_never_drops_below_usage(database):
     policy = OvercommitPolicy(0, 2, 4, accepted_copies=2, has_shared_quotas=True)
     database.run(accounts.create, "a@example.org", "A", 0, follows_disks=True)
     set_disks(database, 900)
-    assert followed_gb(database, policy) == [900]
+    assert sync_quotas_gb(database, policy) == [900]
     set_disks(database, 900, 899)
-    assert followed_gb(database, policy) == [900]
+    assert sync_quotas_gb(database, policy) == [900]
     database.run(Account.update(used_bytes=600 * GIB).execute)
     set_disks(database, 500, 500)
-    assert followed_gb(database, policy) == [600]
+    assert sync_quotas_gb(database, policy) == [600]
 
 
 @pytest.mark.parametrize(
     ("used", "free", "expected"), [(0, 1000, 900), (500, 497, 900), (500, 1500, 1800), (100, 400, 450), (500, 0, 500)]
 )
-def test_a_capacity_follows_other_files_but_not_its_own_chunks(used, free, expected):
-    assert followed_capacity(900, used, free, share=0.9) == expected
+def test_capacity_tracks_other_files_on_disk_but_not_own_chunks(used, free, expected):
+    assert next_capacity(900, used, free, share=0.9) == expected
 
 
 @pytest.mark.parametrize(
@@ -143,5 +143,5 @@ def test_a_capacity_follows_other_files_but_not_its_own_chunks(used, free, expec
         ({"CAPACITY_GB": "1.5"}, False),
     ],
 )
-def test_only_a_capacity_that_setup_has_measured_follows(variables, expected):
+def test_capacity_tracks_disk_only_if_measured_by_setup(variables, expected):
     assert is_measured_capacity(variables) == expected

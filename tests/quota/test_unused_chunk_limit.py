@@ -10,14 +10,14 @@ from cloudgrpc.core.replication.pool import unused_limit_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.meta.files import changes
 from support.metadata.meta_database import HOUR, upload_request
-from support.metadata.transfers import Gateway, cut, reader, three_nodes
+from support.metadata.transfers import Gateway, reader, split_into_pieces, three_nodes
 
 pytestmark = pytest.mark.quick
 
 QUOTA_BYTES = 2 * CHUNK_BYTES
 
 
-def test_uploading_frees_the_deleted_chunks_that_exceed_the_limit(database):
+def test_upload_frees_deleted_chunks_over_limit(database):
     person = database.enroll(QUOTA_BYTES)
     gateway = Gateway(database, three_nodes(database))
     limit_bytes = unused_limit_bytes(QUOTA_BYTES)
@@ -32,7 +32,9 @@ def test_uploading_frees_the_deleted_chunks_that_exceed_the_limit(database):
 
     async def upload_twice():
         for name in ("first", "second"):
-            await gateway.uploads.upload(upload_request(person, name, CHUNK_BYTES), reader(cut(bytes(CHUNK_BYTES))))
+            await gateway.uploads.upload(
+                upload_request(person, name, CHUNK_BYTES), reader(split_into_pieces(bytes(CHUNK_BYTES)))
+            )
 
     assert unused_bytes() > limit_bytes
     asyncio.run(upload_twice())

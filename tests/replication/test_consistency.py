@@ -9,21 +9,21 @@ from typing import TYPE_CHECKING, cast
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
-from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.nodes.node_stats import NodeStats
+from cloudgrpc.actions.nodes.nodes import NodeRegistry
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.actions.nodes.nodes import NodeStore
-    from cloudgrpc.actions.replication.consistency import Finding
+    from cloudgrpc.actions.nodes.nodes import NodeClient
+    from cloudgrpc.actions.replication.consistency import ConsistencyFinding
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick
 
 
-class Listed:
+class FixedListingNode:
     """A fake node that lists the given chunk IDs. `afterwards` is called once, after the first page."""
 
     def __init__(self, *chunk_ids: str) -> None:
@@ -38,23 +38,23 @@ class Listed:
         return page
 
 
-def check(database: Meta, stores: dict[str, Listed]) -> list[Finding]:
-    def connect(node_id: str) -> NodeStore:
-        return cast("NodeStore", stores[node_id])
+def run_check(database: Meta, stores: dict[str, FixedListingNode]) -> list[ConsistencyFinding]:
+    def connect(node_id: str) -> NodeClient:
+        return cast("NodeClient", stores[node_id])
 
-    nodes = Nodes(database.database, config.Cluster(), "", NodeWatch(), lambda node: connect(node.node_id))
+    nodes = NodeRegistry(database.database, config.Cluster(), "", NodeStats(), lambda node: connect(node.node_id))
 
-    async def run() -> list[Finding]:
+    async def run() -> list[ConsistencyFinding]:
         return [finding async for finding in ConsistencyCheck(database.database, nodes, pause_s=0).run()]
 
     return asyncio.run(run())
 
 
-def test_a_copy_that_went_to_a_node_that_joined_meanwhile_is_not_missing(database: Meta) -> None:
+def test_copy_moved_to_node_that_joins_during_check_is_not_reported_missing(database: Meta) -> None:
     alice = database.enroll()
     database.add_node("n1")
     (chunk_id,) = database.chunks_of(database.put(alice, "a", 5, on=("pool", "n1")))
-    stores = {"pool": Listed(chunk_id), "n1": Listed(chunk_id), "n2": Listed()}
+    stores = {"pool": FixedListingNode(chunk_id), "n1": FixedListingNode(chunk_id), "n2": FixedListingNode()}
 
     def move() -> None:
         database.add_node("n2")
@@ -63,7 +63,7 @@ def test_a_copy_that_went_to_a_node_that_joined_meanwhile_is_not_missing(databas
         stores["n1"].chunk_ids.clear()
 
     stores["n1"].afterwards = move
-    *found, last = check(database, stores)
-    assert [finding.message for finding in found if finding.level != "progress"] == []
+    *findings, last = run_check(database, stores)
+    assert [finding.message for finding in findings if finding.level != "progress"] == []
     assert last.summary is not None
     assert (last.summary.nodes, last.summary.nodes_unreachable, last.summary.missing) == (3, 0, 0)

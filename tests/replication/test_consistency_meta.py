@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.meta.files import changes, copying, purging
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.uploads import Planned
-from support.metadata.backups import faults_of
+from cloudgrpc.meta.transfers.uploads import PlannedChunk
+from support.metadata.backups import find_faults
 from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
 
 if TYPE_CHECKING:
@@ -29,7 +29,7 @@ def alice(database: Meta) -> Caller:
     database.put(alice, "a.txt", 10, 20, parent_id=folder)
     database.put(alice, "a.txt", 5, parent_id=folder)
     database.put(alice, "empty")
-    database.run(copying.copy, alice, folder, CopyTo("", "twin"), LIMITS, KEEP)
+    database.run(copying.copy, alice, folder, CopyTarget("", "twin"), LIMITS, KEEP)
     database.run(changes.trash, alice, database.put(alice, "trashed", 3))
     database.run(changes.trash, alice, database.mkdir(alice, "trashed folder"))
     database.orphan(database.enroll())
@@ -38,16 +38,16 @@ def alice(database: Meta) -> Caller:
     database.run(changes.purge, alice, gone)  # its rows still exist until the next sweep
     upload_id = database.begin(alice, "half", 50)
     database.send(upload_id, 0, 20)
-    database.run(uploads.abandon, database.begin(alice, "given up", 50))
+    database.run(uploads.abort, database.begin(alice, "given up", 50))
     return alice
 
 
-def test_nothing_is_found_where_all_is_well(database: Meta, alice: Caller) -> None:
+def test_consistent_metadata_has_no_faults(database: Meta, alice: Caller) -> None:
     assert database.used(alice.account_id)[1] == 50
-    assert faults_of(database) == []
-    assert faults_of(database, limit=2) == []
+    assert find_faults(database) == []
+    assert find_faults(database, limit=2) == []
     database.sweep()
-    assert faults_of(database) == []
+    assert find_faults(database) == []
 
 
 FAULTS = {
@@ -92,21 +92,21 @@ FAULTS = {
 
 
 @pytest.mark.parametrize("name", FAULTS)
-def test_each_fault_is_found(database: Meta, alice: Caller, name: str) -> None:
-    statement, words = FAULTS[name]
+def test_each_metadata_fault_is_detected(database: Meta, alice: Caller, name: str) -> None:
+    statement, expected = FAULTS[name]
     database.sql(statement)
-    assert [found for found in faults_of(database) if words in found], faults_of(database)
+    assert [result for result in find_faults(database) if expected in result], find_faults(database)
 
 
-def test_what_nodes_must_hold_is_told_range_by_range(database: Meta, alice: Caller) -> None:
+def test_expected_chunks_are_read_range_by_range(database: Meta, alice: Caller) -> None:
     chunks = {chunk_id for (chunk_id,) in database.rows("SELECT chunk_id FROM chunk")}
     planned = sorted(new_id() for _ in range(5))
     upload_id = database.begin(alice, "coming", 5)
-    for place, chunk_id in enumerate(planned):
-        database.run(plan, upload_id, Planned(place, chunk_id))
+    for position, chunk_id in enumerate(planned):
+        database.run(plan, upload_id, PlannedChunk(position, chunk_id))
     database.compare("pool", *chunks, *planned, new_id())
     seen: list[str] = []
-    on_the_way: set[str] = set()
+    in_flight: set[str] = set()
     for limit in (2, 1000):
         seen.clear()
         after = ""
@@ -115,12 +115,12 @@ def test_what_nodes_must_hold_is_told_range_by_range(database: Meta, alice: Call
             assert all(after < chunk_id and (not part.last or chunk_id <= part.last) for chunk_id in part.chunks)
             assert len(part.chunks) <= limit
             seen += sorted(part.chunks)
-            on_the_way |= part.on_the_way
+            in_flight |= part.on_the_way
             if not part.last:
                 break
             after = part.last
         assert seen == sorted(chunks)
-        assert set(planned) <= on_the_way
+        assert set(planned) <= in_flight
     ended = database.read(consistency.read_range, "", seen[1], 1000)
     assert (sorted(ended.chunks), ended.last) == (seen[:2], seen[1])
     assert (
@@ -128,30 +128,30 @@ def test_what_nodes_must_hold_is_told_range_by_range(database: Meta, alice: Call
     )
 
 
-def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) -> None:
-    assert database.read(consistency.lost, 100) == consistency.Lost(0, 0, [])
+def test_lost_files_are_listed_with_their_owner(database: Meta, alice: Caller) -> None:
+    assert database.read(consistency.find_lost, 100) == consistency.LostDataSummary(0, 0, [])
     existing = {name: file_id for file_id, name in database.rows("SELECT entry_id, name FROM entry")}
     lost = [database.chunks_of(existing[name])[0] for name in ("trashed", "in it")]
     (newest,) = database.rows("SELECT chunk_id FROM extent WHERE length = 5")[:1]
     (older,) = database.rows("SELECT DISTINCT chunk_id FROM extent WHERE length = 20")
     for chunk_id in [*lost, newest[0], older[0]]:
-        database.lose(chunk_id, "pool")
-    found = database.read(consistency.lost, 100)
-    places = {f"{alice.email}: /folder/a.txt", f"{alice.email}: /twin/a.txt", f"{alice.email}: /trashed"}
-    assert {one.removesuffix(" (previous version)") for one in found.some} == places
-    assert (found.chunks, found.files) == (3, 3)  # the fourth lost chunk belongs to a permanently deleted file
-    assert len(database.read(consistency.lost, 1).some) == 1
-    assert database.read(consistency.files_of, older[0]) == [f"{alice.email}: /folder/a.txt (previous version)"]
-    assert database.read(consistency.files_of, lost[1]) == []
+        database.mark_copy_bad(chunk_id, "pool")
+    result = database.read(consistency.find_lost, 100)
+    paths = {f"{alice.email}: /folder/a.txt", f"{alice.email}: /twin/a.txt", f"{alice.email}: /trashed"}
+    assert {line.removesuffix(" (previous version)") for line in result.some} == paths
+    assert (result.chunks, result.files) == (3, 3)  # the fourth lost chunk belongs to a permanently deleted file
+    assert len(database.read(consistency.find_lost, 1).some) == 1
+    assert database.read(consistency.list_files_using, older[0]) == [f"{alice.email}: /folder/a.txt (previous version)"]
+    assert database.read(consistency.list_files_using, lost[1]) == []
 
 
-def test_dropped_versions_and_half_swept_files_are_no_faults(database: Meta) -> None:
+def test_dropped_versions_and_partly_swept_files_are_not_faults(database: Meta) -> None:
     person = database.enroll()
     for _ in range(KEEP + 1):
         database.put(person, "often replaced", 1)
-    assert faults_of(database) == []
+    assert find_faults(database) == []
     folder = database.mkdir(person, "gone")
     database.put(person, "long", 1, 2, 3, parent_id=folder)
     database.run(changes.purge, person, folder)
     while database.run(purging.sweep, 1):
-        assert faults_of(database) == []
+        assert find_faults(database) == []

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.replication.placement import Candidate, order, wanted_copies, write_quorum
+from cloudgrpc.core.replication.placement import PlacementCandidate, order, wanted_copies, write_quorum
 from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ TB = 1 << 40
 FREE = st.integers(-TB, 20 * TB) | st.integers(0, 10)
 DRAWS = st.floats(1e-9, 1, exclude_max=True)
 SMALL = st.integers(1, 20)
-FEW = settings(max_examples=40)
+FEW_EXAMPLES = settings(max_examples=40)
 
 
 ZONES = st.sampled_from(["", "east", "west", "north"])
@@ -31,119 +31,139 @@ TAKEN = st.lists(st.sampled_from(["east", "west", "node:node0"]), max_size=4)
 
 
 @st.composite
-def nodes_and_draws(draw: st.DrawFn, zones: st.SearchStrategy[str] = ZONES) -> list[tuple[Candidate, float]]:
+def nodes_and_draws(draw: st.DrawFn, zones: st.SearchStrategy[str] = ZONES) -> list[tuple[PlacementCandidate, float]]:
     free = draw(st.lists(st.tuples(FREE, st.booleans(), zones, DRAWS), max_size=12))
     return [
-        (Candidate(f"node{n}", free_bytes, suspect, zone), u) for n, (free_bytes, suspect, zone, u) in enumerate(free)
+        (PlacementCandidate(f"node{n}", free_bytes, suspect, zone), u)
+        for n, (free_bytes, suspect, zone, u) in enumerate(free)
     ]
 
 
-def placed(pairs: list[tuple[Candidate, float]], length: int, taken: Collection[str] = ()) -> list[Candidate]:
+def rank_nodes(
+    pairs: list[tuple[PlacementCandidate, float]], length: int, taken: Collection[str] = ()
+) -> list[PlacementCandidate]:
     return order([node for node, _ in pairs], length, [draw for _, draw in pairs], taken)
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(), st.integers(0, TB), TAKEN)
-def test_the_order_is_of_every_node_with_space_and_of_no_other(
-    pairs: list[tuple[Candidate, float]], length: int, taken: list[str]
+def test_placement_includes_exactly_the_nodes_with_space(
+    pairs: list[tuple[PlacementCandidate, float]], length: int, taken: list[str]
 ) -> None:
     eligible = [node for node, _ in pairs if node.free_bytes >= length and node.free_bytes > 0]
-    assert sorted(node.node_id for node in placed(pairs, length, taken)) == sorted(node.node_id for node in eligible)
+    assert sorted(node.node_id for node in rank_nodes(pairs, length, taken)) == sorted(
+        node.node_id for node in eligible
+    )
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(), st.integers(0, TB), TAKEN)
-def test_a_suspect_comes_after_every_node_that_is_none(
-    pairs: list[tuple[Candidate, float]], length: int, taken: list[str]
+def test_placement_puts_suspect_nodes_last(
+    pairs: list[tuple[PlacementCandidate, float]], length: int, taken: list[str]
 ) -> None:
-    suspects = [node.is_suspect for node in placed(pairs, length, taken)]
+    suspects = [node.is_suspect for node in rank_nodes(pairs, length, taken)]
     assert suspects == sorted(suspects)
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(), st.integers(0, TB))
-def test_the_first_nodes_are_in_as_many_zones_as_there_are_with_space(
-    pairs: list[tuple[Candidate, float]], length: int
+def test_placement_spreads_first_nodes_across_all_zones_with_space(
+    pairs: list[tuple[PlacementCandidate, float]], length: int
 ) -> None:
-    trusted = [node for node in placed(pairs, length) if not node.is_suspect]
+    trusted = [node for node in rank_nodes(pairs, length) if not node.is_suspect]
     zones = len({node.zone_key for node in trusted})
     for first in range(len(trusted) + 1):
         assert len({node.zone_key for node in trusted[:first]}) == min(first, zones)
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(), st.integers(0, TB), TAKEN)
-def test_each_node_is_in_a_zone_that_holds_no_more_copies_than_any_other_left(
-    pairs: list[tuple[Candidate, float]], length: int, taken: list[str]
+def test_placement_always_picks_remaining_zone_with_fewest_copies(
+    pairs: list[tuple[PlacementCandidate, float]], length: int, taken: list[str]
 ) -> None:
     held = Counter(taken)
-    trusted = [node for node in placed(pairs, length, taken) if not node.is_suspect]
-    for place, node in enumerate(trusted):
-        assert held[node.zone_key] == min(held[other.zone_key] for other in trusted[place:])
+    trusted = [node for node in rank_nodes(pairs, length, taken) if not node.is_suspect]
+    for index, node in enumerate(trusted):
+        assert held[node.zone_key] == min(held[other.zone_key] for other in trusted[index:])
         held[node.zone_key] += 1
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(st.just("")), st.integers(0, TB))
-def test_without_zones_chance_and_space_alone_decide(pairs: list[tuple[Candidate, float]], length: int) -> None:
+def test_placement_without_zones_depends_only_on_random_draw_and_free_space(
+    pairs: list[tuple[PlacementCandidate, float]], length: int
+) -> None:
     ranks = {node.node_id: (node.is_suspect, -math.log(draw) / max(node.free_bytes, 1)) for node, draw in pairs}
-    found = [ranks[node.node_id] for node in placed(pairs, length)]
-    assert found == sorted(found)
+    ordered_ranks = [ranks[node.node_id] for node in rank_nodes(pairs, length)]
+    assert ordered_ranks == sorted(ordered_ranks)
 
 
-def test_a_copy_goes_to_the_zone_that_holds_fewest_however_full_it_is() -> None:
-    nodes = [Candidate("east2", TB, zone="east"), Candidate("west1", 10, zone="west"), Candidate("alone", 5)]
+def test_copy_goes_to_zone_with_fewest_copies_regardless_of_free_space() -> None:
+    nodes = [
+        PlacementCandidate("east2", TB, zone="east"),
+        PlacementCandidate("west1", 10, zone="west"),
+        PlacementCandidate("alone", 5),
+    ]
     held = [["east", "node:alone"], ["west", "east"], ["east", "east", "west", "node:alone", "node:alone"]]
     assert [order(nodes, 1, [0.9, 0.1, 0.1], taken)[0].node_id for taken in held] == ["west1", "alone", "west1"]
 
 
-@FEW
+@FEW_EXAMPLES
 @given(nodes_and_draws(), st.randoms(use_true_random=False))
-def test_the_order_does_not_depend_on_how_the_nodes_were_listed(
-    pairs: list[tuple[Candidate, float]], chance: random.Random
+def test_placement_does_not_depend_on_input_order(
+    pairs: list[tuple[PlacementCandidate, float]], chance: random.Random
 ) -> None:
     eligible = [pair for pair in pairs if pair[0].free_bytes > 0]
     assume(len({math.log(draw) / node.free_bytes for node, draw in eligible}) == len(eligible))  # no ties
     shuffled = pairs[:]
     chance.shuffle(shuffled)
-    assert placed(pairs, 1) == placed(shuffled, 1)
+    assert rank_nodes(pairs, 1) == rank_nodes(shuffled, 1)
 
 
 @given(st.integers(1, TB), st.integers(1, TB), DRAWS)
-def test_of_two_nodes_with_the_same_draw_the_emptier_comes_first(one: int, other: int, draw: float) -> None:
+def test_placement_prefers_emptier_node_for_equal_draws(one: int, other: int, draw: float) -> None:
     assume(one != other)
-    nodes = [Candidate("one", one), Candidate("other", other)]
+    nodes = [PlacementCandidate("one", one), PlacementCandidate("other", other)]
     assert order(nodes, 1, [draw, draw])[0].free_bytes == max(one, other)
 
 
-def test_a_node_comes_first_as_often_as_its_share_of_the_free_space() -> None:
-    chance = random.Random(1)
-    nodes = [Candidate("half", 500), Candidate("third", 300), Candidate("fifth", 200), Candidate("late", 900, True)]
-    tries = 4_000
-    first = [order(nodes, 1, [chance.random() for _ in nodes])[0] for _ in range(tries)]
+def test_node_is_chosen_first_in_proportion_to_free_space() -> None:
+    rng = random.Random(1)
+    nodes = [
+        PlacementCandidate("half", 500),
+        PlacementCandidate("third", 300),
+        PlacementCandidate("fifth", 200),
+        PlacementCandidate("late", 900, True),
+    ]
+    trials = 4_000
+    first = [order(nodes, 1, [rng.random() for _ in nodes])[0] for _ in range(trials)]
     for node, share in zip(nodes, [0.5, 0.3, 0.2, 0], strict=True):
-        assert first.count(node) / tries == pytest.approx(share, abs=0.03)
+        assert first.count(node) / trials == pytest.approx(share, abs=0.03)
 
 
-def test_chance_decides_between_small_nodes_beside_a_huge_one() -> None:
+def test_second_copies_are_spread_across_small_nodes_beside_huge_node() -> None:
     # One node has 10,000 times as much free space as the other two. Second copies should still be spread across both
     # small nodes.
-    chance = random.Random(1)
-    nodes = [Candidate("huge", 10 * TB), Candidate("small1", 1 << 30), Candidate("small2", 1 << 30)]
-    tries = 1_000
-    second = [order(nodes, 1, [chance.random() for _ in nodes])[1].node_id for _ in range(tries)]
-    assert second.count("small2") / tries == pytest.approx(0.5, abs=0.06)
+    rng = random.Random(1)
+    nodes = [
+        PlacementCandidate("huge", 10 * TB),
+        PlacementCandidate("small1", 1 << 30),
+        PlacementCandidate("small2", 1 << 30),
+    ]
+    trials = 1_000
+    second = [order(nodes, 1, [rng.random() for _ in nodes])[1].node_id for _ in range(trials)]
+    assert second.count("small2") / trials == pytest.approx(0.5, abs=0.06)
 
 
 @given(SMALL, st.integers(0, 20))
-def test_there_are_never_more_copies_wanted_than_nodes_are_registered(factor: int, registered: int) -> None:
+def test_wanted_copies_never_exceed_registered_nodes(factor: int, registered: int) -> None:
     assert 1 <= wanted_copies(factor, registered) <= max(1, min(factor, registered))
     assert wanted_copies(factor, registered + 1) >= wanted_copies(factor, registered)
     assert wanted_copies(factor, factor + registered) == factor
 
 
 @given(SMALL, SMALL, st.integers(0, 20))
-def test_a_quorum_is_at_least_one_and_never_more_than_wanted(setting: int, factor: int, registered: int) -> None:
+def test_write_quorum_is_between_one_and_wanted_copies(setting: int, factor: int, registered: int) -> None:
     wanted = wanted_copies(factor, registered)
     quorum = write_quorum(setting, wanted)
     assert 1 <= quorum <= max(1, wanted)
@@ -154,9 +174,7 @@ CAPACITIES = st.lists(st.integers(0, 1 << 50), min_size=1)
 
 
 @given(CAPACITIES, SMALL)
-def test_more_capacity_never_lowers_and_more_copies_never_raise_what_is_storable(
-    capacities: list[int], copies: int
-) -> None:
+def test_storable_bytes_never_falls_with_capacity_or_rises_with_copies(capacities: list[int], copies: int) -> None:
     first, *others = capacities
     storable = storable_bytes(capacities, copies)
     assert storable_bytes([first + TB, *others], copies) >= storable >= storable_bytes(capacities, copies + 1)
@@ -164,7 +182,7 @@ def test_more_capacity_never_lowers_and_more_copies_never_raise_what_is_storable
 
 
 @given(CAPACITIES, st.integers(0, 1 << 50), SMALL)
-def test_a_further_node_never_lowers_what_is_storable(capacities: list[int], added: int, copies: int) -> None:
+def test_adding_node_never_lowers_storable_bytes(capacities: list[int], added: int, copies: int) -> None:
     assert storable_bytes([*capacities, added], copies) >= storable_bytes(capacities, copies)
 
 
@@ -182,18 +200,22 @@ def test_a_further_node_never_lowers_what_is_storable(capacities: list[int], add
         ([("a", 100)], 2, 50, 0),
     ],
 )
-def test_small_nodes_and_zones_bound_what_is_safe_across_zones_but_do_not_shrink_the_drive(
+def test_small_nodes_and_zones_limit_zone_safe_bytes_without_shrinking_pool(
     nodes: list[tuple[str, int]], copies: int, storable: int, zone_safe: int
 ) -> None:
     assert storable_bytes([capacity for _, capacity in nodes], copies) == storable
     assert zone_safe_bytes(nodes, copies) == zone_safe
 
 
-def test_a_new_node_with_a_huge_claim_earns_its_share_step_by_step() -> None:
+def test_new_node_claiming_huge_capacity_earns_its_share_gradually() -> None:
     rng = random.Random(1)
 
     def share(earned: float) -> float:
-        nodes = [Candidate("new", 1000 * TB, earned=earned), Candidate("old1", TB), Candidate("old2", TB)]
+        nodes = [
+            PlacementCandidate("new", 1000 * TB, earned=earned),
+            PlacementCandidate("old1", TB),
+            PlacementCandidate("old2", TB),
+        ]
         firsts = [order(nodes, 1, [rng.uniform(1e-9, 1) for _ in nodes])[0].node_id for _ in range(2000)]
         return firsts.count("new") / len(firsts)
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "cloudgrpc"
-SHARE_OF_A_FOLDER = 1 / 3  # maximum share of the code in one folder; we aim for a fifth
+MAX_FOLDER_SHARE = 1 / 3  # maximum share of the code in one folder; we aim for a fifth
 TOP_LEVEL = {
     ".ci",
     ".gitattributes",
@@ -29,33 +29,33 @@ TOP_LEVEL = {
 }
 
 
-def written_modules(folder: Path = PACKAGE) -> list[Path]:
+def handwritten_modules(folder: Path = PACKAGE) -> list[Path]:
     """Return all modules except generated ones."""
     return [path for path in sorted(folder.rglob("*.py")) if PACKAGE / "pb" not in path.parents]
 
 
-def lines_of(path: Path) -> int:
+def count_lines(path: Path) -> int:
     return len(path.read_text(encoding="utf-8").splitlines())
 
 
-def test_the_top_level_holds_only_what_belongs_there() -> None:
+def test_top_level_contains_only_expected_files() -> None:
     # Use git to list the files, so that anything in .gitignore is skipped.
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True)
     assert {line.partition("/")[0] for line in listed.stdout.splitlines()} <= TOP_LEVEL
 
 
-def test_every_module_opens_with_a_sentence() -> None:
+def test_every_module_has_a_docstring() -> None:
     def opening(path: Path) -> str:
         return path.read_text(encoding="utf-8").lstrip()[:3]
 
-    written = [path for path in written_modules() if lines_of(path)]
+    written = [path for path in handwritten_modules() if count_lines(path)]
     assert [str(path.relative_to(ROOT)) for path in written if opening(path) != '"""'] == []
 
 
-def test_no_folder_outgrows_the_others() -> None:
+def test_no_folder_exceeds_its_share_of_the_code() -> None:
     lines: Counter[str] = Counter()
-    for path in written_modules():
-        lines[path.relative_to(PACKAGE).parts[0]] += lines_of(path)
-    limit = lines.total() * SHARE_OF_A_FOLDER
+    for path in handwritten_modules():
+        lines[path.relative_to(PACKAGE).parts[0]] += count_lines(path)
+    limit = lines.total() * MAX_FOLDER_SHARE
     assert [f"{name}: {count} of {lines.total()}" for name, count in lines.items() if count > limit] == []

@@ -20,10 +20,10 @@ CALLED_BY_NAME = {
     "mypy": "plugin get_method_hook get_function_hook",
     "Textual": "on_* action_* _fatal_error",
     "urllib3": "_new_conn",
-    "doctor/role.py": "look_at_*",
+    "doctor/role.py": "run_checks check_*",
     "clients.py": "matching_upload",
     "the tests": "run_round wait_for_busy_tasks suspended",
-    "those who try the payment sandbox": "forget_tokens",
+    "those who try the payment sandbox": "revoke_tokens",
 }
 
 

@@ -6,9 +6,11 @@ import re
 
 import pytest
 
-from support.manual import PAGES, blocks
+from support.manual import PAGES, code_blocks
 
-DIAGRAMS = [(page, block) for page, text in PAGES.items() for language, block in blocks(text) if language == "mermaid"]
+DIAGRAMS = [
+    (page, block) for page, text in PAGES.items() for language, block in code_blocks(text) if language == "mermaid"
+]
 NAME = r"[A-Za-z]\w*"
 ARROW = r"(?:<<)?--?(?:>>|>|x|\))"
 OPENING, BETWEEN = r"(loop|alt|opt|par|critical|break) \S.*", {"else": "alt", "and": "par", "option": "critical"}
@@ -17,33 +19,33 @@ WITHOUT_ARROW = re.compile(
 )
 
 
-def faults(diagram: str) -> list[str]:
+def find_syntax_errors(diagram: str) -> list[str]:
     """Return the lines of a sequence diagram that Mermaid would reject or misinterpret."""
     names = set(re.findall(rf"^\s*(?:participant|actor) ({NAME})", diagram, flags=re.MULTILINE))
-    wrong, opened = [], list[str]()
+    errors, open_blocks = [], list[str]()
     for line in map(str.strip, diagram.splitlines()[1:]):
         message = re.fullmatch(rf"({NAME}){ARROW}({NAME}): \S.*", line)
         if ";" in line or "#" in line:  # ";" would end the statement, and "#" would start a character code
-            wrong.append(line)
+            errors.append(line)
         elif message:
-            wrong += [line] if {*message.groups()} - names else []
+            errors += [line] if {*message.groups()} - names else []
         elif block := re.fullmatch(OPENING, line):
-            opened.append(block[1])
+            open_blocks.append(block[1])
         elif line == "end":
-            wrong += [] if opened and opened.pop() else [line]
+            errors += [] if open_blocks and open_blocks.pop() else [line]
         elif (word := line.partition(" ")[0]) in BETWEEN:
-            wrong += [] if opened[-1:] == [BETWEEN[word]] else [line]
+            errors += [] if open_blocks[-1:] == [BETWEEN[word]] else [line]
         elif not (other := WITHOUT_ARROW.fullmatch(line)) or set((other[1] or "").split(",")) - names - {""}:
-            wrong.append(line)
-    return wrong + opened
+            errors.append(line)
+    return errors + open_blocks
 
 
 @pytest.mark.parametrize(("page", "diagram"), DIAGRAMS, ids=[f"{page}-{n}" for n, (page, _) in enumerate(DIAGRAMS)])
-def test_a_diagram_is_well_formed(page: str, diagram: str) -> None:
+def test_diagram_has_valid_syntax(page: str, diagram: str) -> None:
     kind = diagram.split(maxsplit=1)[0]
     assert kind in {"sequenceDiagram", "flowchart"}
     if kind == "sequenceDiagram":
-        assert faults(diagram) == []
+        assert find_syntax_errors(diagram) == []
     else:
         assert all(diagram.count(left) == diagram.count(right) for left, right in ("[]", "()", "{}"))
         assert diagram.count('"') % 2 == 0
@@ -62,9 +64,9 @@ def test_a_diagram_is_well_formed(page: str, diagram: str) -> None:
         "A B",
     ],
 )
-def test_a_fault_is_found(line: str) -> None:
-    assert faults(f"sequenceDiagram\nparticipant A\nactor B\n{line}\nA->>B: hello")
+def test_diagram_check_detects_syntax_errors(line: str) -> None:
+    assert find_syntax_errors(f"sequenceDiagram\nparticipant A\nactor B\n{line}\nA->>B: hello")
 
 
-def test_there_is_a_diagram_of_each_flow() -> None:
+def test_manual_has_a_diagram_for_each_flow() -> None:
     assert len(DIAGRAMS) >= 6

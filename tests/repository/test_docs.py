@@ -22,19 +22,19 @@ def test_configuration_page_lists_every_setting() -> None:
     assert sorted(documented) == sorted(settings)
 
 
-def test_the_reference_names_every_exit_code() -> None:
+def test_reference_lists_every_exit_code() -> None:
     codes = {value for name, value in vars(Exit).items() if name.isupper()}
     assert codes <= {int(code) for code in re.findall(r"^\| (\d+) \|", REFERENCE, flags=re.MULTILINE)}
 
 
-def test_the_api_page_names_every_rpc() -> None:
+def test_api_page_lists_every_rpc() -> None:
     table = API[API.index("\n## RPCs\n") :].partition("\n## Events\n")[0]
     for name, service in pb.DESCRIPTOR.services_by_name.items():
         assert name in table
         assert [rpc.name for rpc in service.methods if f"`{rpc.name}`" not in table] == []
 
 
-def test_every_service_rpc_and_message_of_the_proto_has_a_comment() -> None:
+def test_every_proto_service_rpc_and_message_has_a_comment() -> None:
     """The comment must be above the declaration or, for a message, on one of its fields."""
     proto = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_text(encoding="utf-8")
     messages = re.findall(r"(?m)^(//.*\n)?message (\w+) (\{.*\}.*|\{(?:.*\n)+?\})", proto)
@@ -43,15 +43,15 @@ def test_every_service_rpc_and_message_of_the_proto_has_a_comment() -> None:
     assert re.findall(r"(?m)^(?! *//).*\n *(?:service|rpc) (\w+)", proto) == []
 
 
-def test_every_dependency_has_its_reason() -> None:
+def test_every_dependency_has_an_explanatory_comment() -> None:
     explained = re.findall(r'(?m)^    "(.*)",  # ', (ROOT / "pyproject.toml").read_text(encoding="utf-8"))
     assert [dependency for dependency in PROJECT["dependencies"] if dependency not in explained] == []
 
 
-def test_the_package_is_installed_under_the_version_it_reports() -> None:
+def test_package_version_matches_pyproject() -> None:
     assert PROJECT["version"] == __version__
 
 
-def test_every_sample_photo_has_its_credit() -> None:
+def test_every_sample_photo_is_credited() -> None:
     credited = re.findall(r"\]\(photos/(.+?)\)", PAGES["docs/pictures/credits.md"])
     assert set(credited) == {path.name for path in (ROOT / "docs" / "pictures" / "photos").iterdir()}

@@ -29,7 +29,7 @@ pytestmark = [
 ]  # each test runs pip several times, which takes seconds of CPU time
 
 
-class Checkout:
+class ProjectCheckout:
     """A checkout of the project with its own package index in the `index` folder.
 
     The checkout's run.txt lists packages from that index.
@@ -44,18 +44,21 @@ class Checkout:
         (self.folder / "cloudgrpc" / "pb").mkdir(parents=True)
         shutil.copy(ROOT / "cloudgrpc" / "pb" / "__init__.py", self.folder / "cloudgrpc" / "pb")
 
-    def offer(self, name: str, version: str, *metadata: str) -> str:
+    def publish(self, name: str, version: str, *metadata: str) -> str:
         """Add a package to the index, and return its lock file line."""
         wheel = self.index / f"{name}-{version}-py3-none-any.whl"
-        about = f"{name}-{version}.dist-info"
+        dist_info = f"{name}-{version}.dist-info"
         with zipfile.ZipFile(wheel, "w") as file:
             file.writestr(f"{name}.py", "")
             file.writestr(
-                f"{about}/METADATA",
+                f"{dist_info}/METADATA",
                 "\n".join(["Metadata-Version: 2.1", f"Name: {name}", f"Version: {version}", *metadata]),
             )
-            file.writestr(f"{about}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
-            file.writestr(f"{about}/RECORD", f"{name}.py,,\n{about}/METADATA,,\n{about}/WHEEL,,\n{about}/RECORD,,\n")
+            file.writestr(f"{dist_info}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+            file.writestr(
+                f"{dist_info}/RECORD",
+                f"{name}.py,,\n{dist_info}/METADATA,,\n{dist_info}/WHEEL,,\n{dist_info}/RECORD,,\n",
+            )
         return f"{name}=={version} --hash=sha256:{hashlib.sha256(wheel.read_bytes()).hexdigest()}\n"
 
     def lock(self, *lines: str) -> None:
@@ -63,27 +66,27 @@ class Checkout:
 
     def set_up(self, **settings: str) -> subprocess.CompletedProcess[str]:
         """Set up .venv the way scripts/run.py does."""
-        kept = {name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "PYTHON"))}
-        own = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(self.index)}
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "PYTHON"))}
+        pip_settings = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(self.index)}
         return subprocess.run(
             [sys.executable, "-c", "import environment; environment.ensure('run')"],
             cwd=self.folder / "scripts",
-            env={**kept, **own, **settings},
+            env={**inherited, **pip_settings, **settings},
             capture_output=True,
             text=True,
             check=False,
         )
 
-    def installed(self) -> set[str]:
+    def installed_packages(self) -> set[str]:
         """Return the installed packages and their versions, excluding pip and setuptools."""
-        found = {path.stem for path in self.folder.glob(".venv/lib/*/site-packages/*.dist-info")}
-        return {each for each in found if not each.startswith(("pip-", "setuptools-"))}
+        packages = {path.stem for path in self.folder.glob(".venv/lib/*/site-packages/*.dist-info")}
+        return {package for package in packages if not package.startswith(("pip-", "setuptools-"))}
 
 
 @pytest.fixture
-def checkout(tmp_path: Path, unpacked_pip: Path) -> Checkout:
+def checkout(tmp_path: Path, unpacked_pip: Path) -> ProjectCheckout:
     """A checkout whose .venv contains only the oldest pip."""
-    checkout = Checkout(tmp_path)
+    checkout = ProjectCheckout(tmp_path)
     venv = checkout.folder / ".venv"
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(venv)], check=True)
     (packages,) = venv.glob("lib/*/site-packages")
@@ -109,63 +112,70 @@ def oldest_pip() -> Path:
     wheel = folder / f"pip-{version}-py3-none-any.whl"
     if not wheel.exists():
         folder.mkdir(exist_ok=True)
-        wanted = folder / "wanted.txt"
-        wanted.write_text(f"pip=={version} --hash=sha256:{digest}\n")
+        requirements = folder / "wanted.txt"
+        requirements.write_text(f"pip=={version} --hash=sha256:{digest}\n")
         command = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--require-hashes"]
         subprocess.run(
-            [*command, "--dest", str(folder), "-r", str(wanted)], env=package_index_environment(), check=True
+            [*command, "--dest", str(folder), "-r", str(requirements)], env=package_index_environment(), check=True
         )
     return wheel
 
 
 @pytest.mark.parametrize("others", ["", "abcd"], ids=["one pip", "several pips"])
-def test_a_newer_release_of_a_locked_package_changes_nothing(checkout: Checkout, others: str) -> None:
+def test_newer_release_of_locked_package_is_ignored(checkout: ProjectCheckout, others: str) -> None:
     """Old versions of pip request the newest version of a package if another package requires it with an extra."""
     extra = ("Provides-Extra: links", "Requires-Dist: linker; extra == 'links'")
     checkout.lock(
-        *(checkout.offer(name, "1.0") for name in others),
-        checkout.offer("viewer", "1.0", "Requires-Dist: parser[links]>=1"),
-        checkout.offer("parser", "1.0", *extra),
-        checkout.offer("linker", "1.0"),
+        *(checkout.publish(name, "1.0") for name in others),
+        checkout.publish("viewer", "1.0", "Requires-Dist: parser[links]>=1"),
+        checkout.publish("parser", "1.0", *extra),
+        checkout.publish("linker", "1.0"),
     )
-    checkout.offer("parser", "1.1", *extra)
-    done = checkout.set_up()
-    assert done.returncode == 0, done.stderr
-    assert checkout.installed() == {"viewer-1.0", "parser-1.0", "linker-1.0", *(f"{name}-1.0" for name in others)}
+    checkout.publish("parser", "1.1", *extra)
+    result = checkout.set_up()
+    assert result.returncode == 0, result.stderr
+    assert checkout.installed_packages() == {
+        "viewer-1.0",
+        "parser-1.0",
+        "linker-1.0",
+        *(f"{name}-1.0" for name in others),
+    }
 
 
-def test_an_older_environment_is_replaced_when_the_lock_changes(checkout: Checkout) -> None:
-    checkout.lock(checkout.offer("viewer", "1.0", "Requires-Dist: parser<2"), checkout.offer("parser", "1.0"))
+def test_environment_is_replaced_when_lock_file_changes(checkout: ProjectCheckout) -> None:
+    checkout.lock(checkout.publish("viewer", "1.0", "Requires-Dist: parser<2"), checkout.publish("parser", "1.0"))
     assert checkout.set_up().returncode == 0
-    checkout.lock(checkout.offer("parser", "2.0"))
-    done = checkout.set_up()
-    assert done.returncode == 0, done.stderr
-    assert checkout.installed() == {"parser-2.0"}
+    checkout.lock(checkout.publish("parser", "2.0"))
+    result = checkout.set_up()
+    assert result.returncode == 0, result.stderr
+    assert checkout.installed_packages() == {"parser-2.0"}
 
 
-def test_a_lock_without_a_dependency_is_reported(checkout: Checkout) -> None:
-    checkout.lock(checkout.offer("viewer", "1.0", "Requires-Dist: parser"))
-    done = checkout.set_up()
-    assert done.returncode == 1
-    assert "viewer 1.0 requires parser, which is not installed." in done.stderr
-    assert "scripts/locks/run.txt does not fit this Python" in done.stderr
+def test_dependency_missing_from_lock_file_is_reported(checkout: ProjectCheckout) -> None:
+    checkout.lock(checkout.publish("viewer", "1.0", "Requires-Dist: parser"))
+    result = checkout.set_up()
+    assert result.returncode == 1
+    assert "viewer 1.0 requires parser, which is not installed." in result.stderr
+    assert "scripts/locks/run.txt does not fit this Python" in result.stderr
 
 
-def test_packages_in_the_callers_pythonpath_do_not_count_as_installed(checkout: Checkout, tmp_path: Path) -> None:
-    checkout.lock(checkout.offer("parser", "1.0"))
+def test_packages_on_pythonpath_do_not_count_as_installed(checkout: ProjectCheckout, tmp_path: Path) -> None:
+    checkout.lock(checkout.publish("parser", "1.0"))
     with zipfile.ZipFile(checkout.index / "parser-1.0-py3-none-any.whl") as wheel:
         wheel.extractall(tmp_path / "others")
-    done = checkout.set_up(PYTHONPATH=str(tmp_path / "others"))
-    assert done.returncode == 0, done.stderr
-    assert checkout.installed() == {"parser-1.0"}
+    result = checkout.set_up(PYTHONPATH=str(tmp_path / "others"))
+    assert result.returncode == 0, result.stderr
+    assert checkout.installed_packages() == {"parser-1.0"}
 
 
-def test_without_a_package_index_the_cause_and_a_way_out_are_told(checkout: Checkout) -> None:
-    checkout.lock(checkout.offer("parser", "1.0"))
+def test_unreachable_package_index_error_explains_cause_and_fix(checkout: ProjectCheckout) -> None:
+    checkout.lock(checkout.publish("parser", "1.0"))
     # The port is bound but not listening, so every connection is refused.
     with closing(socket.socket()) as silent:
         silent.bind(("127.0.0.1", 0))
         index = f"http://127.0.0.1:{silent.getsockname()[1]}/simple"
-        done = checkout.set_up(PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_INDEX_URL=index, PIP_RETRIES="1", no_proxy="*")
-    assert done.returncode == 1
-    assert "The package index cannot be reached: check the network" in done.stderr
+        result = checkout.set_up(
+            PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_INDEX_URL=index, PIP_RETRIES="1", no_proxy="*"
+        )
+    assert result.returncode == 1
+    assert "The package index cannot be reached: check the network" in result.stderr

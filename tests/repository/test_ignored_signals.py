@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-IGNORING = "trap '' HUP INT QUIT TERM USR1; exec \"$@\""
+IGNORE_SIGNALS_SCRIPT = "trap '' HUP INT QUIT TERM USR1; exec \"$@\""
 TEST = """
 import os, signal, subprocess, sys
 
@@ -30,15 +30,15 @@ def test_signals():
 """
 
 
-def test_what_a_test_starts_heeds_the_signals_that_its_run_ignores(tmp_path: Path) -> None:
+def test_subprocesses_do_not_inherit_signals_ignored_by_test_run(tmp_path: Path) -> None:
     test = tmp_path / "test_signals.py"
     test.write_text(TEST)
     run = [sys.executable, "-m", "pytest", "-c", str(ROOT / "pyproject.toml"), "-p", "conftest", str(test)]
-    ran = subprocess.run(
-        ["sh", "-c", IGNORING, "sh", *run],
+    result = subprocess.run(
+        ["sh", "-c", IGNORE_SIGNALS_SCRIPT, "sh", *run],
         env={**os.environ, "PYTHONPATH": str(ROOT / "tests")},
         capture_output=True,
         text=True,
         check=False,
     )
-    assert ran.returncode == 0, ran.stdout + ran.stderr
+    assert result.returncode == 0, result.stdout + result.stderr

@@ -28,7 +28,7 @@ SYSTEMS = (
 OLDEST_MACOS = "13.0"
 
 
-def locked(flavour: str) -> dict[str, list[str]]:
+def read_lock_file(flavour: str) -> dict[str, list[str]]:
     """Return each package's digests, keyed by its name, version and environment markers."""
     text = (ROOT / "scripts" / "locks" / f"{flavour}.txt").read_text(encoding="utf-8")
     entries = re.findall(r"^([\w.-]+==.*?)(?: \\)?\n((?:    --hash=.*\n)*)", text, re.MULTILINE)
@@ -36,35 +36,40 @@ def locked(flavour: str) -> dict[str, list[str]]:
 
 
 @pytest.mark.parametrize("flavour", FLAVOURS)
-def test_every_package_is_pinned_with_digests_and_no_registry_is_named(flavour: str) -> None:
+def test_lock_file_pins_every_package_with_digests_and_names_no_index(flavour: str) -> None:
     text = (ROOT / "scripts" / "locks" / f"{flavour}.txt").read_text(encoding="utf-8")
-    packages = locked(flavour)
+    packages = read_lock_file(flavour)
     assert len(packages) > 30
     assert [name for name, digests in packages.items() if not digests] == []
     assert not re.search(r"://|--index|--find-links|--extra-index|--trusted", text)
 
 
-def test_a_package_is_the_same_in_every_flavour() -> None:
-    run, build, dev = (locked(flavour) for flavour in FLAVOURS)
+def test_package_pins_match_across_lock_files() -> None:
+    run, build, dev = (read_lock_file(flavour) for flavour in FLAVOURS)
     assert run.items() <= build.items() <= dev.items()
 
 
 @pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14", "3.15"])
 @pytest.mark.parametrize("flavour", FLAVOURS)
-def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str) -> None:
+def test_lock_file_includes_every_dependency_for_every_python_version(flavour: str, python: str) -> None:
     """pip installs only what the lock file lists, so the list must be complete.
 
     `pip check` ignores the requirements of extras.
     """
     machine = {**default_environment(), "python_version": python, "python_full_version": f"{python}.0", "extra": ""}
-    pinned = [Requirement(entry) for entry in locked(flavour)]
-    versions = {each.name: each.specifier for each in pinned if not each.marker or each.marker.evaluate(machine)}
+    pinned = [Requirement(entry) for entry in read_lock_file(flavour)]
+    versions = {
+        package.name: package.specifier for package in pinned if not package.marker or package.marker.evaluate(machine)
+    }
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     extras = FLAVOURS[1 : FLAVOURS.index(flavour) + 1]
-    wanted = [*project["dependencies"], *(each for extra in extras for each in project["optional-dependencies"][extra])]
+    pending = [
+        *project["dependencies"],
+        *(package for extra in extras for package in project["optional-dependencies"][extra]),
+    ]
     seen = set()
-    while wanted:
-        requirement = Requirement(wanted.pop())
+    while pending:
+        requirement = Requirement(pending.pop())
         name = canonicalize_name(requirement.name)
         if (requirement.marker and not requirement.marker.evaluate(machine)) or str(requirement) in seen:
             continue
@@ -72,8 +77,10 @@ def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str
         assert name in versions, f"{requirement} is not in {flavour}.txt"
         (version,) = versions[name]
         assert requirement.specifier.contains(version.version, prereleases=True), f"{requirement}, not {version}"
-        wanted += [
-            each for extra in ("", *requirement.extras) for each in required_by(name, machine | {"extra": extra})
+        pending += [
+            package
+            for extra in ("", *requirement.extras)
+            for package in get_requirements(name, machine | {"extra": extra})
         ]
 
 
@@ -90,25 +97,27 @@ def test_every_package_has_a_wheel_for_every_system(system: str, python: str, tm
     command += ["--requirement", ROOT / "scripts" / "locks" / "dev.txt"]
     command += ["--default-index", os.environ["PIP_INDEX_URL"]] if os.environ.get("PIP_INDEX_URL") else []
     environment = {**os.environ, "MACOSX_DEPLOYMENT_TARGET": OLDEST_MACOS}
-    ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    assert ran.returncode == 0, ran.stderr
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stderr
 
 
-def required_by(name: str, machine: dict[str, str]) -> list[str]:
-    asked = [Requirement(each) for each in requires(name) or []]
-    taken = [each for each in asked if not each.marker or each.marker.evaluate(machine)]
-    for each in taken:
-        each.marker = None
-    return [str(each) for each in taken]
+def get_requirements(name: str, machine: dict[str, str]) -> list[str]:
+    declared = [Requirement(requirement) for requirement in requires(name) or []]
+    applicable = [
+        requirement for requirement in declared if not requirement.marker or requirement.marker.evaluate(machine)
+    ]
+    for requirement in applicable:
+        requirement.marker = None
+    return [str(requirement) for requirement in applicable]
 
 
-def test_a_lock_that_does_not_fit_is_told(tmp_path: Path) -> None:
+def test_lock_check_reports_outdated_lock_file(tmp_path: Path) -> None:
     shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
     project = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
-    for wanted, exit_code in ((project, 0), (project.replace('"pytest>=9', '"pytest>=8'), 1)):
-        (tmp_path / "pyproject.toml").write_text(wanted)
-        told = subprocess.run(
+    for pyproject, exit_code in ((project, 0), (project.replace('"pytest>=9', '"pytest>=8'), 1)):
+        (tmp_path / "pyproject.toml").write_text(pyproject)
+        result = subprocess.run(
             [sys.executable, tmp_path / "scripts" / "lock.py", "--check"], capture_output=True, text=True, check=False
         )
-        assert told.returncode == exit_code, told.stderr
-    assert told.stdout == ("pyproject.toml asks for something else than dev.txt; run: python3 scripts/lock.py\n")
+        assert result.returncode == exit_code, result.stderr
+    assert result.stdout == ("pyproject.toml asks for something else than dev.txt; run: python3 scripts/lock.py\n")

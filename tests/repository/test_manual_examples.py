@@ -16,7 +16,7 @@ import pytest
 
 import bench.main
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import tree
+from cloudgrpc.about.command_tree import build_tree
 from cloudgrpc.admin import role as admin_role
 from cloudgrpc.admin.certs import role as certs_role
 from cloudgrpc.admin.secrets import role as secrets_role
@@ -24,7 +24,7 @@ from cloudgrpc.admin.views import selection
 from cloudgrpc.client.session import Gateway, SessionStore
 from cloudgrpc.errors import CATALOGUE, CloudError, UsageWrong
 from cloudgrpc.shell.shell import Shell
-from support.manual import PAGES, ROOT, anchors, prose, spans
+from support.manual import PAGES, ROOT, anchors, code_spans, strip_code_blocks
 from support.manual_commands import PROGRAM, CommandLine, command_lines
 
 if TYPE_CHECKING:
@@ -32,9 +32,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
-    from cloudgrpc.about.command_tree import Word
+    from cloudgrpc.about.command_tree import CommandNode
 
-ALL = sorted({(page, line) for page, text in PAGES.items() for line in command_lines(text)})
+DOCUMENTED_COMMANDS = sorted({(page, line) for page, text in PAGES.items() for line in command_lines(text)})
 
 # The other modules in scripts/ are only imported. run.py has no parser, because it forwards its arguments to
 # `cloudgrpc`.
@@ -48,23 +48,23 @@ SCRIPTS = [
 def parse_program(words: Sequence[str], home: Path) -> None:
     """Parse a command with the role's parser, and then with the subcommand's parser."""
     args = cli.parsed(words)
-    behind = list(getattr(args, "words", None) or [])
+    subcommand = list(getattr(args, "words", None) or [])
     if args.module == cli.SANDBOX:
         return
-    if args.role in {"shell", "pay"} and behind:
+    if args.role in {"shell", "pay"} and subcommand:
         with Gateway("127.0.0.1:1") as gateway:
             commands = Shell(gateway, SessionStore(home)).commands
-            if behind[0] not in commands:
-                raise UsageWrong(reason=f"the shell has no command {behind[0]}")
-            commands[behind[0]].parser.parse_args(behind[1:])
-    elif args.role == "admin" and behind and behind[0] not in cli.ON_DATABASE:
-        admin_role.parsed(behind)
-    elif args.role == "admin" and selection.given(args):
-        selection.chosen(args)
-    elif args.role == "certs" and behind:
-        certs_role.build_parser().parse_args(behind)
-    elif args.role == "secrets" and behind:
-        secrets_role.build_parser().parse_args(behind)
+            if subcommand[0] not in commands:
+                raise UsageWrong(reason=f"the shell has no command {subcommand[0]}")
+            commands[subcommand[0]].parser.parse_args(subcommand[1:])
+    elif args.role == "admin" and subcommand and subcommand[0] not in cli.DATABASE_SUBCOMMANDS:
+        admin_role.parsed(subcommand)
+    elif args.role == "admin" and selection.get_passed_flags(args):
+        selection.choose_view(args)
+    elif args.role == "certs" and subcommand:
+        certs_role.build_parser().parse_args(subcommand)
+    elif args.role == "secrets" and subcommand:
+        secrets_role.build_parser().parse_args(subcommand)
 
 
 def parser_of(script: str) -> argparse.ArgumentParser:
@@ -77,7 +77,7 @@ def parser_of(script: str) -> argparse.ArgumentParser:
 def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> None:
     if script == "scripts/bench.py":
         # This also validates combinations of options.
-        bench.main.arguments(list(words))
+        bench.main.parse_options(list(words))
     elif script == "scripts/test.py":
         _, for_pytest = parser_of(script).parse_known_args(words)
         _, unknown = config._parser.parse_known_and_unknown_args(for_pytest)
@@ -88,7 +88,7 @@ def parse_script(script: str, words: Sequence[str], config: pytest.Config) -> No
 
 
 @pytest.fixture
-def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLine], str]:
+def parse_error(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLine], str]:
     """Return a function that gives the real parser's error for a command line, or "" if the line is valid."""
 
     def refusal(line: CommandLine) -> str:
@@ -107,14 +107,14 @@ def refusal(tmp_path: Path, pytestconfig: pytest.Config) -> Callable[[CommandLin
 
         # The parser fails on missing arguments before it checks for unknown ones.
         if line.may_lack_arguments and "required" in reason and line.program == PROGRAM:
-            return unknown_word(list(line.words))
+            return find_unknown_word(list(line.words))
         return reason
 
     return refusal
 
 
-def test_documented_commands_are_valid(refusal: Callable[[CommandLine], str]) -> None:
-    rejected = [f"{page}: {line}: {reason}" for page, line in ALL if (reason := refusal(line))]
+def test_documented_commands_are_valid(parse_error: Callable[[CommandLine], str]) -> None:
+    rejected = [f"{page}: {line}: {reason}" for page, line in DOCUMENTED_COMMANDS if (reason := parse_error(line))]
     assert not rejected, "\n".join(rejected)
 
 
@@ -137,59 +137,63 @@ def test_documented_commands_are_valid(refusal: Callable[[CommandLine], str]) ->
         "    $ cloudgrpc pay buy --wrong\n",
     ],
 )
-def test_a_wrong_command_is_found_wherever_a_page_has_it(page: str, refusal: Callable[[CommandLine], str]) -> None:
+def test_invalid_command_is_detected_anywhere_on_a_page(page: str, parse_error: Callable[[CommandLine], str]) -> None:
     (line,) = command_lines(page)
-    assert "wrong" in refusal(line)
+    assert "wrong" in parse_error(line)
 
 
-def test_the_pages_show_commands_of_every_part() -> None:
+def test_documented_commands_cover_main_roles_and_scripts() -> None:
     """Guard against the command search silently finding nothing."""
     roles = {"demo-cluster", "gateway", "node", "shell", "pay", "admin", "certs", "secrets", "setup", "upgrade"}
-    assert {line.words[0] for _, line in ALL if line.program == PROGRAM and line.words} >= roles
-    assert {line.program for _, line in ALL} >= {"scripts/bench.py", "scripts/build.py", "scripts/test.py"}
-    assert len(ALL) >= 250
+    assert {line.words[0] for _, line in DOCUMENTED_COMMANDS if line.program == PROGRAM and line.words} >= roles
+    assert {line.program for _, line in DOCUMENTED_COMMANDS} >= {
+        "scripts/bench.py",
+        "scripts/build.py",
+        "scripts/test.py",
+    }
+    assert len(DOCUMENTED_COMMANDS) >= 250
 
 
 @pytest.mark.parametrize("script", SCRIPTS)
-def test_a_script_offers_its_parser(script: str) -> None:
+def test_script_exposes_its_argument_parser(script: str) -> None:
     assert "--help" in parser_of(script).format_help()
 
 
 @functools.cache
-def command_tree() -> Word:
+def command_tree() -> CommandNode:
     args = cli.parsed(["man"])
-    return tree(args.parser, args.further)
+    return build_tree(args.parser, args.further)
 
 
-def unknown_word(words: list[str]) -> str:
+def find_unknown_word(words: list[str]) -> str:
     """Return the first unknown subcommand or option, or "" if there is none. Ignore missing arguments."""
-    at, options = command_tree(), {"-", "--help"}
+    command, options = command_tree(), {"-", "--help"}
     for word in words:
-        below = {each.name: each for each in at.words}
-        at = below.get(word, at)
-        options |= {name for option in at.options for name in option.names}
+        subcommands = {subcommand.name: subcommand for subcommand in command.words}
+        command = subcommands.get(word, command)
+        options |= {name for option in command.options for name in option.names}
         is_option = word.startswith("-")
-        is_subcommand = below and not at.arguments and re.fullmatch(r"[a-z][a-z-]+", word)
-        if (is_option and word.partition("=")[0] not in options) or (is_subcommand and word not in below):
+        is_subcommand = subcommands and not command.arguments and re.fullmatch(r"[a-z][a-z-]+", word)
+        if (is_option and word.partition("=")[0] not in options) or (is_subcommand and word not in subcommands):
             return word
     return ""
 
 
-def test_every_short_mention_of_a_command_is_one() -> None:
+def test_abbreviated_commands_in_manual_exist() -> None:
     """Check mentions such as `admin key add`, which omit the program's name and often the arguments."""
     roles = {word.name: [word.name] for word in command_tree().words}
     shell = next(word for word in command_tree().words if word.name == "shell")
     roles = {**{word.name: ["shell", word.name] for word in shell.words}, **roles}
-    found, wrong = 0, []
+    mention_count, invalid = 0, []
     for page, text in PAGES.items():
-        for span in spans(text):
+        for span in code_spans(text):
             words = re.sub(r"[\[\]…]|\.\.\.", " ", span).split()
             if len(words) > 1 and words[0] in roles and not span.startswith("["):  # `[links] enabled` is a setting
-                found += 1
-                if unknown := unknown_word([*roles[words[0]], *words[1:]]):
-                    wrong.append(f"{page}: `{span}`: there is no {unknown}")
-    assert wrong == []
-    assert found >= 100
+                mention_count += 1
+                if unknown := find_unknown_word([*roles[words[0]], *words[1:]]):
+                    invalid.append(f"{page}: `{span}`: there is no {unknown}")
+    assert invalid == []
+    assert mention_count >= 100
 
 
 def test_documented_paths_exist() -> None:
@@ -225,35 +229,35 @@ def test_links_point_to_existing_files_and_headings() -> None:
     broken = [
         f"{page}: {link}"
         for page, text in PAGES.items()
-        for link in re.findall(r"\]\(([^)\s]+)\)", prose(text))
+        for link in re.findall(r"\]\(([^)\s]+)\)", strip_code_blocks(text))
         if not link.startswith("http") and is_broken_link(page, link)
     ]
     assert not broken, "\n".join(broken)
 
 
-def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
+def test_readme_links_to_index_and_index_links_to_every_page() -> None:
     assert "](docs/README.md)" in PAGES["README.md"]
     pages = {page.removeprefix("docs/") for page in PAGES if page.startswith("docs/")} - {"README.md"}
     assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
-def test_the_figures_in_the_readme_are_those_of_the_page_on_performance() -> None:
+def test_readme_figures_match_performance_page() -> None:
     figures = re.findall(r"(?m)^\|.*\| [\d.,]+ \|$", PAGES["README.md"])
     assert figures
     assert set(figures) <= set(PAGES["docs/running/performance.md"].splitlines())
 
 
 @pytest.mark.parametrize("page", [page for page in PAGES if page.startswith("docs/using/")])
-def test_a_page_for_customers_does_not_speak_of_the_parts_of_a_cluster(page: str) -> None:
+def test_customer_pages_do_not_mention_cluster_internals(page: str) -> None:
     """Customers only know about their drive and its server.
 
     Commands, command output and link targets may still use the internal terms.
     """
-    sentences = re.sub(r"`[^`]*`|\]\([^)]*\)|^ {4}.*", "", prose(PAGES[page]), flags=re.MULTILINE)
+    sentences = re.sub(r"`[^`]*`|\]\([^)]*\)|^ {4}.*", "", strip_code_blocks(PAGES[page]), flags=re.MULTILINE)
     assert re.findall(r"(?i)\b(?:node|gateway|chunk|cluster)s?\b", sentences) == []
 
 
-def quotes() -> Iterator[tuple[str, str]]:
+def quoted_messages() -> Iterator[tuple[str, str]]:
     """Yield a (page, message) pair for each message that the manual quotes.
 
     Quotes come from example sessions and from table columns named "message".
@@ -265,46 +269,48 @@ def quotes() -> Iterator[tuple[str, str]]:
             yield from ((page, line.strip()) for line in session.splitlines() if line.strip())
 
 
-FACT = re.compile(r"…|\[y/N\].*|\d[\d.,: ]*(?:[KMG]?B|XAF)?|(?<=[?:\]]) \S+$|\(MTN MoMo\)|^\w+:| {2,}")
+VARIABLE_PART = re.compile(r"…|\[y/N\].*|\d[\d.,: ]*(?:[KMG]?B|XAF)?|(?<=[?:\]]) \S+$|\(MTN MoMo\)|^\w+:| {2,}")
 
 
 @functools.cache
-def spoken() -> list[str]:
+def string_literals() -> list[str]:
     """Return all string literals of the program and of scripts/."""
     sources = [*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").glob("*.py")]
     trees = [ast.parse(path.read_text(encoding="utf-8")) for path in sources]
     return [
         node.value
-        for each in trees
-        for node in ast.walk(each)
+        for module in trees
+        for node in ast.walk(module)
         if isinstance(node, ast.Constant) and isinstance(node.value, str)
     ]
 
 
-@pytest.mark.parametrize(("page", "quote"), list(quotes()))
-def test_a_quoted_message_is_the_programs(page: str, quote: str) -> None:
+@pytest.mark.parametrize(("page", "quote"), list(quoted_messages()))
+def test_quoted_message_exists_in_source(page: str, quote: str) -> None:
     """Compare only the fixed text between names, sizes and other values."""
     if quote == "cloudgrpc: command not found":  # printed by the system shell
         return
-    pieces = [piece.strip(" .") for piece in FACT.split(quote) if len(piece.strip(" .")) > 3]
-    missing = [piece for piece in pieces if not any(piece in literal for literal in spoken())]
+    pieces = [piece.strip(" .") for piece in VARIABLE_PART.split(quote) if len(piece.strip(" .")) > 3]
+    missing = [piece for piece in pieces if not any(piece in literal for literal in string_literals())]
     if missing:
-        literals = [*(kind.words for kind in CATALOGUE.values()), *spoken()]
-        nearest = difflib.get_close_matches(missing[0], [one for one in literals if len(one) < 300], 1, 0.3)
+        literals = [*(kind.words for kind in CATALOGUE.values()), *string_literals()]
+        nearest = difflib.get_close_matches(
+            missing[0], [candidate for candidate in literals if len(candidate) < 300], 1, 0.3
+        )
         pytest.fail(f'{page} quotes "{quote}", but the program does not say "{missing[0]}". Nearest: {nearest}')
 
 
-def test_the_pages_quote_messages() -> None:
+def test_quoted_messages_are_found_in_manual() -> None:
     """Guard against the search for quoted messages silently finding nothing."""
-    assert len(list(quotes())) >= 10
+    assert len(list(quoted_messages())) >= 10
 
 
 @pytest.mark.parametrize(
     "page", ["docs/developing/architecture.md", "docs/CONTRIBUTING.md", "docs/developing/tuning.md"]
 )
-def test_every_module_that_a_page_names_exists(page: str) -> None:
+def test_modules_mentioned_in_manual_exist(page: str) -> None:
     """A module's path may be relative to the package or to the repository root."""
-    named = {span for span in spans(PAGES[page]) if re.fullmatch(r"(?:\w+/)*(?:\w+/|\w+\.py)", span)}
+    named = {span for span in code_spans(PAGES[page]) if re.fullmatch(r"(?:\w+/)*(?:\w+/|\w+\.py)", span)}
     assert named
     assert [
         name for name in sorted(named) if not any((top / name).exists() for top in (ROOT / "cloudgrpc", ROOT))

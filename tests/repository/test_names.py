@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 ROOT = Path(__file__).resolve().parents[2]
-INSTEAD = {
+REPLACEMENTS = {
     "act": "action, subcommand",
     "bell": "notifier",
     "door": "route, endpoint",
@@ -24,9 +24,9 @@ INSTEAD = {
     "stretch": "range",
     "wish": "request, options",
 }
-AVOIDED = re.compile(f"({'|'.join(INSTEAD)})(e?s)?")
+AVOIDED = re.compile(f"({'|'.join(REPLACEMENTS)})(e?s)?")
 RELEASED = {"PapersExpired", "PapersRefused", "least_health"}  # two errors and a setting
-RELEASED_IN = {"errors": {"most"}}  # a JSON key in errors
+RELEASED_BY_FOLDER = {"errors": {"most"}}  # a JSON key in errors
 
 
 def defined_names(path: Path) -> Iterator[str]:
@@ -44,12 +44,12 @@ def defined_names(path: Path) -> Iterator[str]:
 
 def test_no_name_contains_a_private_metaphor() -> None:
     paths = [path for folder in ("cloudgrpc", "scripts", "tests") for path in (ROOT / folder).rglob("*.py")]
-    found = [
-        f"{path.relative_to(ROOT)}: {name}; write {INSTEAD[avoided[1]]}"
+    violations = [
+        f"{path.relative_to(ROOT)}: {name}; write {REPLACEMENTS[avoided[1]]}"
         for path in paths
         if path.parent.name != "pb"
-        for name in set(defined_names(path)) - RELEASED - RELEASED_IN.get(path.parent.name, set())
+        for name in set(defined_names(path)) - RELEASED - RELEASED_BY_FOLDER.get(path.parent.name, set())
         for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)
         if (avoided := AVOIDED.fullmatch(word.lower()))
     ]
-    assert not found, "\n".join(sorted(found))
+    assert not violations, "\n".join(sorted(violations))

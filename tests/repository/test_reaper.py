@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 
 # A test run that starts a child process in a new session. The child ignores SIGHUP, SIGINT and SIGTERM. The run prints
 # the child's process ID and the path of a folder.
-RUN = """
+RUN_SCRIPT = """
 import subprocess, sys, time
 from pathlib import Path
 from support.reaper import Reaper
@@ -56,12 +56,12 @@ def test_after_it(make_cluster, tmp_path):
 """
 
 
-class Run:
+class ChildTestRun:
     """A test run in a separate process, along with the child process and folder that it created."""
 
     def __init__(self) -> None:
         self.process = subprocess.Popen(
-            [sys.executable, "-c", RUN],
+            [sys.executable, "-c", RUN_SCRIPT],
             env={**os.environ, "PYTHONPATH": str(ROOT / "tests"), "PYTHONSAFEPATH": "1"},
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -73,46 +73,46 @@ class Run:
 
 
 @pytest.fixture
-def start_run() -> Iterator[Callable[[], Run]]:
-    made: list[Run] = []
+def start_run() -> Iterator[Callable[[], ChildTestRun]]:
+    runs: list[ChildTestRun] = []
 
-    def start() -> Run:
-        made.append(Run())
-        return made[-1]
+    def start() -> ChildTestRun:
+        runs.append(ChildTestRun())
+        return runs[-1]
 
     yield start
-    for run in made:
+    for run in runs:
         run.process.kill()
         run.process.communicate()
 
 
-def has_ended(process: psutil.Process) -> bool:
+def has_exited(process: psutil.Process) -> bool:
     return not process.is_running() or process.status() == psutil.STATUS_ZOMBIE
 
 
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM, signal.SIGHUP, signal.SIGINT])
-def test_a_killed_run_takes_its_processes_and_folders_along_and_no_other_runs(
-    start_run: Callable[[], Run], number: signal.Signals
+def test_killed_run_cleans_up_only_its_own_processes_and_folders(
+    start_run: Callable[[], ChildTestRun], number: signal.Signals
 ) -> None:
-    ours, beside = start_run(), start_run()
+    ours, other = start_run(), start_run()
     ours.process.send_signal(number)
-    wait_until(lambda: has_ended(ours.child), "the end of its process")
+    wait_until(lambda: has_exited(ours.child), "the end of its process")
     wait_until(lambda: not ours.folder.exists(), "the end of its folder")
-    assert beside.child.is_running()
-    assert beside.folder.exists()
+    assert other.child.is_running()
+    assert other.folder.exists()
 
 
-def test_a_run_that_ends_well_returns_after_its_processes_and_keeps_what_it_did_not_remove(
-    start_run: Callable[[], Run],
+def test_normal_exit_waits_for_processes_and_keeps_remaining_folders(
+    start_run: Callable[[], ChildTestRun],
 ) -> None:
     run = start_run()
     run.process.communicate("\n", timeout=PATIENCE_S)
-    assert has_ended(run.child)
+    assert has_exited(run.child)
     assert run.folder.exists()
     run.folder.rmdir()
 
 
-def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> None:
+def test_killed_worker_and_killed_test_script_leave_nothing_behind(tmp_path: Path) -> None:
     tests = tmp_path / "test_noting.py"
     tests.write_text(TESTS)
     noted = tmp_path / "noted"
@@ -122,16 +122,16 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
 
     command = [ROOT / "scripts" / "test.py", "-c", ROOT / "pyproject.toml", "-p", "conftest", "-n", "1", tests]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
-    with (tmp_path / "said").open("wb") as said:
-        script = subprocess.Popen([sys.executable, *map(str, command)], env=environment, stdout=said, stderr=said)
+    with (tmp_path / "said").open("wb") as output:
+        script = subprocess.Popen([sys.executable, *map(str, command)], env=environment, stdout=output, stderr=output)
     try:
         wait_until(is_noted, "the first test", 5 * PATIENCE_S)
         worker, gateway, server, folder = noted.read_text().split()
         noted.unlink()
         first = [psutil.Process(int(pid)) for pid in (gateway, server)]
-        shared_memory = shared_memory_of(first[1])
+        shared_memory = shared_memory_files(first[1])
         os.kill(int(worker), signal.SIGKILL)
-        wait_until(lambda: all(map(has_ended, first)), "the end of the killed worker's processes")
+        wait_until(lambda: all(map(has_exited, first)), "the end of the killed worker's processes")
         wait_until(lambda: not Path(folder).exists(), "the end of PostgreSQL's folder")
         assert not any(map(Path.exists, shared_memory))
 
@@ -140,7 +140,7 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
         rest = [*psutil.Process(script.pid).children(recursive=True), psutil.Process(int(gateway))]
         assert int(worker) in {process.pid for process in rest}
         script.kill()
-        wait_until(lambda: all(map(has_ended, rest)), "the end of everything else")
+        wait_until(lambda: all(map(has_exited, rest)), "the end of everything else")
         wait_until(lambda: not Path(folder).exists(), "the end of the test's folder")
     finally:
         script.kill()
@@ -148,7 +148,7 @@ def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> No
         print((tmp_path / "said").read_text())
 
 
-def shared_memory_of(process: psutil.Process) -> list[Path]:
+def shared_memory_files(process: psutil.Process) -> list[Path]:
     """Return a process's shared memory files, which are left behind if it's killed.
 
     This only works on Linux.

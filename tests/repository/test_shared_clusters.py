@@ -10,12 +10,12 @@ import pytest
 from support.clients.admin_cli import admin
 from support.faults import backdating
 from support.processes.forked import ForkedProcess
-from support.settings import CALM
+from support.settings import IDLE
 from support.shared_clusters import SharedCluster
 
 
 def test_shared_cluster_reports_a_wrong_clock_and_read_only_mode(make_cluster):
-    cluster = make_cluster(nodes=1, movable=True, **CALM)
+    cluster = make_cluster(nodes=1, movable=True, **IDLE)
     shared = SharedCluster(cluster)
     assert shared.end_test() == []
 
@@ -28,9 +28,9 @@ def test_shared_cluster_reports_a_wrong_clock_and_read_only_mode(make_cluster):
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_shared_cluster_deletes_jobs_of_a_test_and_keeps_those_of_fixtures(make_cluster, request, engine):
+def test_shared_cluster_deletes_test_jobs_and_keeps_fixture_jobs(make_cluster, request, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    cluster = make_cluster(nodes=1, database=database, **CALM)
+    cluster = make_cluster(nodes=1, database=database, **IDLE)
     cluster.enroll("alice@example.org")
     shared = SharedCluster(cluster)
 
@@ -41,16 +41,16 @@ def test_shared_cluster_deletes_jobs_of_a_test_and_keeps_those_of_fixtures(make_
         return cluster.rows("SELECT subject FROM job WHERE kind = 'mail' ORDER BY subject")
 
     announce("by a fixture")
-    of_fixture = waiting_mails()
-    assert of_fixture
+    fixture_emails = waiting_mails()
+    assert fixture_emails
     shared.begin_test()
     announce("by a test")
     shared.end_test()
-    assert waiting_mails() == of_fixture
+    assert waiting_mails() == fixture_emails
 
 
-def test_a_forked_process_reports_its_exit_code_or_the_signal_that_ended_it(make_cluster):
-    cluster = make_cluster(nodes=1, **CALM)
+def test_forked_process_reports_exit_code_or_signal(make_cluster):
+    cluster = make_cluster(nodes=1, **IDLE)
     if not isinstance(cluster.gateway._process, ForkedProcess):
         pytest.skip("this system starts every process by exec")
     assert cluster.stop("node1") == 0
@@ -59,17 +59,17 @@ def test_a_forked_process_reports_its_exit_code_or_the_signal_that_ended_it(make
     assert cluster.run("shell", "--no-such-flag").returncode == 2
 
 
-def test_a_round_runs_although_a_killed_gateway_still_holds_the_lease(make_cluster):
-    cluster = make_cluster(nodes=1, **CALM)
+def test_maintenance_task_runs_even_if_killed_gateway_holds_the_lease(make_cluster):
+    cluster = make_cluster(nodes=1, **IDLE)
     cluster.enroll("alice@example.org")
     cluster.run_round("notices")
     cluster.kill_gateway()
     cluster.start_gateway()
     admin(cluster, "site", "announce", "--en", "after the crash", "--yes")
     cluster.run_round("notices")
-    assert "after the crash" in cluster.gateway.said
+    assert "after the crash" in cluster.gateway.output
 
 
-def test_a_round_that_fails_or_does_not_exist_fails_the_test(calm):
+def test_failing_or_unknown_maintenance_task_fails_the_test(idle_cluster):
     with pytest.raises(AssertionError, match="KeyError: 'no such task'"):
-        calm.run_round("no such task")
+        idle_cluster.run_round("no such task")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed import installed
+from support.installed_programs import installed
 from support.program import ROOT
 
 if TYPE_CHECKING:
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-MARKED = """
+MARKED_TESTS = """
 import pytest
 mark = pytest.mark
 
@@ -50,7 +50,7 @@ def collect(folder, words):
     """Return the names of the tests in `folder` that these pytest arguments select, in run order."""
     command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
-    ran = subprocess.run(
+    result = subprocess.run(
         [*command, "-o", "testpaths=.", *words],
         cwd=folder,
         env=environment,
@@ -58,7 +58,7 @@ def collect(folder, words):
         text=True,
         check=True,
     )
-    return [line.partition("::test_")[2] for line in ran.stdout.splitlines() if "::" in line]
+    return [line.partition("::test_")[2] for line in result.stdout.splitlines() if "::" in line]
 
 
 @pytest.mark.parametrize(
@@ -75,18 +75,18 @@ def collect(folder, words):
     ],
     ids=["quick", "default", "full", "rest", "release", "soak", "path", "name"],
 )
-def test_a_tier_chooses_tests_by_their_marks(tmp_path: Path, words: list[str], expected: set[str]) -> None:
-    (tmp_path / "test_marked.py").write_text(MARKED)
+def test_tier_selects_tests_by_marker(tmp_path: Path, words: list[str], expected: set[str]) -> None:
+    (tmp_path / "test_marked.py").write_text(MARKED_TESTS)
     assert set(collect(tmp_path, words)) == expected
 
 
 def test_ci_runs_the_slow_tests_of_critical_topics(tmp_path):
     (tmp_path / "tests" / "payments").mkdir(parents=True)
-    (tmp_path / "tests" / "payments" / "test_marked.py").write_text(MARKED)
+    (tmp_path / "tests" / "payments" / "test_marked.py").write_text(MARKED_TESTS)
     assert set(collect(tmp_path, ["--rest"])) == FULL - DEFAULT | {"slow", "sample[2]"}
 
 
-def test_the_files_with_the_longest_tests_start_first_and_stay_whole(tmp_path):
+def test_files_with_longest_tests_run_first_and_are_not_split(tmp_path):
     for mark in ("quick", "release", "slow", "soak"):
         tests = [f"@pytest.mark.{mark}\ndef test_{mark}(): ..."]
         if mark == "release":
@@ -96,7 +96,7 @@ def test_the_files_with_the_longest_tests_start_first_and_stay_whole(tmp_path):
 
 
 @pytest.mark.parametrize(("ci", "outcome"), [("", pytest.skip.Exception), ("true", pytest.fail.Exception)])
-def test_a_missing_program_skips_a_test_except_in_ci(
+def test_missing_program_skips_test_locally_and_fails_it_in_ci(
     monkeypatch: pytest.MonkeyPatch, ci: str, outcome: type[BaseException]
 ) -> None:
     monkeypatch.setenv("CI", ci)

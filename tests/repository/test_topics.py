@@ -11,7 +11,7 @@ from support.tiers import CRITICAL_PATHS
 
 pytestmark = pytest.mark.quick
 
-WITHOUT_STORY = {
+WITHOUT_SCENARIO = {
     "benchmarks": "each benchmark starts its own clusters",
     "drive_model": "the model is itself a long story with the production defaults",
     "executable": "building the executable takes minutes",
@@ -21,7 +21,7 @@ WITHOUT_STORY = {
 }
 
 
-def in_scripts(checkout, expression):
+def evaluate_with_topics(checkout, expression):
     """Evaluate an expression with a checkout's scripts/topics.py, and return the printed items."""
     command = [sys.executable, "-c", f"import topics; print(*{expression})"]
     return subprocess.check_output(command, env={"PYTHONPATH": str(checkout / "scripts")}, text=True).split()
@@ -33,9 +33,9 @@ def copy_scripts(checkout):
         shutil.copy(ROOT / "scripts" / script, checkout / "scripts")
 
 
-def test_every_topic_has_a_story_with_the_production_defaults():
-    topics = set(in_scripts(ROOT, "topics.all_topics()")) - WITHOUT_STORY.keys()
-    assert topics == {path.parent.name for path in ROOT.glob("tests/*/test_production_story.py")}
+def test_every_topic_has_a_production_scenario():
+    topics = set(evaluate_with_topics(ROOT, "topics.all_topics()")) - WITHOUT_SCENARIO.keys()
+    assert topics == {path.parent.name for path in ROOT.glob("tests/*/test_production_scenario.py")}
 
 
 @pytest.mark.parametrize(
@@ -57,19 +57,19 @@ def test_every_topic_has_a_story_with_the_production_defaults():
         ("tests/support/cluster.py", []),
     ],
 )
-def test_a_path_belongs_to_the_topics_that_test_it(path, expected):
-    assert in_scripts(ROOT, f"topics.touched_topics([{path!r}])") == expected
+def test_changed_path_maps_to_topics_that_test_it(path, expected):
+    assert evaluate_with_topics(ROOT, f"topics.affected_topics([{path!r}])") == expected
 
 
 def test_release_parts_cover_every_topic_once():
-    every_part = "[topic for part in topics.RELEASE_PARTS for topic in topics.topics_of_release_part(part)]"
-    assert sorted(in_scripts(ROOT, every_part)) == in_scripts(ROOT, "topics.all_topics()")
+    every_part = "[topic for part in topics.RELEASE_PARTS for topic in topics.release_part_topics(part)]"
+    assert sorted(evaluate_with_topics(ROOT, every_part)) == evaluate_with_topics(ROOT, "topics.all_topics()")
 
 
 def test_ci_script_offers_every_release_part():
     usage = subprocess.run([ROOT / ".ci" / "run", "--release", "nothing"], capture_output=True, text=True, check=False)
     assert usage.returncode == 2
-    assert usage.stderr.rpartition(":")[2].split() == in_scripts(ROOT, "topics.RELEASE_PARTS")
+    assert usage.stderr.rpartition(":")[2].split() == evaluate_with_topics(ROOT, "topics.RELEASE_PARTS")
 
 
 def test_critical_paths_exist():
@@ -81,7 +81,7 @@ def test_topic_is_found_when_all_its_tests_are_in_subfolders(tmp_path):
     subfolder = tmp_path / "tests" / "payments" / "shop"
     subfolder.mkdir(parents=True)
     (subfolder / "test_plans.py").touch()
-    assert in_scripts(tmp_path, "topics.all_topics()") == ["payments"]
+    assert evaluate_with_topics(tmp_path, "topics.all_topics()") == ["payments"]
 
 
 def test_edited_new_and_deleted_files_count_as_changed(tmp_path):
@@ -90,10 +90,10 @@ def test_edited_new_and_deleted_files_count_as_changed(tmp_path):
     for name in ("edited", "deleted", "untouched"):
         (tmp_path / name).write_text(name)
     git = ["git", "-C", tmp_path, "-c", "user.name=Test", "-c", "user.email=test@example.org"]
-    for words in (["init", "-q"], ["add", "."], ["commit", "-q", "--no-gpg-sign", "-m", "Begin"]):
-        subprocess.run([*git, *words], check=True)
+    for args in (["init", "-q"], ["add", "."], ["commit", "-q", "--no-gpg-sign", "-m", "Begin"]):
+        subprocess.run([*git, *args], check=True)
 
     (tmp_path / "edited").write_text("more")
     (tmp_path / "deleted").unlink()
     (tmp_path / "new").touch()
-    assert in_scripts(tmp_path, "topics.changed_paths()") == ["deleted", "edited", "new"]
+    assert evaluate_with_topics(tmp_path, "topics.changed_paths()") == ["deleted", "edited", "new"]

@@ -16,7 +16,7 @@ IMPORTS = """\
 from dataclasses import asdict
 from cloudgrpc import errors
 from cloudgrpc.core import event_kinds
-from cloudgrpc.core.monitoring import concerns
+from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import files, names, trash, tree
 from cloudgrpc.meta.files.models import Entry, Version
@@ -27,11 +27,11 @@ from cloudgrpc.meta.sharing.sharing import Terms
 """
 # Each case has a correct line, the part to replace, the incorrect replacement, and the expected mypy error code.
 CASES = [
-    ('tree._reach(entry_id="a", email="b", moment=1)', "email=", "mail=", "call-arg"),
-    ('tree._reach(entry_id="a", email="b", moment=1)', "=1", '="1"', "arg-type"),
-    ("trash._trashed_before(1, 2)[0][1]", "[1]", "[2]", "misc"),
-    ('tree._reach("a", "b", 1)[0].parent_id', "parent_id", "folder_id", "attr-defined"),
-    ('files._newest("a")[0]["size_bytes"]', "size_bytes", "size", "typeddict-item"),
+    ('tree._list_ancestors(entry_id="a", email="b", moment=1)', "email=", "mail=", "call-arg"),
+    ('tree._list_ancestors(entry_id="a", email="b", moment=1)', "=1", '="1"', "arg-type"),
+    ("trash._list_trashed_before(1, 2)[0][1]", "[1]", "[2]", "misc"),
+    ('tree._list_ancestors("a", "b", 1)[0].parent_id', "parent_id", "folder_id", "attr-defined"),
+    ('files._select_newest("a")[0]["size_bytes"]', "size_bytes", "size", "typeddict-item"),
     ('Entry.update(name="a", parent="b")', "name=", "title=", "call-arg"),
     ('Entry.update(parent_id="b")', "parent_id", "name_id", "call-arg"),
     ('Entry.update({Entry.name: "a", Entry.mode: 1})', "Entry.name", "Entry.title", "attr-defined"),
@@ -44,14 +44,19 @@ CASES = [
     ('Entry.insert(name="a")', "name", "title", "call-arg"),
     ('update_row(Entry.entry_id, "a", mode=1)', "mode", "size_bytes", "call-arg"),
     ("insert_row(Version, size_bytes=1)", "size_bytes", "size", "call-arg"),
-    ('events.record(event_kinds.KeyEnded(name="a", key_id="b"))', "KeyEnded", "KeyOver", "attr-defined"),
-    ("concerns.DataLost(count=1)", "DataLost", "DataGone", "attr-defined"),
+    (
+        'events.record(event_kinds.AccessKeyRevoked(name="a", key_id="b"))',
+        "AccessKeyRevoked",
+        "KeyOver",
+        "attr-defined",
+    ),
+    ("admin_warnings.DataLostWarning(count=1)", "DataLostWarning", "DataGone", "attr-defined"),
     ('errors.TooDeep(name="a", depth=2, most=1)', "depth=2, ", "", "call-arg"),
     ('errors.TooDeep(name="a", depth=2, most=1)', "=2", '="2"', "arg-type"),
 ]
 
 
-def test_mypy_reports_each_mistake_and_none_of_the_correct_lines(tmp_path: Path) -> None:
+def test_mypy_reports_each_mistake_and_accepts_correct_lines(tmp_path: Path) -> None:
     lines = IMPORTS.splitlines()
     expected = {}
     for correct, part, mistake, code in CASES:
@@ -69,5 +74,5 @@ def test_mypy_reports_each_mistake_and_none_of_the_correct_lines(tmp_path: Path)
         sample,
     ]
     report = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False).stdout
-    found = re.findall(r"mistakes\.py:(\d+): error: .*\[([a-z-]+)\]$", report, re.MULTILINE)
-    assert {int(line): code for line, code in found} == expected, report
+    reported = re.findall(r"mistakes\.py:(\d+): error: .*\[([a-z-]+)\]$", report, re.MULTILINE)
+    assert {int(line): code for line, code in reported} == expected, report

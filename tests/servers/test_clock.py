@@ -13,17 +13,17 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.accounts.own_account import OwnAccount
-from cloudgrpc.actions.clock_watch import ClockWatch
+from cloudgrpc.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.actions.clock_monitor import ClockMonitor
 from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.sharing.sharing import Sharing
+from cloudgrpc.actions.sharing.sharing import ShareManager
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import closed_accounts, rate_limits
-from cloudgrpc.meta.clock import confirmed, moments
-from cloudgrpc.meta.database.backup import columns_of
+from cloudgrpc.meta.clock import confirmed_time, timestamp_repair
+from cloudgrpc.meta.database.backup import get_column_names
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes
@@ -34,13 +34,13 @@ from cloudgrpc.meta.sharing.models import Share
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
-from cloudgrpc.trust.authority import Authority
+from cloudgrpc.trust.certificate_authority import CertificateAuthority
 from cloudgrpc.trust.credentials import Credentials
-from cloudgrpc.trust.gateway_credentials import FOLDER, certify, open_gateway_credentials
-from cloudgrpc.trust.identity import THE_GATEWAY
-from support.faults.backdating import postgres_clock
+from cloudgrpc.trust.gateway_credentials import CERTS_FOLDER, certify, open_gateway_credentials
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from support.faults.backdating import postgres_clock_sql
 from support.metadata.meta_database import HOUR, SECOND, Meta, opened, shortages, visitor
-from support.metadata.payments import BOSS, TIER, Shop
+from support.metadata.payments import ADMIN, TIER, PaymentHarness
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
@@ -50,10 +50,10 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
 
 REAL_NS = time.time_ns
-GRACE = 3 * DAY_US
+GRACE_US = 3 * DAY_US
 
 
-class Machine(MachineClocks):
+class ClockJumpMachine(MachineClocks):
     """A gateway and its database on one machine without a time server."""
 
     def __init__(self, meta: Meta) -> None:
@@ -73,30 +73,30 @@ class Machine(MachineClocks):
     def set(self, days: float) -> None:
         self.ahead_us = int(days * DAY_US)
         if self.meta.is_postgres:
-            self.meta.sql(postgres_clock(self.ahead_us // SECOND))
+            self.meta.sql(postgres_clock_sql(self.ahead_us // SECOND))
 
     def start(self) -> bool:
-        self.watch = ClockWatch(self.meta.database, config.Config(), self)
+        self.watch = ClockMonitor(self.meta.database, config.Config(), self)
         return self.check()
 
     def check(self) -> bool:
         """Check the clock, and return whether the time is confirmed."""
         asyncio.run(self.watch.check())
-        return self.meta.read(confirmed.is_confirmed)
+        return self.meta.read(confirmed_time.is_confirmed)
 
     def jump(self, days: float) -> bool:
         self.set(days)
         return self.check()
 
     def confirm(self) -> None:
-        asyncio.run(self.watch.confirm(BOSS, self.meta.run(now)))
+        asyncio.run(self.watch.confirm(ADMIN, self.meta.run(now)))
 
 
 @pytest.fixture
-def machine(settings: config.Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Machine]:
+def machine(settings: config.Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ClockJumpMachine]:
     monkeypatch.setenv("PGOPTIONS", "-c search_path=public,pg_catalog")
     with opened(settings, tmp_path) as meta:
-        machine = Machine(meta)
+        machine = ClockJumpMachine(meta)
         # A statement prepared before the fake clock is installed would keep using the real clock.
         machine.set(0)
         monkeypatch.setattr(time, "time_ns", lambda: REAL_NS() + machine.ahead_us * 1000)
@@ -106,10 +106,10 @@ def machine(settings: config.Database, tmp_path: Path, monkeypatch: pytest.Monke
         yield machine
 
 
-def store_what_expires(meta: Meta) -> None:
+def store_expiring_data(meta: Meta) -> None:
     alice, bob = meta.enroll(), meta.enroll()
     meta.run(changes.trash, alice, meta.put(alice, "trashed", 1))
-    meta.run(closed_accounts.close, bob, meta.prove(bob.email), 30 * DAY_US, visitor())
+    meta.run(closed_accounts.close, bob, meta.verify_email(bob.email), 30 * DAY_US, visitor())
     meta.orphan(alice)
     meta.compare("pool", new_id(), listed_at=0)
     meta.begin(alice, "unfinished", 1)
@@ -120,61 +120,61 @@ def store_what_expires(meta: Meta) -> None:
     meta.run(Share.create, share_id=new_id(), created_at=at, until_at=at + HOUR, **share)
 
 
-EVERYTHING = {"trash.ended", "account.removed", "session.expired", "share.ended", "orphan", "stray", "upload"}
+ALL_EXPIRING_KINDS = {"trash.ended", "account.removed", "session.expired", "share.ended", "orphan", "stray", "upload"}
 
 
-def expire(meta: Meta) -> set[str]:
+def run_expiry(meta: Meta) -> set[str]:
     """Run every task that deletes expired data, and return the kinds of data that were found."""
-    asyncio.run(Trash(meta.database, config.Drive()).end_old())
-    asyncio.run(OwnAccount(meta.database, 30 * 86400).tidy())
-    asyncio.run(Sharing(meta.database).end_expired())
-    found = {kind: meta.events(kind) for kind in EVERYTHING} | {
-        "orphan": meta.run(orphans.doom_orphans, GRACE, 10),
-        "stray": meta.run(orphans.due_strays, "pool", GRACE, 1, 10),
-        "upload": meta.run(uploads.expired, 10),
+    asyncio.run(Trash(meta.database, config.Drive()).delete_expired())
+    asyncio.run(AccountSelfService(meta.database, 30 * 86400).clean_up())
+    asyncio.run(ShareManager(meta.database).delete_expired())
+    results = {kind: meta.events(kind) for kind in ALL_EXPIRING_KINDS} | {
+        "orphan": meta.run(orphans.mark_orphans_for_deletion, GRACE_US, 10),
+        "stray": meta.run(orphans.find_due_strays, "pool", GRACE_US, 1, 10),
+        "upload": meta.run(uploads.find_expired, 10),
     }
-    return {kind for kind, some in found.items() if some}
+    return {kind for kind, result in results.items() if result}
 
 
-def test_nothing_expires_after_a_jump_until_an_operator_confirms_it(machine: Machine) -> None:
+def test_nothing_expires_after_clock_jump_until_admin_confirms_it(machine: ClockJumpMachine) -> None:
     meta = machine.meta
-    store_what_expires(meta)
-    meta.run(events.number, 100)
+    store_expiring_data(meta)
+    meta.run(events.assign_numbers, 100)
     machine.set(35)
     for _ in ("before the jump is noticed", "afterwards"):
-        assert not expire(meta)
-        assert not meta.run(events.sweep, DAY_US, 100)
-        assert not meta.run(nodes.call_late, HOUR)
+        assert not run_expiry(meta)
+        assert not meta.run(events.delete_expired, DAY_US, 100)
+        assert not meta.run(nodes.mark_silent_offline, HOUR)
         assert not machine.check()
     with pytest.raises(ClockDiffers):
-        asyncio.run(machine.watch.confirm(BOSS, REAL_NS() // 1000))
+        asyncio.run(machine.watch.confirm(ADMIN, REAL_NS() // 1000))
     assert not machine.start()
     machine.confirm()
-    assert expire(meta) == EVERYTHING
+    assert run_expiry(meta) == ALL_EXPIRING_KINDS
     assert meta.events("clock.jumped") == meta.events("clock.confirmed") == 1
 
 
-def test_what_was_stored_in_the_future_expires_by_its_own_rule(machine: Machine) -> None:
+def test_data_stored_while_clock_was_ahead_expires_on_normal_schedule(machine: ClockJumpMachine) -> None:
     machine.jump(350)
-    store_what_expires(machine.meta)
+    store_expiring_data(machine.meta)
     assert machine.jump(0)
-    assert not expire(machine.meta)
+    assert not run_expiry(machine.meta)
     machine.has_time_server = True
     assert machine.jump(31)
-    assert expire(machine.meta) == EVERYTHING
+    assert run_expiry(machine.meta) == ALL_EXPIRING_KINDS
 
 
-def test_a_clock_that_was_behind_shortens_no_lifetime(machine: Machine) -> None:
-    store_what_expires(machine.meta)
+def test_clock_that_was_behind_does_not_shorten_lifetimes(machine: ClockJumpMachine) -> None:
+    store_expiring_data(machine.meta)
     assert not machine.jump(-3500)
     machine.meta.sql("UPDATE upload SET state = 'abandoned'")
     machine.meta.sql("DELETE FROM session")
-    store_what_expires(machine.meta)
+    store_expiring_data(machine.meta)
     assert machine.jump(0)
-    assert expire(machine.meta) == {"share.ended"}  # the share's owner chose its expiry time
+    assert run_expiry(machine.meta) == {"share.ended"}  # the share's owner chose its expiry time
 
 
-def test_moments_from_the_future_hold_nothing_back_even_without_a_confirmation(machine: Machine) -> None:
+def test_future_timestamps_block_nothing_even_while_clock_is_unconfirmed(machine: ClockJumpMachine) -> None:
     meta, resend = machine.meta, [RateLimit("code", HOUR, 1)]
     machine.jump(35)
     machine.confirm()
@@ -183,56 +183,56 @@ def test_moments_from_the_future_hold_nothing_back_even_without_a_confirmation(m
     meta.add_node("spare")
     meta.run(changes.trash, alice, meta.put(alice, "trashed", 1, on=("pool", "dead")))
     meta.set_offline("dead")
-    meta.run(nodes.note_inventory, "pool", is_collecting=True, files=0, unknown=0)
-    meta.run(nodes.hold_leases, ["upkeep"], "one", 15 * SECOND)
+    meta.run(nodes.record_inventory, "pool", is_collecting=True, files=0, unknown=0)
+    meta.run(nodes.acquire_leases, ["upkeep"], "one", 15 * SECOND)
     meta.run(rate_limits.take, resend)
     assert not machine.jump(0)
-    assert meta.run(nodes.hold_leases, ["upkeep"], "other", 15 * SECOND)
+    assert meta.run(nodes.acquire_leases, ["upkeep"], "other", 15 * SECOND)
     assert meta.run(rate_limits.take, resend) == 0
     assert 0 < meta.run(rate_limits.take, resend) <= HOUR
     assert meta.run(shortages, 2, 0, 10)
     assert "pool" in meta.run(nodes.due_for_inventory, 0)
     assert meta.compare("pool").missing == 1
-    assert "pool" in meta.run(nodes.call_late, 0)
+    assert "pool" in meta.run(nodes.mark_silent_offline, 0)
     assert asyncio.run(Trash(meta.database, config.Drive()).empty(alice)).entries == 1
 
 
-def test_payments_complete_whichever_way_the_clock_jumped(machine: Machine) -> None:
+def test_payments_complete_after_clock_jumps_in_either_direction(machine: ClockJumpMachine) -> None:
     meta = machine.meta
     with SandboxServer() as campay:
-        shop = Shop(meta.database, campay.settings())
+        shop = PaymentHarness(meta.database, campay.settings())
         shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000012", ""))  # stays pending
         machine.jump(35)
-        shop.run(shop.settling.look_due())
+        shop.run(shop.settling.poll_due())
         shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # outcome is unclear
         machine.jump(0)
         for transaction in campay.sandbox.transactions.values():
             transaction.status = "SUCCESSFUL"
-        shop.run(shop.settling.look_due())
+        shop.run(shop.settling.poll_due())
         shop.close()
     assert meta.rows("SELECT state FROM payment") == [("completed",)] * 2
 
 
-def test_a_night_asleep_or_off_needs_no_confirmation_but_a_week_needs_another_machine(machine: Machine) -> None:
+def test_overnight_gap_needs_no_confirmation_but_week_long_gap_needs_other_machines(machine: ClockJumpMachine) -> None:
     machine.slept_us = DAY_US // 2
     assert machine.jump(0.5)
     machine.set(1)
     assert machine.start()
     machine.set(8)
     assert not machine.start()
-    machine.watch.hear("here", clock_id(), machine.wall())
+    machine.watch.record_node_time("here", clock_id(), machine.wall())
     assert not machine.check()
-    machine.watch.hear("wrong", "a", machine.wall() - HOUR)
-    machine.watch.hear("right", "b", machine.wall())
-    machine.watch.hear("beside it", "b", machine.wall())
+    machine.watch.record_node_time("wrong", "a", machine.wall() - HOUR)
+    machine.watch.record_node_time("right", "b", machine.wall())
+    machine.watch.record_node_time("beside it", "b", machine.wall())
     assert not machine.check()
-    machine.watch.hear("third", "c", machine.wall())
+    machine.watch.record_node_time("third", "c", machine.wall())
     assert machine.check()
     assert machine.meta.events("clock.jumped") == 1
 
 
-def test_two_gateways_count_one_jump_once(machine: Machine) -> None:
-    other = Machine(machine.meta)
+def test_clock_jump_seen_by_two_gateways_is_recorded_once(machine: ClockJumpMachine) -> None:
+    other = ClockJumpMachine(machine.meta)
     other.start()
     assert not machine.jump(0.1)
     assert not other.jump(0.1)
@@ -241,8 +241,8 @@ def test_two_gateways_count_one_jump_once(machine: Machine) -> None:
     assert other.jump(0)
 
 
-def test_a_gateway_that_starts_with_another_time_than_the_database_needs_a_second_opinion(machine: Machine) -> None:
-    wrong = Machine(machine.meta)
+def test_gateway_clock_differing_from_database_needs_another_gateway_to_confirm(machine: ClockJumpMachine) -> None:
+    wrong = ClockJumpMachine(machine.meta)
     wrong.own_us = 35 * DAY_US
     assert not wrong.start()
     assert not wrong.check()
@@ -252,14 +252,14 @@ def test_a_gateway_that_starts_with_another_time_than_the_database_needs_a_secon
     assert "gateway's clock is 35 days ahead of the database's" in str(concern)
 
 
-def test_a_gateway_replaces_its_certificate_from_the_future(tmp_path: Path) -> None:
-    Authority.create(tmp_path / FOLDER)
-    early = Authority.open(tmp_path / FOLDER, clock=lambda: time.time() + 35 * 86400)
-    serial = certify(early, Credentials(tmp_path / FOLDER, THE_GATEWAY), ["localhost"])
+def test_gateway_replaces_certificate_that_is_not_yet_valid(tmp_path: Path) -> None:
+    CertificateAuthority.create(tmp_path / CERTS_FOLDER)
+    early = CertificateAuthority.open(tmp_path / CERTS_FOLDER, clock=lambda: time.time() + 35 * 86400)
+    serial = certify(early, Credentials(tmp_path / CERTS_FOLDER, GATEWAY_IDENTITY), ["localhost"])
     assert open_gateway_credentials(config.Config(data=config.Data(str(tmp_path)))).serial != serial
 
 
-def test_every_column_that_holds_a_moment_has_a_limit_or_a_reason_for_none() -> None:
-    named = re.findall(r"\b[A-Z]\w+\.(?:\w+_)?at\b", inspect.getsource(moments))
-    columns = {f"{table.__name__}.{column}" for table in TABLES for column in columns_of(table)}
-    assert set(named) == {one for one in columns if one.endswith(("_at", ".at"))}
+def test_every_timestamp_column_has_a_limit_or_a_documented_exemption() -> None:
+    named = re.findall(r"\b[A-Z]\w+\.(?:\w+_)?at\b", inspect.getsource(timestamp_repair))
+    columns = {f"{table.__name__}.{column}" for table in TABLES for column in get_column_names(table)}
+    assert set(named) == {name for name in columns if name.endswith(("_at", ".at"))}

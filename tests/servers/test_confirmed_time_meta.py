@@ -7,7 +7,7 @@ from dataclasses import asdict
 import pytest
 
 from cloudgrpc.core.clock import ClockState
-from cloudgrpc.meta.clock import confirmed
+from cloudgrpc.meta.clock import confirmed_time
 from cloudgrpc.meta.clock.models import Clock
 
 pytestmark = pytest.mark.quick
@@ -17,8 +17,8 @@ CHECKED_AT = 1000
 
 
 @pytest.mark.parametrize(("ahead_us", "confirmed_at", "earliest_at"), [(0, 1000, 1000), (300, 0, 700), (-300, 0, 1000)])
-def test_neither_an_unnoticed_nor_an_unconfirmed_jump_makes_anything_due(database, ahead_us, confirmed_at, earliest_at):
+def test_undetected_or_unconfirmed_clock_jump_does_not_expire_anything(database, ahead_us, confirmed_at, earliest_at):
     state = ClockState(CHECKED_AT, ahead_us, is_confirmed=not ahead_us)
-    database.run(Clock.create, name=confirmed.ROW_NAME, **asdict(state))
-    assert database.run(confirmed.confirmed_now) == confirmed_at
-    assert database.run(confirmed.earliest_now) == earliest_at
+    database.run(Clock.create, name=confirmed_time.ROW_NAME, **asdict(state))
+    assert database.run(confirmed_time.confirmed_now) == confirmed_at
+    assert database.run(confirmed_time.earliest_now) == earliest_at

@@ -12,9 +12,9 @@ import pytest
 pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", reason="needs seccomp")]
 
 # The system call numbers of adjtimex and clock_adjtime.
-CALLS = {"x86_64": (159, 305), "aarch64": (171, 266)}
-ALLOW, REFUSE, KILL = 0x7FFF0000, 0x00050001, 0x80000000
-FILTERED = """
+SYSCALL_NUMBERS = {"x86_64": (159, 305), "aarch64": (171, 266)}
+ALLOW, REJECT, KILL = 0x7FFF0000, 0x00050001, 0x80000000
+FILTERED_SCRIPT = """
 import ctypes, struct, sys
 from cloudgrpc.system.machine_clocks import kernel_clock
 
@@ -28,12 +28,12 @@ print(kernel_clock()[0] is not None)
 """
 
 
-@pytest.mark.parametrize(("action", "is_read"), [(ALLOW, True), (REFUSE, False), (KILL, False)])
-def test_a_service_reads_the_clocks_state_if_its_filter_allows_that(action: int, is_read: bool) -> None:
-    if platform.machine() not in CALLS:
+@pytest.mark.parametrize(("action", "is_read"), [(ALLOW, True), (REJECT, False), (KILL, False)])
+def test_service_reads_kernel_clock_only_if_seccomp_filter_allows_it(action: int, is_read: bool) -> None:
+    if platform.machine() not in SYSCALL_NUMBERS:
         pytest.skip("the numbers of this machine's system calls are not listed")
-    command = [sys.executable, "-c", FILTERED, *map(str, (*CALLS[platform.machine()], action))]
-    done = subprocess.run(
+    command = [sys.executable, "-c", FILTERED_SCRIPT, *map(str, (*SYSCALL_NUMBERS[platform.machine()], action))]
+    result = subprocess.run(
         command, env={**os.environ, "INVOCATION_ID": "1"}, capture_output=True, text=True, check=False
     )
-    assert (done.returncode, done.stdout) == (0, f"{is_read}\n"), done.stderr
+    assert (result.returncode, result.stdout) == (0, f"{is_read}\n"), result.stderr

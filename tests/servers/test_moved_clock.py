@@ -12,12 +12,12 @@ from hypothesis import strategies as st
 
 from support.clients.admin_cli import admin, admin_json
 from support.moved_clock import MovedClock
-from support.settings import CALM
+from support.settings import IDLE
 
 DAY_S = 86_400
 
 
-def test_a_sleep_ends_when_the_clock_passes_its_end_and_not_before(clock):
+def test_sleep_ends_only_when_clock_passes_its_deadline(clock):
     async def main():
         short, long = asyncio.create_task(asyncio.sleep(3600)), asyncio.create_task(asyncio.sleep(7200))
         await asyncio.sleep(0)
@@ -29,9 +29,9 @@ def test_a_sleep_ends_when_the_clock_passes_its_end_and_not_before(clock):
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_the_trash_of_a_running_cluster_expires_when_its_clock_passes_a_month(make_cluster, request, engine):
+def test_trash_expires_when_cluster_clock_advances_a_month(make_cluster, request, engine):
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
-    cluster = make_cluster(nodes=2, database=database, movable=True, **CALM)
+    cluster = make_cluster(nodes=2, database=database, movable=True, **IDLE)
     alice = cluster.enroll("alice@example.org")
     alice.delete(alice.upload("trashed", b"").file_id)
     trash = "SELECT name FROM entry WHERE trashed_at IS NOT NULL"
@@ -43,16 +43,16 @@ def test_the_trash_of_a_running_cluster_expires_when_its_clock_passes_a_month(ma
     assert admin_json(cluster, "clock")["confirmed"]
 
 
-def test_advance_returns_after_the_work_that_became_due(make_cluster):
-    cluster = make_cluster(nodes=1, movable=True, **CALM)
+def test_advance_waits_for_work_that_became_due(make_cluster):
+    cluster = make_cluster(nodes=1, movable=True, **IDLE)
     cluster.enroll("alice@example.org")
     admin(cluster, "site", "announce", "--en", "Closed on Sunday", "--yes")
-    cluster.advance(CALM["upkeep_round_s"])
+    cluster.advance(IDLE["upkeep_round_s"])
     assert cluster.rows("SELECT subject FROM job") == []
-    assert "Closed on Sunday" in cluster.gateway.said
+    assert "Closed on Sunday" in cluster.gateway.output
 
 
-def test_property_tests_draw_the_same_examples_whichever_modules_are_loaded(is_soak, tmp_path, monkeypatch):
+def test_property_test_examples_do_not_depend_on_loaded_modules(is_soak, tmp_path, monkeypatch):
     def draws():
         @given(words=st.text(), number=st.integers())
         def draw(*, words, number):
@@ -69,8 +69,8 @@ def test_property_tests_draw_the_same_examples_whichever_modules_are_loaded(is_s
     assert (draws() == first) != is_soak
 
 
-def test_the_real_program_ignores_the_file_that_moves_the_clocks_of_tests(make_cluster):
-    cluster = make_cluster(nodes=2, start=False, **CALM)
+def test_real_program_ignores_test_clock_file(make_cluster):
+    cluster = make_cluster(nodes=2, start=False, **IDLE)
     MovedClock(cluster.logs).advance(DAY_S)
     cluster.start().enroll("alice@example.org")
     assert cluster.rows("SELECT created_at FROM account")[0][0] <= time.time() * 1e6

@@ -16,78 +16,81 @@ import pytest
 import requests
 
 from cloudgrpc.actions.monitoring.overload import (
-    CALLS_PER_ROUND,
-    LONG_QUEUE,
+    MAX_DB_QUEUE_LENGTH,
     MAX_WAIT_S,
-    WARNING_REFUSALS,
-    WARNING_S,
-    Overload,
+    REJECTION_RESET_S,
+    REQUESTS_PER_ITERATION,
+    WARN_AFTER_REJECTIONS,
+    AdmissionControl,
 )
-from cloudgrpc.client.outages import Outages
-from cloudgrpc.client.patient_session import PatientSession
+from cloudgrpc.client.outages import OutageWaiter
+from cloudgrpc.client.patient_session import RetryingSession
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import Overloaded
 from cloudgrpc.meta.monitoring import overload_warnings
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.dav_client import Dav
+from support.clients.dav_client import DavClient
 from support.clients.grpc_user import CALL_S
 from support.every_rpc import admin_key
 from support.metadata import transfers
 from support.program import HOST, free_port
-from support.settings import CALM
-from support.waiting import until
+from support.settings import IDLE
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from typing import Any
 
     from cloudgrpc.meta.accounts.accounts import Caller
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.metadata.meta_database import Meta
 
 
 @pytest.mark.quick
-def test_a_crowd_begins_a_few_calls_in_each_round_and_a_flood_delays_no_other_address(database: Meta) -> None:
-    overload, begun = Overload(database.database), list[str]()
+def test_admission_is_limited_per_iteration_and_flood_does_not_delay_other_addresses(database: Meta) -> None:
+    overload, started = AdmissionControl(database.database), list[str]()
 
     async def call(address: str) -> None:
         await overload.admit(address)
-        begun.append(address)
+        started.append(address)
 
     async def work() -> None:
         calls = asyncio.gather(*map(call, ["flood"] * 900 + ["neighbour"]))
         while not calls.done():
-            before = len(begun)
+            before = len(started)
             await asyncio.sleep(0)  # like a sign-in waiting between two steps
-            assert len(begun) - before <= CALLS_PER_ROUND
+            assert len(started) - before <= REQUESTS_PER_ITERATION
         await calls
 
     asyncio.run(work())
-    assert begun.index("neighbour") <= CALLS_PER_ROUND + 1
+    assert started.index("neighbour") <= REQUESTS_PER_ITERATION + 1
     assert overload.turns.taken == 0
 
 
 @pytest.mark.quick
-def test_callers_who_are_not_known_yet_close_the_queue_and_every_gateway_warns_of_the_refusals(
-    database: Meta, clock: Any
-) -> None:
+def test_unauthenticated_calls_fill_queue_and_every_gateway_warns_of_rejections(database: Meta, clock: Any) -> None:
     db, may_end = database.database, threading.Event()
-    overload, leader = Overload(db), Overload(db)
+    overload, leader = AdmissionControl(db), AdmissionControl(db)
 
     async def work() -> None:
-        reads = asyncio.gather(*(db.read(may_end.wait) for _ in range(2 * LONG_QUEUE)))
+        reads = asyncio.gather(*(db.read(may_end.wait) for _ in range(2 * MAX_DB_QUEUE_LENGTH)))
         try:
-            calls = [asyncio.create_task(overload.admit(str(n))) for n in range(CALLS_PER_ROUND + WARNING_REFUSALS)]
-            await until(lambda: overload.turns.waiting == WARNING_REFUSALS or all(call.done() for call in calls))
+            calls = [
+                asyncio.create_task(overload.admit(str(n)))
+                for n in range(REQUESTS_PER_ITERATION + WARN_AFTER_REJECTIONS)
+            ]
+            await async_wait_until(
+                lambda: overload.turns.waiting == WARN_AFTER_REJECTIONS or all(call.done() for call in calls)
+            )
             clock.advance(MAX_WAIT_S)
-            ends = await asyncio.gather(*calls, return_exceptions=True)
+            results = await asyncio.gather(*calls, return_exceptions=True)
         finally:
             may_end.set()
         await reads
-        assert sum(isinstance(end, Overloaded) for end in ends) == WARNING_REFUSALS
+        assert sum(isinstance(result, Overloaded) for result in results) == WARN_AFTER_REJECTIONS
         await overload.admit("later")
-        await overload.renew_warning(int(WARNING_S * 1e6))
+        await overload.renew_warning(int(REJECTION_RESET_S * 1e6))
         assert [concern.code for concern in await leader.concerns()] == ["overloaded"]
         assert overload.turns.taken == 0
 
@@ -95,7 +98,7 @@ def test_callers_who_are_not_known_yet_close_the_queue_and_every_gateway_warns_o
 
 
 @pytest.mark.quick
-def test_the_warning_of_an_overload_ends_unless_it_is_renewed(database: Meta) -> None:
+def test_overload_warning_expires_unless_renewed(database: Meta) -> None:
     hour_us = 3_600_000_000
     assert not database.read(overload_warnings.is_active)
     for _ in range(2):
@@ -107,7 +110,7 @@ def test_the_warning_of_an_overload_ends_unless_it_is_renewed(database: Meta) ->
 
 @pytest.mark.quick
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
-def test_a_heartbeat_and_a_save_pass_the_queued_beginnings_of_large_uploads(database: Meta, alice: Caller) -> None:
+def test_heartbeat_and_save_run_before_queued_large_upload_starts(database: Meta, alice: Caller) -> None:
     db, gateway, may_end = (
         database.database,
         transfers.Gateway(database, transfers.three_nodes(database)),
@@ -116,22 +119,22 @@ def test_a_heartbeat_and_a_save_pass_the_queued_beginnings_of_large_uploads(data
 
     async def phone(number: int) -> None:
         request = transfers.upload_request(alice, f"{number}.bin", 3_000_000)
-        await gateway.uploads.upload(request, transfers.hanging_up([], asyncio.Event()))
+        await gateway.uploads.upload(request, transfers.stalling_reader([], asyncio.Event()))
 
     async def save() -> int:
-        await Overload(db).admit("bystander")
+        await AdmissionControl(db).admit("bystander")
         return await db.run(Upload.select().count)
 
     async def work() -> None:
         blocking = asyncio.create_task(db.run(may_end.wait))
         try:
-            await until(lambda: db.lanes["write"].busy)
+            await async_wait_until(lambda: db.lanes["write"].busy)
             phones = [asyncio.create_task(phone(number)) for number in range(20)]
-            begun_before = asyncio.gather(save(), db.run(Upload.select().count))
-            await until(lambda: db.queued == 22)
+            counts_before = asyncio.gather(save(), db.run(Upload.select().count))
+            await async_wait_until(lambda: db.queued == 22)
         finally:
             may_end.set()
-        assert await begun_before == [0, 0]
+        assert await counts_before == [0, 0]
         for task in phones:
             task.cancel()
         await asyncio.gather(blocking, *phones, return_exceptions=True)
@@ -139,12 +142,12 @@ def test_a_heartbeat_and_a_save_pass_the_queued_beginnings_of_large_uploads(data
     asyncio.run(work())
 
 
-def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_wait(
-    make_cluster: Callable[..., Cluster],
+def test_overload_rejects_file_calls_but_not_sign_in_or_payments_and_clients_wait(
+    make_cluster: Callable[..., LocalCluster],
 ) -> None:
-    cluster = make_cluster(nodes=1, movable=True, web_port=free_port(), http_port=(metrics_port := free_port()), **CALM)
+    cluster = make_cluster(nodes=1, movable=True, web_port=free_port(), http_port=(metrics_port := free_port()), **IDLE)
     alice = cluster.enroll("alice@example.com")
-    dav, reports = Dav(alice), list[str]()
+    dav, reports = DavClient(alice), list[str]()
     changes: list[Any] = []
     status = pb.SystemStatusRequest(admin_key=admin_key(cluster))
     listing = pb.ListFilesRequest(session_token=alice.token)
@@ -153,24 +156,24 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
 
     def after_waits(condition: Callable[[], object]) -> None:
         def is_met() -> object:
-            for _ in range(LONG_QUEUE // 4):
+            for _ in range(MAX_DB_QUEUE_LENGTH // 4):
                 folder = pb.CreateFolderRequest(session_token=alice.token, folder_name=str(len(changes)))
                 changes.append(cluster.files.CreateFolder.future(folder))
-            cluster.jump(MAX_WAIT_S)
+            cluster.jump_clock(MAX_WAIT_S)
             return condition()
 
         cluster.wait(is_met)
 
     with Gateway(cluster.address) as gateway, ThreadPoolExecutor(1) as thread:
-        session = PatientSession(gateway, alice.token, Outages(gateway, None, reports.append))
+        session = RetryingSession(gateway, alice.token, OutageWaiter(gateway, None, reports.append))
         with cluster.transaction("rw") as database:
             database.execute("BEGIN IMMEDIATE")
-            after_waits(lambda: sum(change.done() for change in changes) >= WARNING_REFUSALS)
-            with closing(HTTPConnection(HOST, dav.port, timeout=CALL_S)) as line:
+            after_waits(lambda: sum(change.done() for change in changes) >= WARN_AFTER_REJECTIONS)
+            with closing(HTTPConnection(HOST, dav.port, timeout=CALL_S)) as connection:
                 # Send this before the clock moves again, because the gateway closes a connection if the request is
                 # late.
-                line.request("PROPFIND", dav.root, headers={"Depth": "0", "Authorization": f"Basic {login}"})
-                poll = thread.submit(line.getresponse)
+                connection.request("PROPFIND", dav.root, headers={"Depth": "0", "Authorization": f"Basic {login}"})
+                poll = thread.submit(connection.getresponse)
                 after_waits(poll.done)
             assert poll.result().status == 503
             assert 1 <= int(poll.result().headers["Retry-After"]) <= 5
@@ -181,7 +184,7 @@ def test_a_standing_queue_refuses_files_but_not_sign_in_or_payment_and_clients_w
         assert isinstance(waiting.result(CALL_S), pb.ListFilesResponse)
     cluster.wait(lambda: "overloaded" in {one.kind for one in cluster.admin.GetSystemStatus(status).concerns})
     assert "is overloaded" in reports[0]
-    made = sum(change.exception(CALL_S) is None for change in changes)
-    assert cluster.rows("SELECT count(*) FROM entry WHERE parent_id IS NOT NULL") == [(made,)]
+    created_count = sum(change.exception(CALL_S) is None for change in changes)
+    assert cluster.rows("SELECT count(*) FROM entry WHERE parent_id IS NOT NULL") == [(created_count,)]
     metrics = http.get(f"http://{HOST}:{metrics_port}/metrics", timeout=CALL_S).text
     assert 'cloudgrpc_turn_wait_seconds_total{resource="database_readers"}' in metrics

@@ -15,16 +15,16 @@ import pytest
 import requests
 
 from cloudgrpc import Drive, cli
-from cloudgrpc.doctor.checks_ports import judge_copies
-from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
+from cloudgrpc.doctor.checks_ports import assess_copies
+from cloudgrpc.doctor.checks_recovery import check_spare_space, check_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.faults.namespaces import Internet
-from support.installed import installed
+from support.installed_programs import installed
 from support.manual import ROOT
-from support.program import HOST, _is_heard, free_port
+from support.program import HOST, _is_listening, free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.servers.smtp import Certificate
-from support.settings import CALM
+from support.servers.smtp import SelfSignedCertificate
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
 pytestmark = pytest.mark.slow
@@ -38,27 +38,29 @@ def site(real_disk):
     folder, port, web, http = real_disk, free_port(), free_port(), free_port()
     nginx = [installed("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
     settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
-    cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)
+    cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **IDLE)
     cluster.settings["node_direct"] = False  # all data must go through the proxy
-    shown = Certificate.make(folder)
+    proxy_cert = SelfSignedCertificate.make(folder)
     cluster.url, cluster.roots = cluster.settings["web_public_url"], str(folder / "roots.pem")
-    Path(cluster.roots).write_bytes(shown.file.read_bytes() + cluster.ca.read_bytes())
+    Path(cluster.roots).write_bytes(proxy_cert.file.read_bytes() + cluster.ca.read_bytes())
     server = (
         Template((DEPLOY / "nginx.conf.template").read_text())
         .safe_substitute(DRIVE_PORT=f"{HOST}:{port}", DRIVE_GATEWAY=HOST, DRIVE_GRPC="grpcs")
         .replace(":50051;", f":{cluster.port};")
         .replace(":8080;", f":{web};")
         .replace(":9090;", f":{http};")
-        .replace("/etc/cloudgrpc/tls/fullchain.pem", str(shown.file))
-        .replace("/etc/cloudgrpc/tls/privkey.pem", str(shown.key))
+        .replace("/etc/cloudgrpc/tls/fullchain.pem", str(proxy_cert.file))
+        .replace("/etc/cloudgrpc/tls/privkey.pem", str(proxy_cert.key))
     )
     folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    whole = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log access; {folders}\n{server} }}"
-    (folder / "nginx.conf").write_text(whole)
+    nginx_config = (
+        f"daemon off; master_process off; pid pid; events {{}} http {{ access_log access; {folders}\n{server} }}"
+    )
+    (folder / "nginx.conf").write_text(nginx_config)
     subprocess.run([*nginx, "-t"], check=True)
     with closing(cluster), subprocess.Popen(nginx) as proxy:
         try:
-            cluster.start().wait(lambda: _is_heard(port))
+            cluster.start().wait(lambda: _is_listening(port))
             alice = cluster.enroll("alice@example.org")
             alice.upload("first", b"needs the master key")
             cluster.key = alice.add_key().key
@@ -77,11 +79,11 @@ def run(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
 
     def command(line, site=None, **settings):
-        usual = {"gateway_port": free_port(), "web_port": 0}
+        defaults = {"gateway_port": free_port(), "web_port": 0}
         if site:
-            usual = site.settings | {"gateway_port": site.port, "data_folder": site.data, "tls_ca_file": site.roots}
+            defaults = site.settings | {"gateway_port": site.port, "data_folder": site.data, "tls_ca_file": site.roots}
         with monkeypatch.context() as environment:
-            for name, value in (usual | {"logging_level": "info"} | settings).items():
+            for name, value in (defaults | {"logging_level": "info"} | settings).items():
                 environment.setenv(name if name.isupper() else f"CLOUDGRPC_{name.upper()}", str(value))
             return cli.run(line.split()), capsys.readouterr().out
 
@@ -92,14 +94,14 @@ def run(tmp_path, monkeypatch, capsys):
 def problems(run):
     def ask(site=None, flags="--production", status="wrong", **settings):
         checks = json.loads(run(f"doctor --json {flags}", site, **settings)[1])["checks"]
-        return {each["check"]: each["words"] for each in checks if each["standing"] == status}
+        return {check["check"]: check["words"] for check in checks if check["standing"] == status}
 
     return ask
 
 
-def test_the_proxy_carries_webdav_and_grpc_and_logs_no_secret(site, run, tmp_path):
-    def call(verb, path, **more):
-        return requests.request(verb, site.url + path, auth=("", site.key), verify=site.roots, timeout=60, **more)
+def test_proxy_forwards_webdav_and_grpc_without_logging_secrets(site, run, tmp_path):
+    def call(verb, path, **options):
+        return requests.request(verb, site.url + path, auth=("", site.key), verify=site.roots, timeout=60, **options)
 
     assert call("GET", "/s/hush").status_code == 404
     for secret_address in ("/unsubscribe?token=hush", "/remote.php/direct/hush"):
@@ -121,7 +123,7 @@ def test_the_proxy_carries_webdav_and_grpc_and_logs_no_secret(site, run, tmp_pat
     assert "hush" not in logged
 
 
-def test_each_step_takes_its_line_off_the_checklist(site, run, problems):
+def test_completed_steps_are_removed_from_production_checklist(site, run, problems):
     assert {*problems(site)} == {"mail", "spare space", "keys", "backup", "restore"}
     for step in ("secrets backup saved", "admin backup backup", "doctor --try-restore backup"):
         assert run(step, site)[0] == 0
@@ -136,30 +138,30 @@ def test_each_step_takes_its_line_off_the_checklist(site, run, problems):
     assert {*problems(site)} == {"mail", "spare space", "backup", "restore"}
 
 
-def test_the_public_address_is_tried_from_outside(site, problems):
+def test_doctor_checks_public_url_from_outside(site, problems):
     assert "untrusted certificate" in problems(site, tls_ca_file="")["tls"]
     assert "rate limit" in problems(site, gateway_behind_proxy=False)["tls"]
     with SandboxServer() as sandbox:
         campay = sandbox.variables()
         assert "verifies signatures" in problems(site, status="ok", **campay)["webhook"]
-        found = problems(site, f"--production --webhook {site.url}/", **campay)
-    assert "returned 200" in found["webhook"]
-    assert "sandbox mode" in found["payments"]
+        findings = problems(site, f"--production --webhook {site.url}/", **campay)
+    assert "returned 200" in findings["webhook"]
+    assert "sandbox mode" in findings["payments"]
 
 
-def test_a_page_port_of_another_program_is_found(site, problems):
+def test_doctor_detects_web_port_used_by_another_program(site, problems):
     with socket.create_server((HOST, 0)) as other:
-        for beside in (None, site):
-            found = problems(beside, "", web_port=other.getsockname()[1])
-            assert "is in use" in found.get("ports", ""), found
+        for cluster in (None, site):
+            findings = problems(cluster, "", web_port=other.getsockname()[1])
+            assert "is in use" in findings.get("ports", ""), findings
 
 
-def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_database, tmp_path):
+def test_production_checklist_ends_with_remaining_steps_and_creates_no_files(run, postgres_database, tmp_path):
     code, out = run("doctor --production", **postgres_database.environment)
-    left = [tuple(line.split()[:2]) for line in out.partition("Still to do:\n")[2].splitlines()]
+    remaining = [tuple(line.split()[:2]) for line in out.partition("Still to do:\n")[2].splitlines()]
     assert code == 1
-    assert {("must", "tls"), ("must", "monitoring"), ("must", "cluster"), ("should", "replica")} <= {*left}
-    assert left == sorted(left, key=lambda line: line[0])
+    assert {("must", "tls"), ("must", "monitoring"), ("must", "cluster"), ("should", "replica")} <= {*remaining}
+    assert remaining == sorted(remaining, key=lambda line: line[0])
     assert "Please report" not in out
     assert not [*tmp_path.iterdir()]
 
@@ -174,18 +176,18 @@ def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_
         *(([99, 99, 99], {state: "x"}, "wrong") for state in ("offline_since", "draining_since", "reason")),
     ],
 )
-def test_two_copies_of_ten_bytes_must_fit_without_the_largest_node(sizes, last, status):
+def test_spare_space_check_requires_all_copies_to_fit_without_largest_node(sizes, last, status):
     nodes = [pb.NodeInfo(node_id=f"node{number}", storage_capacity=size) for number, size in enumerate(sizes)]
     nodes[-1].MergeFrom(pb.NodeInfo(**last))
-    assert judge_space(nodes, 2, 10).status == status
+    assert check_spare_space(nodes, 2, 10).status == status
 
 
-def test_spare_space_is_judged_without_all_disks_of_the_largest_machine():
+def test_spare_space_check_excludes_all_disks_of_largest_machine():
     nodes = [pb.NodeInfo(node_id=name, failure_zone=name[0], storage_capacity=99) for name in ("a1", "a2", "b1", "c1")]
-    assert [judge_space(some, 2, 10).status for some in (nodes, nodes[:3])] == ["ok", "wrong"]
+    assert [check_spare_space(subset, 2, 10).status for subset in (nodes, nodes[:3])] == ["ok", "wrong"]
 
 
-def home_nodes(**sizes):
+def make_home_nodes(**sizes):
     """Return nodes with the given capacities. Nodes whose names start with the same letter share a machine."""
     return [pb.NodeInfo(node_id=name, failure_zone=name[0], storage_capacity=size) for name, size in sizes.items()]
 
@@ -200,10 +202,10 @@ def home_nodes(**sizes):
         ({"a1": 9, "a2": 9, "a3": 9}, "wrong", "would need another"),
     ],
 )
-def test_a_drive_with_accepted_copies_needs_no_spare_node_but_space(sizes, status, words):
-    found = judge_space(home_nodes(**sizes), min(2, len(sizes)), 10, accepts_fewer=True)
-    assert (found.status, bool(found.to_do)) == (status, status == "wrong")
-    assert words in found.words
+def test_accepted_copies_requires_enough_space_but_no_spare_node(sizes, status, words):
+    finding = check_spare_space(make_home_nodes(**sizes), min(2, len(sizes)), 10, accepts_fewer=True)
+    assert (finding.status, bool(finding.to_do)) == (status, status == "wrong")
+    assert words in finding.words
 
 
 @pytest.mark.parametrize(
@@ -215,60 +217,62 @@ def test_a_drive_with_accepted_copies_needs_no_spare_node_but_space(sizes, statu
         ("refusing", {"problem": pb.Coded(code="late_heartbeat")}, []),
     ],
 )
-def test_a_failed_node_is_a_problem_only_on_a_drive_with_accepted_copies(kind, state, statuses):
+def test_failed_node_is_a_problem_only_with_accepted_copies(kind, state, statuses):
     warnings = [pb.Concern(kind=kind, node_id="box")]
     nodes = [pb.NodeInfo(node_id="box", **state)]
-    assert [one.status for one in judge_copies(warnings, nodes, accepts_fewer=True)] == statuses
-    assert [*judge_copies(warnings, nodes, accepts_fewer=False)] == []
+    assert [finding.status for finding in assess_copies(warnings, nodes, accepts_fewer=True)] == statuses
+    assert [*assess_copies(warnings, nodes, accepts_fewer=False)] == []
 
 
-def test_only_a_connected_synchronous_standby_is_enough():
+def test_standby_check_passes_only_with_connected_synchronous_standby():
     states = [(1, True), (1, False), (0, True), (0, False)]
-    assert [judge_standbys(*state).status for state in states] == ["ok", "wrong", "wrong", "note"]
+    assert [check_standbys(*state).status for state in states] == ["ok", "wrong", "wrong", "note"]
 
 
 def test_systemd_accepts_the_units(tmp_path):
     for unit in (DEPLOY / "systemd").iterdir():
         (tmp_path / unit.name).write_text(unit.read_text().replace("/opt/cloudgrpc/bin/cloudgrpc", "/bin/true"))
-    ran = subprocess.run([installed("systemd-analyze"), "verify", *tmp_path.iterdir()], capture_output=True, check=True)
-    assert b"cloudgrpc" not in ran.stderr
+    result = subprocess.run(
+        [installed("systemd-analyze"), "verify", *tmp_path.iterdir()], capture_output=True, check=True
+    )
+    assert b"cloudgrpc" not in result.stderr
 
 
-def test_the_containers_settings_accept_the_secrets_which_are_made_once(run):
+def test_container_secrets_are_generated_once_and_accepted_by_its_settings(run):
     Path("config.toml").write_text((DEPLOY / "gateway.toml").read_text().replace("/run/keys", "secrets"))
-    made = []
+    secrets_by_run = []
     for _ in range(2):
         subprocess.run([DEPLOY / "make-secrets.sh"], check=True)
-        made.append({path.read_text() for path in Path("secrets").iterdir()})
-    assert made[0] == made[1]
-    assert len(made[0]) == 5
+        secrets_by_run.append({path.read_text() for path in Path("secrets").iterdir()})
+    assert secrets_by_run[0] == secrets_by_run[1]
+    assert len(secrets_by_run[0]) == 5
     assert run("secrets list")[0] == 0
 
 
-def test_the_image_without_a_command_serves_with_tls_also_after_a_restart(tmp_path):
+def test_image_default_command_serves_tls_before_and_after_restart(tmp_path):
     (tmp_path / "cloudgrpc").write_text(f'#!/bin/sh\nexec {sys.executable} -P -m cloudgrpc "$@"')
     (tmp_path / "cloudgrpc").chmod(0o755)
     environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT), "DRIVE_NAME": "drive.example"}
     with Internet() as internet:
         inside = internet.host().inside.prefix
-        ask = [*inside, installed("curl"), "-fsS", "--retry", "60", "--retry-delay", "1", "--retry-connrefused"]
-        ask += ["--noproxy", "*", "--connect-to", "::127.0.0.9:", "--cacert", "cloudgrpc-data/certs/ca.crt"]
+        curl = [*inside, installed("curl"), "-fsS", "--retry", "60", "--retry-delay", "1", "--retry-connrefused"]
+        curl += ["--noproxy", "*", "--connect-to", "::127.0.0.9:", "--cacert", "cloudgrpc-data/certs/ca.crt"]
         for _ in range(2):
             command = [*inside, "sh", DEPLOY / "entrypoint.sh"]
             with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE) as container:
                 try:
                     assert any(b"listens on" in line for line in container.stdout)
-                    assert b"<html" in subprocess.check_output([*ask, "https://drive.example:8080/"], cwd=tmp_path)
+                    assert b"<html" in subprocess.check_output([*curl, "https://drive.example:8080/"], cwd=tmp_path)
                 finally:
                     container.kill()
 
 
-def test_the_proxy_answers_503_with_retry_after_while_the_gateway_is_down(site):
+def test_proxy_returns_503_with_retry_after_while_gateway_is_down(site):
     site.stop_gateway()
     try:
         for path in ("/dav/photo", "/s/hush"):
-            answer = requests.put(site.url + path, data=b"photo", verify=site.roots, timeout=60)
-            assert (answer.status_code, answer.headers["Retry-After"]) == (503, "10")
+            response = requests.put(site.url + path, data=b"photo", verify=site.roots, timeout=60)
+            assert (response.status_code, response.headers["Retry-After"]) == (503, "10")
         android = {"User-Agent": "Mozilla/5.0 (Android) Nextcloud-android/3.33.0"}
         for path, headers, status in (("Camera/", android, 200), ("photo", android, 503), ("Camera/", {}, 503)):
             address = f"{site.url}/remote.php/webdav/{path}"

@@ -21,12 +21,12 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients import direct_client
 from support.clients.admin_cli import admin, admin_key
-from support.clients.grpc_user import CALL_S, refused
+from support.clients.grpc_user import CALL_S, rejected
 from support.clients.json_client import WebClient
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, PATIENCE_S, free_port
-from support.servers.tcp_proxy import Line
-from support.settings import CALM
+from support.servers.tcp_proxy import TcpProxy
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Database, Postgres
 
-    Pair = tuple[Cluster, Cluster]
+    Pair = tuple[LocalCluster, LocalCluster]
 
 pytestmark = pytest.mark.slow
 
@@ -45,25 +45,25 @@ PUBLIC_URL = "https://drive.invalid"
 @pytest.fixture(scope="module")
 def pair(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
     database = postgres.fresh_database()
-    settings = {**CALM, "cluster_heartbeat_s": 0.5, "limits_codes_per_hour": 1, "web_public_url": PUBLIC_URL}
+    settings = {**IDLE, "cluster_heartbeat_s": 0.5, "limits_codes_per_hour": 1, "web_public_url": PUBLIC_URL}
     first, second = (
-        Cluster(tmp_path_factory.mktemp(name), 0, 100, database, web_port=free_port(), **settings)
+        LocalCluster(tmp_path_factory.mktemp(name), 0, 100, database, web_port=free_port(), **settings)
         for name in ("first", "second")
     )
     with closing(first), closing(second):
         first.start()
         shutil.copytree(first.data / "secrets", second.data / "secrets")
-        first.start_node("node1", more_words=["--gateway", both((first, second))])
+        first.start_node("node1", more_words=["--gateway", address_list((first, second))])
         second.start()
         yield first, second
     postgres.drop(database)
 
 
-def both(pair: Pair) -> str:
-    return ",".join(one.address for one in pair)
+def address_list(pair: Pair) -> str:
+    return ",".join(cluster.address for cluster in pair)
 
 
-def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
+def test_gateways_share_sessions_events_rate_limits_and_links(pair: Pair) -> None:
     first, second = pair
     events = second.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(first)), timeout=CALL_S)
     events.initial_metadata()
@@ -76,84 +76,82 @@ def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
     anna = first.enroll("anna@example.org")
     assert any(anna.email in str(event) for event in events)
     events.cancel()
-    with refused("RESOURCE_EXHAUSTED"):
+    with rejected("RESOURCE_EXHAUSTED"):
         second.send_code(anna.email)
     path = anna.link(anna.upload("letter", b"words").file_id).url.split("/", 3)[3]
     assert requests.get(f"{there.address}/{path}?download=1", timeout=CALL_S).content == b"words"
 
 
-def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(
-    pair: Pair, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_upload_resumes_on_next_gateway_without_starting_over(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that the test can stall the data on the gateway connection
     first, second = pair
     token, data = first.enroll("ben@example.org").token, os.urandom(24 << 20)
-    with ThreadPoolExecutor() as threads, Line(second.port) as other:
-        with Line(first.port) as line:
-            drive = Drive(f"{line.address},{other.address}", key=token)
-            line.up.hold_after(22 << 20)
+    with ThreadPoolExecutor() as threads, TcpProxy(second.port) as other:
+        with TcpProxy(first.port) as connection:
+            drive = Drive(f"{connection.address},{other.address}", key=token)
+            connection.up.hold_after(22 << 20)
             upload = threads.submit(drive.write_bytes, "/film", data)
-            line.up.wait_held()
+            connection.up.wait_held()
             first.wait(lambda: first.rows("SELECT 1 FROM receipt"))
-            line.cut()
+            connection.cut()
         with drive:
             assert upload.result().version == 1
             assert 0 < other.up.count < len(data)
             assert drive.read_bytes("/film") == data
 
 
-def test_one_gateway_takes_the_receipt_for_a_ticket_of_another(pair: Pair) -> None:
+def test_gateway_accepts_acknowledgement_for_ticket_issued_by_another(pair: Pair) -> None:
     first, second = pair
     user = first.enroll("tina@example.org")
     for cluster in pair:
         direct_client.wait_for_direct_nodes(replace(user, cluster=cluster))
     upload_id = user.begin("film", len(direct_client.DATA))
     (chunk,) = direct_client.call(user, "GetUploadTickets", upload_id=upload_id, first=2, count=1).chunks
-    sent = [direct_client.deliver(chunk, bytes(21))]
+    sent = [direct_client.send_to_one_node(chunk, bytes(21))]
     reply = direct_client.call(replace(user, cluster=second), "RecordReceipts", upload_id=upload_id, chunks=sent)
     assert not reply.failed_chunk_ids
 
 
-def test_a_read_whose_answer_was_lost_is_repeated_but_a_change_is_not(pair: Pair) -> None:
+def test_lost_response_is_retried_for_reads_but_not_for_writes(pair: Pair) -> None:
     first, second = pair
     cara = first.enroll("cara@example.org")
     request = pb.CreateLinkRequest(session_token=cara.token, file_id=cara.mkdir("photos"))
     with ThreadPoolExecutor() as threads:
-        with Line(first.port) as line:
-            gateway = Gateway(f"{line.address},{second.address}")
+        with TcpProxy(first.port) as connection:
+            gateway = Gateway(f"{connection.address},{second.address}")
             gateway.is_serving(CALL_S)
-            line.down.hold_after(0)
+            connection.down.hold_after(0)
             listing = gateway.begin(gateway.files.ListFiles, pb.ListFilesRequest(session_token=cara.token))
             call = threads.submit(gateway.call, gateway.sharing.CreateLink, request, CALL_S)
             first.wait(cara.links)
-            line.cut()
+            connection.cut()
         with gateway:
             assert isinstance(call.exception(), GatewayUnreachable)
             assert len(listing().folders) == 1
     assert len(cara.links()) == 1
 
 
-def test_shell_admin_and_node_pass_a_frozen_gateway(pair: Pair, tmp_path: Path) -> None:
+def test_shell_admin_and_node_skip_frozen_gateway(pair: Pair, tmp_path: Path) -> None:
     first, _ = pair
     key = tmp_path / "key"
     key.touch(0o600)
     key.write_text(first.enroll("dora@example.org").add_key().key)
     first.pause("gateway")
     try:
-        made = first.run("shell", "--gateway", both(pair), "--key-file", str(key), "mkdir", "new")
-        assert made.returncode == Exit.OK, made.stderr
-        assert "dora@" in admin(first, "--gateway", both(pair), "--users")
+        result = first.run("shell", "--gateway", address_list(pair), "--key-file", str(key), "mkdir", "new")
+        assert result.returncode == Exit.OK, result.stderr
+        assert "dora@" in admin(first, "--gateway", address_list(pair), "--users")
         wait_for_heartbeat(first)
     finally:
         first.resume("gateway")
 
 
-def wait_for_heartbeat(cluster: Cluster) -> None:
+def wait_for_heartbeat(cluster: LocalCluster) -> None:
     before = cluster.rows("SELECT last_heartbeat_at FROM node")
     cluster.wait(lambda: cluster.rows("SELECT last_heartbeat_at FROM node") != before, what="a heartbeat")
 
 
-def test_a_rolling_restart_fails_no_call(pair: Pair) -> None:
+def test_rolling_restart_causes_no_failed_requests(pair: Pair) -> None:
     token, stop = pair[0].enroll("emil@example.org").token, threading.Event()
     rounds = threading.Semaphore(0)
 
@@ -165,10 +163,10 @@ def test_a_rolling_restart_fails_no_call(pair: Pair) -> None:
             assert drive.read_bytes(path) == data
             rounds.release()
 
-    with Drive(both(pair), key=token) as drive, ThreadPoolExecutor() as threads:
+    with Drive(address_list(pair), key=token) as drive, ThreadPoolExecutor() as threads:
         for number, cluster in enumerate(pair):
             stop.clear()
-            working = [threads.submit(work, drive, f"/{name}{number}") for name in "abc"]
+            futures = [threads.submit(work, drive, f"/{name}{number}") for name in "abc"]
             try:
                 assert rounds.acquire(timeout=PATIENCE_S)
                 assert cluster.stop_gateway() == Exit.OK
@@ -176,19 +174,19 @@ def test_a_rolling_restart_fails_no_call(pair: Pair) -> None:
             finally:
                 stop.set()
             cluster.start_gateway()
-            for one in working:
-                one.result()
+            for future in futures:
+                future.result()
             drive.mkdir(f"/folder{number}")
 
 
-def test_lists_work_with_tls_and_never_fall_back_to_plaintext(tmp_path: Path) -> None:
+def test_gateway_list_works_with_tls_and_never_falls_back_to_plaintext(tmp_path: Path) -> None:
     dead = f"{HOST}:{free_port()}"
-    with closing(TlsCluster(tmp_path, nodes=0, **CALM)) as cluster:
+    with closing(TlsCluster(tmp_path, nodes=0, **IDLE)) as cluster:
         cluster.start()
         cluster.start_node("node1").stop()
-        with Line(cluster.cluster_port) as line:
-            cluster.start_node("node1", more_words=["--gateway", f"{dead},{line.address}"])
-            assert line.up.count
+        with TcpProxy(cluster.cluster_port) as connection:
+            cluster.start_node("node1", more_words=["--gateway", f"{dead},{connection.address}"])
+            assert connection.up.count
         with Gateway(f"{dead},{cluster.address}") as gateway, pytest.raises(TlsExpected):
             gateway.is_serving(CALL_S)
         with_ca = config.Config(tls=config.Tls(ca_file=str(cluster.ca)))
@@ -201,17 +199,17 @@ def test_lists_work_with_tls_and_never_fall_back_to_plaintext(tmp_path: Path) ->
 
 @pytest.mark.parametrize("listed", ["localhost:1,", ",localhost:1", "localhost,localhost:1", "localhost:0,localhost:1"])
 @pytest.mark.parametrize("role", [["admin", "--status"], ["node", "node1", "0", "1"]])
-def test_a_wrong_list_is_refused(
+def test_invalid_gateway_list_is_rejected(
     role: list[str], listed: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert cli.run([*role, "--data-dir", str(tmp_path), "--gateway", listed]) == Exit.USAGE
     assert "HOST:PORT" in capsys.readouterr().err
 
 
-def test_a_gateway_waits_for_its_database_but_not_for_wrong_settings(
-    make_cluster: Callable[..., Cluster], postgres: Postgres, postgres_database: Database
+def test_gateway_waits_for_database_but_exits_on_wrong_settings(
+    make_cluster: Callable[..., LocalCluster], postgres: Postgres, postgres_database: Database
 ) -> None:
-    cluster = make_cluster(nodes=0, start=False, database=postgres_database, **CALM)
+    cluster = make_cluster(nodes=0, start=False, database=postgres_database, **IDLE)
     assert cluster.start_gateway(ready=False, database_name="misspelled").wait() == Exit.UNAVAILABLE
     waiting = f"waiting for PostgreSQL {postgres_database.name} on {HOST}"
     gateway = cluster.start_gateway(ready=False, database_port=free_port())

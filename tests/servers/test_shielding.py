@@ -11,7 +11,7 @@ from cloudgrpc.system.shielding import shielded
 pytestmark = pytest.mark.quick
 
 
-def test_work_fails_quietly_after_its_caller_has_left():
+def test_shielded_work_fails_silently_after_caller_is_cancelled():
     ended, reported = [], []
 
     async def work(may_end):

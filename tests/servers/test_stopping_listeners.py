@@ -15,7 +15,7 @@ from cloudgrpc.config import Node
 from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.servers.http_listener import HttpListener
 from cloudgrpc.servers.node.direct_server import DirectServer
-from cloudgrpc.system.meters import Meters
+from cloudgrpc.system.meters import ProcessMetrics
 from support.program import HOST
 
 pytestmark = pytest.mark.quick
@@ -35,7 +35,7 @@ async def http_listener(_folder):
 @asynccontextmanager
 async def tunnel_port(_folder):
     tunnels = Tunnels()
-    _, port = tunnels.place(("node1", "instance"))
+    _, port = tunnels.local_address(("node1", "instance"))
     yield port
     await tunnels.close()
 
@@ -43,7 +43,7 @@ async def tunnel_port(_folder):
 @asynccontextmanager
 async def direct_server(folder):
     with closing(DiskStore.open(folder, "node1", capacity_bytes=1 << 20)) as store:
-        server = DirectServer(store, Node(), Meters(), tls=None)
+        server = DirectServer(store, Node(), ProcessMetrics(), tls=None)
         server.listen(HOST)
         running = asyncio.create_task(server.run())
         yield server.access().port
@@ -53,7 +53,7 @@ async def direct_server(folder):
 
 @pytest.mark.parametrize("rounds", range(6))
 @pytest.mark.parametrize("listening", [http_listener, tunnel_port, direct_server])
-def test_a_connection_that_arrives_while_the_listener_stops_is_closed(listening, rounds, tmp_path):
+def test_connection_arriving_during_listener_shutdown_is_closed(listening, rounds, tmp_path):
     """`rounds` is the number of event loop iterations between connecting and stopping."""
 
     async def connect_and_stop():
@@ -72,11 +72,13 @@ def test_a_connection_that_arrives_while_the_listener_stops_is_closed(listening,
     assert [str(warning.message) for warning in caught] == []
 
 
-def test_a_burst_of_connections_does_not_keep_a_node_from_its_other_work(tmp_path, monkeypatch):
+def test_connection_burst_does_not_block_other_node_tasks(tmp_path, monkeypatch):
     """The node's heartbeats run in the same event loop."""
     client_count = 5
     accepted = []
-    monkeypatch.setattr("cloudgrpc.servers.node.direct_server.tune", lambda one, **_: accepted.append(one))
+    monkeypatch.setattr(
+        "cloudgrpc.servers.node.direct_server.tune", lambda connection, **_: accepted.append(connection)
+    )
 
     async def counts_seen_by_another_task():
         counts = set()

@@ -14,19 +14,19 @@ from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import ClockDiffers
 from support.clients.admin_cli import admin, admin_json
 from support.faults.backdating import move_postgres_clock
-from support.faults.wrong_clock import AHEAD, wait_rounds
+from support.faults.wrong_clock import AHEAD, wait_for_clock_checks
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
-def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
-    make_cluster: Callable[..., Cluster],
+def test_clock_temporarily_ahead_deletes_nothing_and_blocks_nothing(
+    make_cluster: Callable[..., LocalCluster],
     request: pytest.FixtureRequest,
     engine: str,
     capsys: pytest.CaptureFixture[str],
@@ -51,7 +51,7 @@ def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
     trash = "SELECT name FROM entry WHERE trashed_at IS NOT NULL"
 
     set_clock(AHEAD)
-    wait_rounds(cluster, 3)
+    wait_for_clock_checks(cluster, 3)
     assert cluster.rows(trash) == [("trashed",)]
     cluster.wait(lambda: not admin_json(cluster, "clock")["confirmed"])
     assert "! Expired items aren't being deleted" in admin(cluster, "--status")
@@ -60,17 +60,18 @@ def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
     assert "signed up" not in recent
     settings = config.load(environment=cluster.environment(data_folder=cluster.data), folder=cluster.logs)
     assert any(
-        one.status == "wrong" and "jumped forward 35 days" in one.words for one in checks_database.look(settings)
+        finding.status == "wrong" and "jumped forward 35 days" in finding.words
+        for finding in checks_database.run_checks(settings)
     )
 
-    again = cluster.login(alice.email)
-    SessionStore(config_folder()).remember(cluster.address, SignIn(again.email, again.token))
+    new_session = cluster.login(alice.email)
+    SessionStore(config_folder()).remember(cluster.address, SignIn(new_session.email, new_session.token))
     shell = ["shell", "--gateway", cluster.address]
     assert cli.run([*shell, "find", "--newer", "1h"]) == 0
     assert "shared" not in capsys.readouterr().out
     assert cli.run([*shell, "share", "bob@example.org", "shared", "--until", "1h"]) == 0
-    left = datetime.fromisoformat(again.shares()[0].until) - AHEAD - datetime.now(UTC)
-    assert timedelta(minutes=50) < left <= timedelta(hours=1)
+    remaining = datetime.fromisoformat(new_session.shares()[0].until) - AHEAD - datetime.now(UTC)
+    assert timedelta(minutes=50) < remaining <= timedelta(hours=1)
     cluster.wait(lambda: cluster.rows("SELECT last_heartbeat_at FROM node")[0][0] > (time.time() + 86400) * 1e6)
     cluster.kill("node1")
 

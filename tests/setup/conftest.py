@@ -6,16 +6,16 @@ from contextlib import ExitStack
 
 import pytest
 
-from support.servers.world import BootedWorld, World
+from support.servers.world import BootedSetupEnvironment, SetupEnvironment
 
 
 @pytest.fixture
 def world(tmp_path):
     with ExitStack() as stack:
-        yield World(stack, tmp_path)
+        yield SetupEnvironment(stack, tmp_path)
 
 
 @pytest.fixture
 def booted_world(tmp_path):
     with ExitStack() as stack:
-        yield BootedWorld(stack, tmp_path)
+        yield BootedSetupEnvironment(stack, tmp_path)

@@ -14,10 +14,12 @@ pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(2700
 
 SETTINGS = "--set cluster.heartbeat_s=2 --set cluster.offline_after_s=60"
 GATEWAYS = ("cloudgrpc-gateway", "cloudgrpc-gateway@2")
-REFUSE_PORT = "table ip closed {{ chain local {{ type filter hook output priority 0; tcp dport {port} reject; }}; }}"
+REJECT_PORT_RULE = (
+    "table ip closed {{ chain local {{ type filter hook output priority 0; tcp dport {port} reject; }}; }}"
+)
 
 
-def test_a_power_cut_loses_only_what_was_not_synced(booted_world):
+def test_power_cut_loses_only_unsynced_data(booted_world):
     server = booted_world.machine(booted_world.rented)
     server.add_disks("/mnt/disk")
     server.sh("echo 1 | tee synced /mnt/disk/synced; sync . /mnt/disk synced /mnt/disk/synced")
@@ -27,12 +29,12 @@ def test_a_power_cut_loses_only_what_was_not_synced(booted_world):
     assert server.sh("systemctl is-system-running") == "running\n"
 
 
-def versions(drive):
+def get_versions(drive):
     """Return the gateway's version and the nodes' versions. Nodes don't report a version in 0.3.0."""
     return [drive.status()["version"], *(node["version"] for node in drive.nodes().values() if "version" in node)]
 
 
-def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
+def test_acknowledged_files_survive_upgrades_and_power_cuts(booted_world):
     drive = Drive(booted_world)
     server = drive.server
     server.sh(f"{server.release('first', RELEASED)} setup {booted_world.setup_flags(server)} {SETTINGS}")
@@ -47,15 +49,15 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
         server.power_cut()
         drive.wait_for_guard()
         drive.wait(drive.put)
-        assert versions(drive) == ["0.3.0"]
+        assert get_versions(drive) == ["0.3.0"]
 
         # Upgrading must work without a mail server.
-        server.host.inside.sh("nft -f -", REFUSE_PORT.format(port=booted_world.mail.port))
+        server.host.inside.sh("nft -f -", REJECT_PORT_RULE.format(port=booted_world.mail.port))
         assert "previous settings" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
         assert server.sh("systemctl show -p OOMPolicy cloudgrpc-gateway") == "OOMPolicy=continue\n"
         server.sh("systemctl kill -s KILL caddy")
         drive.wait(drive.put)
-        assert versions(drive) == [__version__] * 3
+        assert get_versions(drive) == [__version__] * 3
 
         server.sh(f"cloudgrpc setup node --yes; mv {server.pack('9.0')} /opt/cloudgrpc/current/offered")
         assert "Nodes running 9.0: 1 of 1" in server.sh("cloudgrpc admin node upgrade node2 --yes --wait")
@@ -63,7 +65,7 @@ def test_acknowledged_files_outlive_upgrades_and_power_cuts(booted_world):
         server.power_cut()
 
     drive.check_files()
-    drive.wait(lambda: versions(drive) == [__version__, __version__, "9.0"])
+    drive.wait(lambda: get_versions(drive) == [__version__, __version__, "9.0"])
     assert not server.sh("systemctl --failed --no-legend")
 
 
@@ -76,15 +78,15 @@ def check_both_gateways(drive):
         drive.server.sh(f"systemctl start {stopped}")
 
 
-def test_a_drive_on_postgresql_with_two_gateways_moves_with_every_file(booted_world):
+def test_moving_postgresql_server_with_two_gateways_keeps_every_file(booted_world):
     world, drive = booted_world, Drive(booted_world)
     old, customer = drive.server, drive.customer
     old.sh(f"sudo cloudgrpc setup {world.setup_flags(old)} {SETTINGS} --postgres local --set gateway.processes=2")
     for node_id in ("home", "shop"):
-        drive.box().sh("sudo cloudgrpc setup node --yes --capacity 5", drive.invite(node_id))
+        drive.add_remote_machine().sh("sudo cloudgrpc setup node --yes --capacity 5", drive.invite(node_id))
     drive.add_customer()
     customer.sh(f"head -c 9000000 /dev/urandom > video; {drive.curl()} --retry 8 -T video {drive.url('video')}")
-    new = world.machine(world.rent_another())
+    new = world.machine(world.add_rented_host())
 
     with drive.uploading():
         drive.wait(lambda: len(drive.stored) > 5)
@@ -100,7 +102,7 @@ def test_a_drive_on_postgresql_with_two_gateways_moves_with_every_file(booted_wo
         assert "The move to this server is complete" in new.sh(f"sudo {command} --yes {ACME}")
         drive.server = new
         old.sh("cloudgrpc uninstall --yes")
-        world.burn(old)
+        world.destroy_server(old)
         drive.wait(drive.put)
 
     new.reboot()

@@ -9,24 +9,24 @@ import time
 import pytest
 
 from cloudgrpc import __version__
-from support.clients.browser_tab import PROGRAMS, Tab, launched
+from support.clients.browser_tab import CHROMIUM_PROGRAMS, BrowserTab, launch_browser
 from support.faults.namespaces import HOME_ADDRESS
-from support.installed import installed
+from support.installed_programs import installed
 from support.servers.drive import EMAIL, Drive
-from support.servers.family import ANSWERS, store_by_page, take_photo, type_at_terminal
-from support.servers.world import OPERATOR
+from support.servers.family import ANSWERS, take_photo, type_at_terminal, upload_via_web_app
+from support.servers.world import ADMIN_EMAIL
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(2700)]
 
 PAGE = f"http://{HOME_ADDRESS}"
-ROUTER_NAME = "family.example.net"
+ROUTER_HOSTNAME = "family.example.net"
 FIRST_DISK, SECOND_DISK = "/mnt/first", "/mnt/second"
 MAX_QUESTIONS = 6
 # A slow node lowers the health score slightly.
 MIN_HEALTH = 0.75
 
 
-class Home(Drive):
+class HomeDeployment(Drive):
     """A server with the settings that `setup` chooses. The customer connects from the home network."""
 
     def __init__(self, world):
@@ -40,11 +40,11 @@ class Home(Drive):
 
     def wait_until_healthy(self, node_count, risk):
         """Wait until the cluster is healthy. `risk` is the smallest loss that it wouldn't survive."""
-        wanted = {"state": "healthy", "nodes": {"total": node_count, "online": node_count}, "accepted_risk": risk}
+        expected = {"state": "healthy", "nodes": {"total": node_count, "online": node_count}, "accepted_risk": risk}
 
         def is_healthy():
             status = self.status()
-            return wanted.items() <= status.items() and status["health"] > MIN_HEALTH
+            return expected.items() <= status.items() and status["health"] > MIN_HEALTH
 
         self.wait(is_healthy)
 
@@ -58,15 +58,15 @@ def photo(tmp_path):
     return take_photo(tmp_path / "beach.jpg")
 
 
-def store_by_phone(link, photo):
-    with launched() as browser:
-        tab = Tab(browser, None, "phone", base_url=PAGE)
-        key = store_by_page(tab, link, photo)
+def upload_from_phone(link, photo):
+    with launch_browser() as browser:
+        tab = BrowserTab(browser, None, "phone", base_url=PAGE)
+        key = upload_via_web_app(tab, link, photo)
         assert not tab.faults
         return key
 
 
-def boot_with_a_late_disk(home, photo):
+def boot_with_delayed_disk(home, photo):
     server = home.server
     disk = server.unplug_disk(SECOND_DISK)
     server.reboot()
@@ -77,37 +77,37 @@ def boot_with_a_late_disk(home, photo):
     home.wait_until_healthy(node_count=2, risk="machine")
 
 
-def add_a_box_at_a_relatives(home):
+def add_remote_node_at_relative(home):
     """Set the router's hostname, forward the ports that `setup` lists, and run the printed command.
 
     The command runs on the remote node.
     """
     server, world = home.server, home.world
-    closing_words = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_NAME} --yes")
-    for port in re.search(r"TCP ports ([\d, ]+)\.", closing_words)[1].split(", "):
+    final_output = server.sh(f"cloudgrpc setup --address-for-boxes {ROUTER_HOSTNAME} --yes")
+    for port in re.search(r"TCP ports ([\d, ]+)\.", final_output)[1].split(", "):
         server.host.forward_port(int(port), int(port))
-    world.names[ROUTER_NAME] = server.host
-    box = home.box()
+    world.names[ROUTER_HOSTNAME] = server.host
+    remote_node = home.add_remote_machine()
     # This archive stands in for the one that the admin downloaded, which `setup` offers to remote nodes.
     server.sh(f"mv {server.pack(__version__)} /opt/cloudgrpc/current/offered")
-    assert "aunt is running" in box.sh(home.invite("aunt", "--line"))
+    assert "aunt is running" in remote_node.sh(home.invite("aunt", "--line"))
     # The relative immediately unplugs the machine to put it on a shelf.
-    box.power_cut()
+    remote_node.power_cut()
 
 
-def test_a_phone_stores_a_photo_that_outlives_reboots_and_a_dead_disk(booted_world, photo):
-    installed(*PROGRAMS)
-    home = Home(booted_world)
+def test_photo_uploaded_from_phone_survives_reboots_and_disk_failure(booted_world, photo):
+    installed(*CHROMIUM_PROGRAMS)
+    home = HomeDeployment(booted_world)
     server = home.server
-    phone = booted_world.internet.phone_beside(server.host)
+    phone = booted_world.internet.add_phone(server.host)
 
-    began = time.monotonic()
-    questions, closing_words = type_at_terminal(server, "sudo cloudgrpc setup", ANSWERS)
+    started = time.monotonic()
+    questions, final_output = type_at_terminal(server, "sudo cloudgrpc setup", ANSWERS)
     assert len(questions) <= MAX_QUESTIONS
-    assert PAGE in closing_words
+    assert PAGE in final_output
     link = json.loads(server.sh(f"cloudgrpc admin sign-in-link {EMAIL} --json"))
-    home.key = phone.call(lambda: store_by_phone(link["url"], photo))
-    print(f"The first photo was stored after {len(questions)} questions and {time.monotonic() - began:.0f} s.")
+    home.key = phone.call(lambda: upload_from_phone(link["url"], photo))
+    print(f"The first photo was stored after {len(questions)} questions and {time.monotonic() - started:.0f} s.")
     assert link["code"] not in server.sh("journalctl --no-pager; grep -rsa '' /var/log/caddy || true")
 
     for restart in (server.power_cut, server.reboot):
@@ -115,10 +115,10 @@ def test_a_phone_stores_a_photo_that_outlives_reboots_and_a_dead_disk(booted_wor
         home.wait_until_healthy(node_count=2, risk="machine")
         home.check_photo(photo)
         assert not server.sh("systemctl --failed --no-legend")
-    boot_with_a_late_disk(home, photo)
+    boot_with_delayed_disk(home, photo)
     assert "No problems found" in server.sh("cloudgrpc doctor")
 
-    add_a_box_at_a_relatives(home)
+    add_remote_node_at_relative(home)
     home.wait_until_healthy(node_count=3, risk=None)
     home.wait(lambda: home.nodes()["aunt"]["chunks"] >= home.status()["chunks"]["total"])
 
@@ -135,11 +135,11 @@ def test_a_phone_stores_a_photo_that_outlives_reboots_and_a_dead_disk(booted_wor
     home.check_photo(photo)
 
 
-def test_the_nightly_export_fills_only_its_own_disk(booted_world):
-    home = Home(booted_world)
+def test_nightly_export_writes_only_to_its_own_disk(booted_world):
+    home = HomeDeployment(booted_world)
     server = home.server
     copy = f"{SECOND_DISK}/our files"
-    server.sh(f"sudo cloudgrpc setup --sells no --email {OPERATOR} --disks {FIRST_DISK} --yes")
+    server.sh(f"sudo cloudgrpc setup --sells no --email {ADMIN_EMAIL} --disks {FIRST_DISK} --yes")
     server.sh(f"cmp {FIRST_DISK}/README-LISEZMOI.txt {FIRST_DISK}/node_storage_*/README-LISEZMOI.txt")
     home.add_customer()
 
@@ -150,10 +150,10 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     assert "isn't on a separate disk" in server.sh(f"cloudgrpc setup --export-to {FIRST_DISK}/copy --yes || true")
     server.sh(f"cloudgrpc setup --export-to '{copy}' --yes")
     record = "cat /var/lib/cloudgrpc/cloudgrpc-data/nightly-export.json"
-    at_first = server.sh(record)
+    initial_record = server.sh(record)
     server.sh("systemctl is-active cloudgrpc-export.timer; timeout 300 systemctl start cloudgrpc-export")
     assert server.sh(f"cat '{copy}/{EMAIL}/first'") == "first"
-    assert server.sh(record) != at_first
+    assert server.sh(record) != initial_record
     assert not server.sh(f"find '{copy}/{EMAIL}' ! -user marie")
 
     # In release 0.6.0, the export was owned by root.
@@ -165,8 +165,8 @@ def test_the_nightly_export_fills_only_its_own_disk(booted_world):
     server.sh("systemctl start cloudgrpc-export", exit_code=1)
     assert not server.sh(f"ls -A {SECOND_DISK}")
 
-    said = server.sh("cloudgrpc uninstall --yes")
-    assert said.index("cloudgrpc export") < said.index("This will")
+    output = server.sh("cloudgrpc uninstall --yes")
+    assert output.index("cloudgrpc export") < output.index("This will")
     server.sh("sudo cloudgrpc setup --yes; systemctl is-active cloudgrpc-export.timer")
     server.sh("cloudgrpc setup --export-to - --yes")
     assert "export" not in server.sh("ls /etc/systemd/system /var/lib/cloudgrpc/cloudgrpc-data")

@@ -8,7 +8,7 @@ import pytest
 
 from cloudgrpc.config import GIB
 from cloudgrpc.setup import disks, node
-from cloudgrpc.setup.disks import Disk, Mount
+from cloudgrpc.setup.disks import CandidateDisk, MountedFileSystem
 from cloudgrpc.setup.proxy import without_welcome_page
 from cloudgrpc.setup.service_user import HOME
 
@@ -22,16 +22,16 @@ MOUNTS = r"""32 2 8:2 / / rw,relatime shared:1 - ext4 /dev/sda2 rw
 
 
 def disk(folder, devices, free_gb):
-    return Disk(Path(folder), frozenset(devices.split()), int(free_gb * GIB), has_data_folder=folder == "/")
+    return CandidateDisk(Path(folder), frozenset(devices.split()), int(free_gb * GIB), has_data_folder=folder == "/")
 
 
-def test_the_table_of_mounts_shows_the_visible_ones_and_a_disk_that_became_read_only():
-    found = [(str(mount.point), mount.kind, mount.is_writable) for mount in disks.parse_mounts(MOUNTS)]
-    assert found == [("/", "ext4", True), ("/mnt/my disk", "ext4", False), ("/mnt/usb", "xfs", True)]
+def test_parse_mounts_returns_visible_mounts_and_detects_read_only_disk():
+    mounts = [(str(mount.point), mount.kind, mount.is_writable) for mount in disks.parse_mounts(MOUNTS)]
+    assert mounts == [("/", "ext4", True), ("/mnt/my disk", "ext4", False), ("/mnt/usb", "xfs", True)]
 
 
 @pytest.fixture
-def sys(tmp_path):
+def sysfs(tmp_path):
     """A fake /sys with two disks, plus an encrypted RAID volume and a Btrfs file system that each span both."""
     blocks = {"8:1": "sda/sda1", "8:2": "sda/sda2", "8:17": "sdb/sdb1", "9:0": "md0", "253:0": "dm-0"}
     links = {f"dev/block/{number}": name for number, name in blocks.items()}
@@ -56,8 +56,11 @@ def sys(tmp_path):
         ("zfs", "tank/photos", "0:42", {"pool tank"}),
     ],
 )
-def test_a_file_system_is_traced_to_its_physical_disks(sys, kind, source, number, devices):
-    assert disks.devices_of(Mount(Path("/mnt/a"), kind, source, number, is_writable=True), sys) == devices
+def test_file_system_is_traced_to_its_physical_disks(sysfs, kind, source, number, devices):
+    assert (
+        disks.physical_devices(MountedFileSystem(Path("/mnt/a"), kind, source, number, is_writable=True), sysfs)
+        == devices
+    )
 
 
 @pytest.mark.parametrize(
@@ -72,31 +75,31 @@ def test_a_file_system_is_traced_to_its_physical_disks(sys, kind, source, number
         ([disk("/", "sda", 100), disk("/mnt/full", "sdb", 0.2)], "/"),
     ],
 )
-def test_each_physical_disk_gets_one_node_and_the_systems_only_if_it_is_needed(found, expected):
-    assert [str(one.folder) for one in disks.proposed(disks.apart(found))] == expected.split()
+def test_setup_proposes_one_node_per_physical_disk_and_system_disk_only_if_needed(found, expected):
+    assert [str(candidate.folder) for candidate in disks.propose(disks.pick_independent(found))] == expected.split()
 
 
 @pytest.mark.parametrize(("taken_gb", "expected"), [([900, 900], []), ([900], []), ([30], ["/"])])
-def test_a_second_run_proposes_the_systems_disk_only_if_it_is_needed(taken_gb, expected):
+def test_second_run_proposes_system_disk_only_if_needed(taken_gb, expected):
     taken = [disk(f"/mnt/{number}", f"sd{number}", size) for number, size in enumerate(taken_gb)]
-    assert [str(one.folder) for one in disks.proposed([disk("/", "mmcblk0", 28)], taken)] == expected
+    assert [str(candidate.folder) for candidate in disks.propose([disk("/", "mmcblk0", 28)], taken)] == expected
 
 
-def test_equal_disks_are_proposed_by_name_whichever_was_mounted_first():
-    found = disks.apart([disk("/mnt/b", "sdb", 500), disk("/mnt/a", "sdc", 500)])
-    assert [str(one.folder) for one in found] == ["/mnt/a", "/mnt/b"]
+def test_same_size_disks_are_ordered_by_name_not_mount_order():
+    candidates = disks.pick_independent([disk("/mnt/b", "sdb", 500), disk("/mnt/a", "sdc", 500)])
+    assert [str(candidate.folder) for candidate in candidates] == ["/mnt/a", "/mnt/b"]
 
 
-def test_any_folder_on_the_disk_of_the_data_folder_leaves_space_for_the_database():
-    found = disks.at(HOME / "chunks")
-    assert found.capacity_bytes == int(found.free_bytes * disks.SYSTEM_SHARE_OF_FREE)
+def test_folder_on_data_disk_leaves_space_for_database():
+    data_disk = disks.find_disk(HOME / "chunks")
+    assert data_disk.capacity_bytes == int(data_disk.free_bytes * disks.SYSTEM_DISK_FRACTION)
 
 
-def test_a_disk_that_has_a_node_gets_no_second_one():
-    assert disks.apart([disk("/mnt/b", "sdb", 600)], taken=[disk("/mnt/a", "sdb", 5)]) == []
+def test_disk_with_a_node_is_not_proposed_again():
+    assert disks.pick_independent([disk("/mnt/b", "sdb", 600)], taken=[disk("/mnt/a", "sdb", 5)]) == []
 
 
-def test_a_nodes_unit_asks_for_its_disk_but_starts_without_it():
+def test_node_unit_wants_its_mount_but_starts_without_it():
     text = node.drop_in_text(Path("/mnt/big-disk/node_storage_a"))
     assert "Wants=mnt-big\\x2ddisk.mount mnt.mount\n" in text
     assert "ReadWritePaths=-/mnt/big-disk/node_storage_a\n" in text
@@ -104,7 +107,7 @@ def test_a_nodes_unit_asks_for_its_disk_but_starts_without_it():
     assert "Requires" not in text
 
 
-def test_caddys_welcome_page_gives_way_but_an_operators_own_site_stays():
+def test_caddy_welcome_page_is_removed_but_custom_site_is_kept():
     welcome = ":80 {\n\t# Set this path.\n\troot * /usr/share/caddy\n\n\tfile_server\n\n\t# reverse_proxy a:1\n}\n"
     assert without_welcome_page(f"# A comment.\n{welcome}import other\n") == "# A comment.\nimport other\n"
     own = welcome.replace("# reverse", "reverse")

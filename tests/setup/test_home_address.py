@@ -10,9 +10,9 @@ import pytest
 from cloudgrpc.network import home_address
 from cloudgrpc.setup.settings_file import SettingsFile
 from support.faults.namespaces import HOME_ADDRESS, Internet
-from support.installed import installed
-from support.servers.machines import Machine
-from support.servers.world import OPERATOR
+from support.installed_programs import installed
+from support.servers.machines import DebianMachine
+from support.servers.world import ADMIN_EMAIL
 from support.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.on_disk, pytest.mark.timeout(900)]
@@ -26,7 +26,7 @@ def home():
         yield internet.host(nat=True)
 
 
-def settings(folder, public_url, gateway_host, other_urls=()):
+def make_settings(folder, public_url, gateway_host, other_urls=()):
     file = SettingsFile("")
     file.put("data", folder=str(folder))
     file.put("web", public_url=public_url, other_urls=list(other_urls))
@@ -46,28 +46,28 @@ def settings(folder, public_url, gateway_host, other_urls=()):
     ],
     ids=["at home", "beside a tunnel", "forwarded from another machine"],
 )
-def test_only_an_address_that_the_machine_has_lost_is_replaced(home, tmp_path, before, after):
-    configured = settings(tmp_path, *before)
+def test_configured_address_is_replaced_only_if_machine_lost_it(home, tmp_path, before, after):
+    configured = make_settings(tmp_path, *before)
     home.inside.call(lambda: home_address.remember(configured))
     home.change_home_address(NEW_ADDRESS)
-    running = home.inside.call(lambda: home_address.followed(configured))
-    assert running == settings(tmp_path, *after)
-    assert bool(home.inside.call(lambda: home_address.concerns(running))) == (before != after)
+    running = home.inside.call(lambda: home_address.with_current_address(configured))
+    assert running == make_settings(tmp_path, *after)
+    assert bool(home.inside.call(lambda: home_address.get_warnings(running))) == (before != after)
 
     home.change_home_address(HOME_ADDRESS)
-    assert home.inside.call(lambda: home_address.followed(configured)) == configured
+    assert home.inside.call(lambda: home_address.with_current_address(configured)) == configured
 
 
-def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_address(home, tmp_path):
+def test_setup_fails_until_a_file_can_be_stored_and_survives_address_change(home, tmp_path):
     for program in ("caddy", "ffmpeg"):
         installed(program)
-    with closing(Machine(home)) as server:
+    with closing(DebianMachine(home)) as server:
 
         def admin(words):
             return json.loads(server.sh(f"sudo cloudgrpc admin {words} --json 2>/dev/null || true") or "{}")
 
         server.sh(f"mkdir disk; mount --bind {tmp_path} disk; chmod 755 disk")
-        setup = f"sudo cloudgrpc setup --yes --sells no --email {OPERATOR} --disks /srv/disk"
+        setup = f"sudo cloudgrpc setup --yes --sells no --email {ADMIN_EMAIL} --disks /srv/disk"
         # The node starts, but is told to keep more space free than its disk has.
         failure = server.sh(f"{setup} --set node.disk_reserve_mb=1000000000", exit_code=15)
         assert "the disk at /srv/disk can't store files: Node local1 is full" in failure
@@ -89,6 +89,6 @@ def test_setup_fails_until_the_drive_stores_a_file_and_then_outlives_a_new_addre
         server.power_cut()
         wait_until(lambda: "joined the gateway at 127.0.0.1" in server.logs(), seconds=120, describe=server.logs)
         assert "address_changed" in admin("--status")["warning_codes"]
-        assert admin(f"sign-in-link {OPERATOR}")["url"].startswith(f"http://{NEW_ADDRESS}/")
+        assert admin(f"sign-in-link {ADMIN_EMAIL}")["url"].startswith(f"http://{NEW_ADDRESS}/")
         assert f"running at http://{NEW_ADDRESS}\n" in server.sh("sudo cloudgrpc setup --yes")
         assert "address_changed" not in admin("--status")["warning_codes"]

@@ -8,33 +8,35 @@ from contextlib import ExitStack
 import pytest
 
 from cloudgrpc.terminal.qr_code import BLACK_ON_WHITE
-from support import sheet
-from support.manual import PAGES, blocks, spans
+from support import recovery_sheet
+from support.manual import PAGES, code_blocks, code_spans
 from support.servers import debian
 from support.servers.family import ANSWERS, LOCAL_NAME, TREE, Family, type_at_terminal
 from support.servers.machines import LOGIN, LOGIN_HOME
-from support.servers.world import OPERATOR
+from support.servers.world import ADMIN_EMAIL
 
 pytestmark = [pytest.mark.release, pytest.mark.on_disk, pytest.mark.timeout(5400)]
 
 MANUAL = PAGES["docs/running/one-machine.md"]
 DISK1, DISK2 = "/mnt/disk1", "/mnt/disk2"
 PASSPORT = f"/media/{LOGIN}/My Passport"
-COPY = f"{PASSPORT}/drive"
+EXPORT_FOLDER = f"{PASSPORT}/drive"
 MAX_FIRST_LINES = 50
 MAX_PLAN_LINES = 9
 # ffmpeg is stubbed because it takes a minute to install and only videos need it. On a real machine, the kernel provides
 # /dev/fuse.
 PREPARE_CONTAINER = "ln -s /bin/false /usr/local/bin/ffmpeg; test -e /dev/fuse || mknod -m 666 /dev/fuse c 10 229"
-RENAME = "busctl call org.freedesktop.Avahi / org.freedesktop.Avahi.Server SetHostName s server-2"
+CHANGE_LOCAL_HOSTNAME = "busctl call org.freedesktop.Avahi / org.freedesktop.Avahi.Server SetHostName s server-2"
 
 
 def manual_text(part: str) -> str:
     """Return the first code block or inline command in the manual that contains `part`."""
-    return next(text.strip() for text in [*(block for _, block in blocks(MANUAL)), *spans(MANUAL)] if part in text)
+    return next(
+        text.strip() for text in [*(block for _, block in code_blocks(MANUAL)), *code_spans(MANUAL)] if part in text
+    )
 
 
-class Household(Family):
+class ManualSetupFamily(Family):
     """A family that prepares and mounts its disks by hand. `disks` is keyed by mount point."""
 
     def __init__(self, stack, folder):
@@ -43,7 +45,7 @@ class Household(Family):
         self.disks = {}
         self.code = ""
 
-    def converse(self, line, answers=None):
+    def run_interactive(self, line, answers=None):
         """Run a command in a terminal, and return the questions it asked and its full output."""
         return type_at_terminal(self.server, f"cd {LOGIN_HOME}; {line}", ANSWERS | (answers or {}))
 
@@ -52,7 +54,7 @@ class Household(Family):
         self.server.sh(manual_text("mkfs.ext4").replace("/dev/sdX", device).replace(DISK1, folder))
 
     def lose_system_disk(self):
-        self.wait_until_well(node_count=2)
+        self.wait_until_healthy(node_count=2)
         self.server.shut_down()
         self.server = self.install_debian(self.home)
         self.server.sh(PREPARE_CONTAINER)
@@ -63,7 +65,7 @@ class Household(Family):
         for device, folder in zip(("/dev/sdb", "/dev/sdc"), folders, strict=False):
             self.server.connect_disk(device, self.disks[folder])
             self.server.sh(re.sub(r"/dev/sd[XY]", device, next(line for line in mounting if folder in line)))
-        return self.converse(command, {"code from your recovery sheet": self.code} | (answers or {}))
+        return self.run_interactive(command, {"code from your recovery sheet": self.code} | (answers or {}))
 
     def mounts_at_boot(self, folder):
         """Check that /etc/fstab is valid, and return whether it lists the disk mounted at `folder`.
@@ -79,41 +81,41 @@ class Household(Family):
         """Store a photo, then check that all photos can be exported from either disk alone."""
         self.store_photo()
         self.check_photos()
-        self.wait_until_well(node_count=2)
+        self.wait_until_healthy(node_count=2)
         self.wait(lambda: "No problems found" in self.server.sh("sudo cloudgrpc admin check || true"))
         self.server.sh("sudo cloudgrpc admin backups --now")
         for folder in (DISK1, DISK2):
             assert self.mounts_at_boot(folder)
             self.server.sh(f"sudo cloudgrpc export /srv/rescued --from {folder} --yes", self.code)
-            self.check_copy("/srv/rescued")
+            self.check_export("/srv/rescued")
             self.server.sh("rm -r /srv/rescued")
 
-    def check_copy(self, folder):
+    def check_export(self, folder):
         """Compare the photos with an export, reading it as the parent's user without sudo."""
         for photo in self.photos:
             self.server.put("/run/photo", photo.read_bytes())
-            self.server.sh(f"runuser -u {LOGIN} -- cat '{folder}/{OPERATOR}/{photo.name}' | cmp /run/photo")
+            self.server.sh(f"runuser -u {LOGIN} -- cat '{folder}/{ADMIN_EMAIL}/{photo.name}' | cmp /run/photo")
 
 
 @pytest.fixture
 def family(tmp_path):
     with ExitStack() as stack:
-        yield Household(stack, tmp_path)
+        yield ManualSetupFamily(stack, tmp_path)
 
 
 def set_up(family):
     family.prepare_disk("/dev/sdb", DISK1)
     family.prepare_disk("/dev/sdc", DISK2)
     family.download_tree()
-    questions, shown = family.converse(f"cd {TREE}; {manual_text('run.py setup')}")
-    lines = [line for line in shown.rstrip().split("\n") if BLACK_ON_WHITE not in line]
+    questions, output = family.run_interactive(f"cd {TREE}; {manual_text('run.py setup')}")
+    lines = [line for line in output.rstrip().split("\n") if BLACK_ON_WHITE not in line]
     print(f"The first setup has shown {len(lines)} lines.")
     assert len(lines) <= MAX_FIRST_LINES
-    assert len(re.search(r"(?s)This will.*?\n(.*?)Continue\?", shown)[1].splitlines()) <= MAX_PLAN_LINES
+    assert len(re.search(r"(?s)This will.*?\n(.*?)Continue\?", output)[1].splitlines()) <= MAX_PLAN_LINES
     assert len(questions) == 5
-    assert manual_text("setup --recover").splitlines()[-1] in shown, "the sheet names the program on the disk"
-    family.code = re.search(sheet.CODE, shown)[0].lower().replace("  ", " ")
-    family.key = family.server.sh(f"sudo cloudgrpc admin access-key add {OPERATOR} phone 2>/dev/null").strip()
+    assert manual_text("setup --recover").splitlines()[-1] in output, "the sheet names the program on the disk"
+    family.code = re.search(recovery_sheet.CODE_PATTERN, output)[0].lower().replace("  ", " ")
+    family.key = family.server.sh(f"sudo cloudgrpc admin access-key add {ADMIN_EMAIL} phone 2>/dev/null").strip()
     family.store_photo()
 
 
@@ -124,35 +126,35 @@ def replace_dead_disk(family):
     family.wait_for_warning(DISK2)
     server.sh(manual_text("umount --lazy"))
     family.prepare_disk("/dev/sdd", DISK2)
-    questions, shown = family.converse("sudo cloudgrpc setup")
+    questions, output = family.run_interactive("sudo cloudgrpc setup")
     assert len(questions) == 1
-    assert f"The new disk at {DISK2} is working" in shown
+    assert f"The new disk at {DISK2} is working" in output
     family.check_two_copies()
 
 
 def export_to_ntfs_disk_with_a_space(family):
     server = family.server
     server.sh("mkdir /mnt/usb")
-    questions, shown = family.converse(manual_text("cloudgrpc export /mnt/usb/drive"))
+    questions, output = family.run_interactive(manual_text("cloudgrpc export /mnt/usb/drive"))
     assert "system disk" in questions[0]
     assert not server.sh("ls /mnt/usb")
 
     family.disks[PASSPORT] = server.connect_disk("/dev/sde")
     family.disks[PASSPORT].format_ntfs()
     server.sh(manual_text("/dev/sdX1 /mnt/usb").replace("/dev/sdX1", "/dev/sde").replace("/mnt/usb", f"'{PASSPORT}'"))
-    line = manual_text("--export-to").replace("/mnt/usb/drive", f"'{COPY}'")
+    line = manual_text("--export-to").replace("/mnt/usb/drive", f"'{EXPORT_FOLDER}'")
     assert r"My\040Passport auto" in family.type(f"{line} --dry-run")
-    questions, shown = family.converse(line)
+    questions, output = family.run_interactive(line)
     assert len(questions) == 1
-    assert f"copied to {COPY} every night" in shown
+    assert f"copied to {EXPORT_FOLDER} every night" in output
     assert family.mounts_at_boot(PASSPORT)
 
     # Remount the disk so that it gets the options from its fstab line, as it would on the next boot.
     server.sh(f"umount '{PASSPORT}'; mount '{PASSPORT}'; systemctl start cloudgrpc-export")
-    family.check_copy(COPY)
+    family.check_export(EXPORT_FOLDER)
 
 
-def upgrade_with_the_fstab_of_0_6_0(family):
+def upgrade_with_0_6_0_fstab(family):
     server = family.server
     server.sh(r"sed -i 's/My\\040Passport/My Passport/; s/,uid=[0-9]*,gid=[0-9]*//' /etc/fstab")
     assert "invalid line" in server.sh("sudo cloudgrpc doctor", exit_code=1)
@@ -161,29 +163,29 @@ def upgrade_with_the_fstab_of_0_6_0(family):
     assert "No problems found" in server.sh("sudo cloudgrpc doctor")
 
 
-def get_the_local_name_back(family):
-    family.server.sh(RENAME)
+def restore_local_hostname(family):
+    family.server.sh(CHANGE_LOCAL_HOSTNAME)
     family.wait_for_warning("server-2.local")
     assert "server-2.local" in family.server.sh("sudo cloudgrpc doctor", exit_code=1)
-    questions, _ = family.converse("sudo cloudgrpc setup")
+    questions, _ = family.run_interactive("sudo cloudgrpc setup")
     assert len(questions) == 1
     assert family.wait(lambda: family.resolve(LOCAL_NAME)) == family.address
-    family.wait_until_well(node_count=2)
+    family.wait_until_healthy(node_count=2)
 
 
 def recover_with_a_damaged_inode(family):
     chunk = family.server.sh(f"cd {DISK2}; find node_storage_* -size +500k").split()[0]
     family.lose_system_disk()
     family.disks[DISK2].damage_inode(chunk)
-    _, shown = family.recover([DISK1, DISK2])
-    assert f"the disk at {DISK2} is damaged" in shown
-    assert "Next: replace the damaged disk" in shown
+    _, output = family.recover([DISK1, DISK2])
+    assert f"the disk at {DISK2} is damaged" in output
+    assert "Next: replace the damaged disk" in output
     family.check_photos()
 
     # The export disk wasn't mounted, so the recovery printed the command to re-enable the export.
     family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
     family.server.sh(f"sudo mount --mkdir /dev/sde '{PASSPORT}'")
-    family.type(re.search(r"sudo cloudgrpc setup --export-to '.*'", shown)[0])
+    family.type(re.search(r"sudo cloudgrpc setup --export-to '.*'", output)[0])
     family.server.sh("systemctl is-active cloudgrpc-export.timer")
 
     family.server.sh(manual_text("umount --lazy"))
@@ -197,19 +199,19 @@ def recover_from_one_disk(family):
     family.server.connect_disk("/dev/sde", family.disks[PASSPORT])
     # Simulate a Debian desktop install, which can mount NTFS before `setup` has run.
     family.server.sh(f"apt-get -qq update; apt-get -qq install ntfs-3g; mount --mkdir /dev/sde '{PASSPORT}'")
-    questions, shown = family.recover([DISK1], {"permanently lost": "y"})
+    questions, output = family.recover([DISK1], {"permanently lost": "y"})
     assert sum("disk permanently lost" in question for question in questions) == 1
-    assert "was restored to its state on" in shown
-    assert "ONE copy" in shown
-    assert "A test file was stored and read back" in shown
+    assert "was restored to its state on" in output
+    assert "ONE copy" in output
+    assert "A test file was stored and read back" in output
     # The phone still has its access key from before both recoveries.
     family.check_photos()
     family.store_photo()
     family.server.sh("systemctl is-active cloudgrpc-export.timer; systemctl start cloudgrpc-export")
-    family.check_copy(COPY)
+    family.check_export(EXPORT_FOLDER)
 
     family.prepare_disk("/dev/sdc", DISK2)
-    questions, _ = family.converse(re.search(r"Next: .*(sudo cloudgrpc setup)", shown)[1])
+    questions, _ = family.run_interactive(re.search(r"Next: .*(sudo cloudgrpc setup)", output)[1])
     assert len(questions) == 2
     family.check_two_copies()
 
@@ -217,8 +219,8 @@ def recover_from_one_disk(family):
 def test_manual_steps_end_with_two_copies_of_every_photo(family):
     set_up(family)
     export_to_ntfs_disk_with_a_space(family)
-    upgrade_with_the_fstab_of_0_6_0(family)
+    upgrade_with_0_6_0_fstab(family)
     recover_with_a_damaged_inode(family)
     recover_from_one_disk(family)
     replace_dead_disk(family)
-    get_the_local_name_back(family)
+    restore_local_hostname(family)

@@ -11,14 +11,14 @@ from hypothesis import strategies as st
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.setup.proxy import with_options
 from cloudgrpc.setup.settings_file import SettingsFile
-from support.installed import installed
+from support.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 
 
 @given(st.text(min_size=1))
 @example("\x1b\x7f\\e")
-def test_any_password_is_read_back_as_typed_and_never_shown(password):
+def test_password_round_trips_and_is_hidden_in_changes(password):
     settings = SettingsFile('[mail]\nuser = "a@example.org"  # mine\n\n[campay]\npassword = "other"\n')
     settings.put("mail", password=password)
     assert (settings.load().mail.password, settings.load().campay.password) == (password, "other")
@@ -26,9 +26,9 @@ def test_any_password_is_read_back_as_typed_and_never_shown(password):
     assert settings.changes() == ["[mail] password = (hidden)"]
 
 
-def test_a_setting_takes_the_place_of_its_explained_default():
+def test_setting_replaces_its_commented_default():
     settings = SettingsFile("")
-    settings.put_typed(["drive.trash_days=7", "site.name=2026", "site.text=Bonjour à tous"])
+    settings.put_assignments(["drive.trash_days=7", "site.name=2026", "site.text=Bonjour à tous"])
     assert "permanently deleted.\ntrash_days = 7\n" in settings.text
     assert (settings.load().site.name, settings.load().site.text) == ("2026", "Bonjour à tous")
 
@@ -42,13 +42,13 @@ def test_a_setting_takes_the_place_of_its_explained_default():
         ('[ "alerts" ]\n# emails = []\n  emails=VALUE', "[]"),
     ],
 )
-def test_only_the_value_changes_however_the_operator_wrote_it(layout, earlier):
+def test_setting_update_preserves_admin_formatting(layout, earlier):
     settings = SettingsFile(layout.replace("VALUE", earlier))
     settings.put("alerts", emails=["b@example.org"])
     assert settings.text == layout.replace("VALUE", '["b@example.org"]')
 
 
-def test_the_tiers_can_be_set_a_second_time():
+def test_tiers_can_be_overwritten():
     settings = SettingsFile("")
     for price_xaf in (500, 900):
         settings.put("payments", tiers=[{"tier_id": "one", "name": "One", "storage_mb": 5, "price_xaf": price_xaf}])
@@ -56,10 +56,10 @@ def test_the_tiers_can_be_set_a_second_time():
 
 
 @pytest.mark.parametrize(("text", "value"), [("[drive]\n", "null"), ("[drive]\n", "[null]"), ("drive = 5\n", "7")])
-def test_a_setting_that_cannot_be_written_is_refused_and_changes_nothing(text, value):
+def test_unwritable_setting_is_rejected_without_changes(text, value):
     settings = SettingsFile(text)
     with pytest.raises(SettingsWrong, match="trash_days"):
-        settings.put_typed([f"drive.trash_days={value}"])
+        settings.put_assignments([f"drive.trash_days={value}"])
     assert settings.text == text
 
 
@@ -71,7 +71,7 @@ def test_a_setting_that_cannot_be_written_is_refused_and_changes_nothing(text, v
         ("{ # mine\n\tservers {\n\t\ttimeouts {\n\t\t\tread_header 7s\n\t\t}\n\t}\n}\n", 7),
     ],
 )
-def test_a_caddyfile_gets_the_options_once_and_keeps_the_operators_own(tmp_path, start, timeout_s):
+def test_caddyfile_options_are_added_once_and_keep_admin_options(tmp_path, start, timeout_s):
     text = with_options(f"{start}:80 {{\n\trespond mine\n}}\n")
     assert with_options(text) == text
     (tmp_path / "Caddyfile").write_text(text)

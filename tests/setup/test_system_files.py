@@ -10,63 +10,63 @@ import pytest
 
 from cloudgrpc.doctor import checks_setup
 from cloudgrpc.setup import fstab, machine, system_files
-from cloudgrpc.setup.disks import Mount
-from support.installed import installed
+from cloudgrpc.setup.disks import MountedFileSystem
+from support.installed_programs import installed
 
 pytestmark = pytest.mark.quick
 
 PASSPORT = "/media/anna/My Passport"
 ROOT_LINE = "UUID=aa / ext4 defaults 0 1\n"
-LINE_OF_0_6_0 = f"UUID=1234 {PASSPORT} auto defaults,nofail,x-systemd.device-timeout=0,umask=077 0 0\n"
+LINE_FROM_0_6_0 = f"UUID=1234 {PASSPORT} auto defaults,nofail,x-systemd.device-timeout=0,umask=077 0 0\n"
 
 
 @pytest.fixture
-def table(tmp_path):
+def fstab_path(tmp_path):
     installed("findmnt")
     return tmp_path / "fstab"
 
 
-def parse(table, text):
+def parse_fstab(table, text):
     table.write_text(text)
-    assert not list(checks_setup.judge_fstab(table))
+    assert not list(checks_setup.check_fstab(table))
     return json.loads(subprocess.check_output(["findmnt", "--json", "--fstab", "--tab-file", table]))["filesystems"]
 
 
 @pytest.mark.parametrize("folder", [PASSPORT, "/mnt/a\tb", "/mnt/a\\040b", "/mnt/été 2"])
 @pytest.mark.parametrize(("kind", "written_kind"), [("ext4", "ext4"), ("fuseblk", "auto")])
-def test_fstab_line_keeps_special_characters_in_mount_point(table, folder, kind, written_kind):
-    line = fstab.line_for(Mount(Path(folder), kind, "/dev/sdc1", "8:33", is_writable=True), "1234")
-    (entry,) = parse(table, fstab.with_line("", line))
+def test_fstab_line_keeps_special_characters_in_mount_point(fstab_path, folder, kind, written_kind):
+    line = fstab.format_line(MountedFileSystem(Path(folder), kind, "/dev/sdc1", "8:33", is_writable=True), "1234")
+    (entry,) = parse_fstab(fstab_path, fstab.with_line("", line))
     assert (entry["target"], entry["fstype"]) == (folder, written_kind)
     assert "nofail" in entry["options"]
 
 
-def test_fstab_line_of_0_6_0_is_reported_and_repaired(table):
-    table.write_text(ROOT_LINE + LINE_OF_0_6_0)
-    (finding,) = checks_setup.judge_fstab(table)
+def test_fstab_line_from_0_6_0_is_reported_and_repaired(fstab_path):
+    fstab_path.write_text(ROOT_LINE + LINE_FROM_0_6_0)
+    (finding,) = checks_setup.check_fstab(fstab_path)
     assert (finding.status, PASSPORT in finding.words) == ("wrong", True)
 
-    repaired = fstab.repaired(ROOT_LINE + 2 * LINE_OF_0_6_0)
-    assert [entry["target"] for entry in parse(table, repaired)] == ["/", PASSPORT]
-    assert fstab.repaired(repaired) == repaired
+    repaired = fstab.repair_text(ROOT_LINE + 2 * LINE_FROM_0_6_0)
+    assert [entry["target"] for entry in parse_fstab(fstab_path, repaired)] == ["/", PASSPORT]
+    assert fstab.repair_text(repaired) == repaired
 
 
 def test_fstab_repair_keeps_the_admins_own_lines():
     own = "# A comment.\nLABEL=copy /media/anna/My\\040Passport ntfs nofail 0 0\nUUID=bb /mnt/a b ext4 defaults 0 2"
-    assert fstab.repaired(own) == own
-    assert fstab.repaired(LINE_OF_0_6_0 + own) == f"{own}\n"
+    assert fstab.repair_text(own) == own
+    assert fstab.repair_text(LINE_FROM_0_6_0 + own) == f"{own}\n"
 
 
 @pytest.mark.parametrize("gap", ["  ", "     ", " \t "])
-def test_fstab_repair_keeps_a_valid_line_whose_columns_are_aligned(table, gap):
+def test_fstab_repair_keeps_a_valid_line_whose_columns_are_aligned(fstab_path, gap):
     aligned = f"UUID=bb /mnt/disk1{gap}ext4 {fstab.OPTIONS} 0 2\n"
-    assert parse(table, aligned)[0]["target"] == "/mnt/disk1"
-    assert fstab.repaired(aligned) == aligned
+    assert parse_fstab(fstab_path, aligned)[0]["target"] == "/mnt/disk1"
+    assert fstab.repair_text(aligned) == aligned
 
 
-def test_ntfs_disk_is_opened_to_the_exports_owner(table):
-    text = fstab.with_owner(fstab.repaired(LINE_OF_0_6_0), Path(PASSPORT), (1000, 1001))
-    assert parse(table, text)[0]["options"].endswith("umask=077,uid=1000,gid=1001")
+def test_fstab_gives_export_owner_access_to_ntfs_disk(fstab_path):
+    text = fstab.with_owner(fstab.repair_text(LINE_FROM_0_6_0), Path(PASSPORT), (1000, 1001))
+    assert parse_fstab(fstab_path, text)[0]["options"].endswith("umask=077,uid=1000,gid=1001")
     assert fstab.with_owner(text, Path(PASSPORT), (1000, 1001)) == text
 
 
@@ -82,16 +82,16 @@ def test_new_disk_replaces_only_the_dead_disks_line():
 @pytest.mark.parametrize("name", ["cloudgrpc-gateway.service", "cloudgrpc-node@.service", "cloudgrpc-export.timer"])
 def test_unit_check_accepts_our_units_and_finds_an_ignored_line(tmp_path, name):
     installed("systemd-analyze")
-    assert not system_files.find_unit_faults(Path(name), machine.FILES / name)
+    assert not system_files.find_unit_errors(Path(name), machine.FILES / name)
     (tmp_path / "new").write_text((machine.FILES / name).read_text().replace("[Unit]\n", "[Unit]\nWants=My Passport\n"))
-    assert system_files.find_unit_faults(Path(name), tmp_path / "new")
+    assert system_files.find_unit_errors(Path(name), tmp_path / "new")
 
 
 @pytest.mark.parametrize(("paths", "is_valid"), [('"/mnt/My Passport"', True), ("/mnt/My Passport", False)])
 def test_drop_in_check_finds_an_unquoted_space(tmp_path, paths, is_valid):
     installed("systemd-analyze")
     (tmp_path / "new").write_text(f"[Service]\nReadWritePaths={paths}\n")
-    faults = system_files.find_unit_faults(Path("cloudgrpc-node@local1.service.d/disk.conf"), tmp_path / "new")
+    faults = system_files.find_unit_errors(Path("cloudgrpc-node@local1.service.d/disk.conf"), tmp_path / "new")
     assert (not faults) == is_valid, faults
 
 
@@ -99,6 +99,6 @@ def test_caddy_check_finds_an_unknown_directive(tmp_path):
     installed("caddy")
     file = tmp_path / "new"
     file.write_text(":80 {\n\trespond 404\n}\n")
-    assert not system_files.find_caddy_faults(file)
+    assert not system_files.find_caddy_errors(file)
     file.write_text(":80 {\n\tanswer 404\n}\n")
-    assert "answer" in system_files.find_caddy_faults(file)[0]
+    assert "answer" in system_files.find_caddy_errors(file)[0]

@@ -9,7 +9,7 @@ import pytest
 from cloudgrpc import __version__
 from cloudgrpc.meta import schema_steps
 from support.executable import RELEASE_0_4_0, RELEASE_0_6_0
-from support.installed import installed
+from support.installed_programs import installed
 from support.servers.drive import EMAIL, RELEASED, Drive
 from support.servers.family import type_at_terminal
 from support.servers.machines import PYTHON
@@ -18,13 +18,13 @@ from support.servers.world import DOMAIN
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(1500)]
 
 HOME = "/var/lib/cloudgrpc"
-ITS_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.known()[-1])
-STORES_NOTHING = """
+RELEASED_STATE, NEW_STATE = ("0.3.0", "0017_office_and_scale"), (__version__, schema_steps.list_names()[-1])
+BREAK_UPLOADS = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
     PathUploads.__init__ = lambda *_: None
 """
-CHANGES_DATABASE = f"""
+RUN_SQL_SCRIPT = f"""
 import sqlite3
 with sqlite3.connect("{HOME}/cloudgrpc-data/metadata.sqlite3", timeout=30) as connection:
     connection.execute("{{statement}}")
@@ -39,7 +39,7 @@ done
 FILL_DISK = "fallocate -l 12G /srv/disk/filler || cat /dev/zero > /srv/disk/filler2 || true"
 
 
-def open_drive(world, commit="", flags="", preparation="true"):
+def set_up_cluster(world, commit="", flags="", preparation="true"):
     """Set up a server with two local nodes. `preparation` contains shell commands to run before `setup`."""
     drive = Drive(world)
     drive.server.sh(preparation)
@@ -51,29 +51,29 @@ def open_drive(world, commit="", flags="", preparation="true"):
     return drive
 
 
-def check(drive, state):
+def check_state(drive, state):
     """Check the files, the version and the database schema."""
     drive.check_files()
     status = drive.status()
-    step = json.loads(drive.server.sh(f"cd {HOME}; runuser -u cloudgrpc -- cloudgrpc version --json"))
-    assert (status["version"], step["schema"]["here"], status["users"]) == (*state, 1)
+    version_info = json.loads(drive.server.sh(f"cd {HOME}; runuser -u cloudgrpc -- cloudgrpc version --json"))
+    assert (status["version"], version_info["schema"]["here"], status["users"]) == (*state, 1)
 
 
 @pytest.mark.parametrize("engine", ["sqlite", pytest.param("postgres", marks=pytest.mark.release)])
-def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world, engine):
+def test_rollback_to_release_reports_lost_data_and_keeps_key_changes(world, engine):
     if engine == "postgres":
         installed("pg_ctlcluster")
-    drive = open_drive(world, RELEASED, "--postgres local" * (engine == "postgres"))
+    drive = set_up_cluster(world, RELEASED, "--postgres local" * (engine == "postgres"))
     server = drive.server
     if engine == "postgres":  # test_second_year.py covers this for SQLite
         with drive.uploading():
             server.power_cut(*drive.interrupt_upgrade())
             drive.wait_for_guard()
-        check(drive, ITS_STATE)
+        check_state(drive, RELEASED_STATE)
 
     stored, names = list(drive.stored), drive.names()
     server.sh("sudo /opt/venv/cloudgrpc setup --yes")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
     drive.key, stolen = drive.device("tablet"), drive.key
     server.sh("cloudgrpc admin access-key end alice@example.org phone --yes")
@@ -82,35 +82,35 @@ def test_going_back_to_a_released_drive_names_the_loss_and_keeps_the_keys(world,
         assert "KEEP the old server" in server.sh("cloudgrpc move --yes")  # because it has local nodes
         assert "is moving" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
         server.sh("cloudgrpc move --cancel --yes")
-    said = server.sh("cloudgrpc upgrade --back --yes")
-    assert f"uploaded files: {len(later)};" in said
-    assert "disabled links, removed shares and closed accounts will work again" in said
+    output = server.sh("cloudgrpc upgrade --back --yes")
+    assert f"uploaded files: {len(later)};" in output
+    assert "disabled links, removed shares and closed accounts will work again" in output
     assert drive.names() == names
     drive.stored = stored
-    check(drive, ITS_STATE)
+    check_state(drive, RELEASED_STATE)
     assert "401" in drive.customer.sh(f"{drive.curl(stolen)} {drive.url('first')}", exit_code=22)
 
 
 @pytest.mark.release
-def test_upgrade_from_0_6_0_can_go_back_and_upgrade_again(world):
-    drive = open_drive(world, RELEASE_0_6_0)
+def test_upgrade_from_0_6_0_can_roll_back_and_upgrade_again(world):
+    drive = set_up_cluster(world, RELEASE_0_6_0)
     server = drive.server
     stored = list(drive.stored)
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
     assert "uploaded files: 1;" in server.sh("cloudgrpc upgrade --back --yes")
     drive.stored = stored
-    check(drive, ("0.6.0", "0021_lasting"))
+    check_state(drive, ("0.6.0", "0021_lasting"))
 
     server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
 
 @pytest.mark.release
-def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if_the_schema_stays(world):
+def test_multi_gateway_survives_killed_upgrade_and_same_schema_rollback_is_lossless(world):
     installed("pg_ctlcluster")
-    drive = open_drive(world, flags="--postgres local --set gateway.processes=2")
+    drive = set_up_cluster(world, flags="--postgres local --set gateway.processes=2")
     server = drive.server
     assert "already installed" in server.sh("cloudgrpc upgrade --yes")
     assert "no previous release" in server.sh("cloudgrpc upgrade --back --yes", exit_code=15)
@@ -123,8 +123,8 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
         server.sh(f"kill -9 {' '.join(drive.interrupt_upgrade())}")
         drive.wait_for_guard()
         drive.wait(lambda: drive.status()["can_write"])  # or the next smoke test would skip files
-        said = server.sh(f"cloudgrpc upgrade {server.release('broken', flaw=STORES_NOTHING)} --yes", exit_code=15)
-        assert "couldn't store and read back" in said
+        output = server.sh(f"cloudgrpc upgrade {server.release('broken', flaw=BREAK_UPLOADS)} --yes", exit_code=15)
+        assert "couldn't store and read back" in output
         assert server.sh("readlink /opt/cloudgrpc/current") == first
 
         server.sh("mkdir next; cp /opt/venv/cloudgrpc next; tar -czf cloudgrpc-9-linux-x.tar.gz next; rm /run/starts")
@@ -134,17 +134,19 @@ def test_several_gateways_survive_a_killed_upgrade_and_go_back_without_a_loss_if
         assert started >= {"gateway", "gateway@2", "node@one", "node@two"}
         assert "LOSE" not in server.sh("cloudgrpc upgrade --back --yes")
     assert server.sh("readlink /opt/cloudgrpc/current") == first
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
 
 @pytest.mark.release
-def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_dropped(world):
-    drive = open_drive(world, RELEASE_0_4_0, "--set limits.codes_per_day=1")
+def test_upgrade_of_degraded_cluster_works_and_data_lost_in_rollback_is_restorable(world):
+    drive = set_up_cluster(world, RELEASE_0_4_0, "--set limits.codes_per_day=1")
     server = drive.server
-    box = drive.box()  # stays on 0.4.0; every upload needs it once node "one" is distrusted
-    box.sh(f"{box.release('first', RELEASE_0_4_0)} setup node --yes --capacity 5 --join -", drive.invite("home"))
+    remote_node = drive.add_remote_machine()  # stays on 0.4.0; every upload needs it once node "one" is distrusted
+    remote_node.sh(
+        f"{remote_node.release('first', RELEASE_0_4_0)} setup node --yes --capacity 5 --join -", drive.invite("home")
+    )
     distrust = "UPDATE node SET distrusted_at = 1, proofs_owed = 100 WHERE node_id = 'one'"
-    server.sh(f"runuser -u cloudgrpc -- {PYTHON} -", CHANGES_DATABASE.format(statement=distrust))
+    server.sh(f"runuser -u cloudgrpc -- {PYTHON} -", RUN_SQL_SCRIPT.format(statement=distrust))
     server.sh(f"cloudgrpc admin quota {EMAIL} 1TB --yes")  # leaves no storage to sell
     for name in ("bob", "carol"):  # use up the daily email limit
         send_code = f"--json '{json.dumps({'email': f'{name}@example.org'})}' https://{DOMAIN}/api/AuthService/SendOTP"
@@ -153,7 +155,7 @@ def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_droppe
 
     assert "only the web app" not in server.sh("sudo /opt/venv/cloudgrpc upgrade --yes")
     assert server.sh(f"ls {HOME}/before-upgrade").split() == ["0018_bad_days.backup"]
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
     later_backup = f"{HOME}/before-upgrade/{NEW_STATE[1]}.backup"
     assert later_backup in server.sh("cloudgrpc upgrade --back --yes")
@@ -167,12 +169,12 @@ def test_a_drive_is_upgraded_on_a_bad_day_and_regains_what_going_back_has_droppe
     server.sh(f"cloudgrpc admin restore {later_backup} --yes")
     drive.wait(lambda: server.sh("cloudgrpc admin reconcile --open --yes --json 2>/dev/null || true"))
     drive.key = drive.device("tablet")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
 
 @pytest.mark.release
-def test_an_upgrade_does_not_go_back_for_a_box_that_has_just_died_or_for_full_nodes(world):
-    drive = open_drive(world, flags="--set cluster.offline_after_s=30")
+def test_upgrade_does_not_roll_back_for_newly_dead_node_or_full_nodes(world):
+    drive = set_up_cluster(world, flags="--set cluster.offline_after_s=30")
     server = drive.server
     next_release = server.release("next")
     server.sh("systemctl disable cloudgrpc-node@two.service")  # or the upgrade would start it again
@@ -186,32 +188,32 @@ def test_an_upgrade_does_not_go_back_for_a_box_that_has_just_died_or_for_full_no
 
 
 @pytest.mark.release
-def test_an_upgrade_goes_back_on_a_disk_that_root_has_filled_and_names_that_disk(world):
+def test_upgrade_rolls_back_on_disk_filled_by_root_and_reports_the_disk(world):
     installed("mkfs.ext4")
-    drive = open_drive(world, RELEASE_0_4_0, preparation=SYSTEM_DISK)
+    drive = set_up_cluster(world, RELEASE_0_4_0, preparation=SYSTEM_DISK)
     server = drive.server
     _, hanging_check = drive.interrupt_upgrade()
     server.sh(f"{FILL_DISK}; kill -9 {hanging_check}")
     drive.wait(lambda: "is full" in server.sh("cat /run/upgrade.log"))
-    said = server.sh("cat /run/upgrade.log")
-    assert f"The disk containing {HOME} is full" in said
+    output = server.sh("cat /run/upgrade.log")
+    assert f"The disk containing {HOME} is full" in output
     drive.wait_for_guard()
 
     server.sh("rm /srv/disk/filler*; systemctl restart cloudgrpc-gateway.service")
     drive.wait(lambda: '"can_write": true' in server.sh("cloudgrpc admin --status --json || true"))
-    check(drive, ("0.4.0", "0018_bad_days"))
+    check_state(drive, ("0.4.0", "0018_bad_days"))
     server.sh("/opt/venv/cloudgrpc upgrade --yes")
     assert not server.sh("find /srv/disk -name '*.reserve'")
 
     server.sh(f"systemctl stop cloudgrpc-gateway.service; {FILL_DISK}")
     assert f"The disk containing {HOME} is full" in server.sh("cloudgrpc admin --status", exit_code=10)
     server.sh("rm /srv/disk/filler*; cloudgrpc setup --yes")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
 
 @pytest.mark.release
-def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_alone(world):
-    drive = open_drive(world, RELEASED)
+def test_reinstall_keeps_files_and_node_only_setup_installs_no_gateway(world):
+    drive = set_up_cluster(world, RELEASED)
     server = drive.server
     server.sh("sudo /opt/venv/cloudgrpc uninstall --yes")
     assert "cloudgrpc" not in server.sh("find /etc/systemd/system /usr/local/bin ! -type d")
@@ -220,15 +222,18 @@ def test_an_uninstalled_drive_comes_back_with_its_files_but_not_with_its_nodes_a
     server.sh(f"sudo cloudgrpc setup node --yes; cloudgrpc upgrade {server.release('next')} --yes")
     assert "gateway" not in server.sh("find /etc/systemd/system"), "a former server may serve as a box"
     assert "irreversible if the database migration succeeds" in server.sh("sudo /opt/venv/cloudgrpc setup --yes")
-    check(drive, NEW_STATE)
+    check_state(drive, NEW_STATE)
 
 
-def test_setup_reads_no_file_of_root_that_the_services_user_names(world):
+def test_setup_does_not_read_root_files_referenced_by_service_user(world):
     server = world.machine(world.rented)
     server.sh(f"mkdir -p /etc/cloudgrpc/setup; install -d -o nobody {HOME}; (umask 077; echo A=secret > secret)")
     command = "sudo cloudgrpc setup node --dry-run --yes"
-    for naming in (f"ln -s /srv/secret {HOME}/.env", f"echo CLOUDGRPC_MAIL_PASSWORD_FILE=/srv/secret > {HOME}/.env"):
-        assert "Permission denied" in server.sh(f"rm -f {HOME}/.env; {naming}; {command} || true")
+    for link_command in (
+        f"ln -s /srv/secret {HOME}/.env",
+        f"echo CLOUDGRPC_MAIL_PASSWORD_FILE=/srv/secret > {HOME}/.env",
+    ):
+        assert "Permission denied" in server.sh(f"rm -f {HOME}/.env; {link_command}; {command} || true")
 
 
 @pytest.mark.release
@@ -240,8 +245,8 @@ def test_upgrade_from_0_6_0_repairs_fstab_and_offers_a_recovery_code(world):
     assert r"My\040Passport" in server.sh("sudo /opt/venv/cloudgrpc upgrade --dry-run")
     assert line in server.sh("cat /etc/fstab")
 
-    _, shown = type_at_terminal(
+    _, output = type_at_terminal(
         server, "sudo /opt/venv/cloudgrpc upgrade", {"Continue?": "y", "don't have a recovery code": "y"}
     )
-    assert "Recovery code confirmed" in shown
+    assert "Recovery code confirmed" in output
     assert server.sh("findmnt --fstab -no TARGET UUID=1234") == "/media/anna/My Passport\n"

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import SetupFailed
-from cloudgrpc.setup.releases import LOCK, Releases
+from cloudgrpc.setup.releases import LOCK_FILE, Releases
 from support.program import ROOT, run_to_end
 
 if TYPE_CHECKING:
@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-SMALL_MAXSIZE = "import sys; sys.maxsize = 2**31 - 1"
+FAKE_32_BIT = "import sys; sys.maxsize = 2**31 - 1"
 
 
-def wheel(folder: Path, name: str, version: str, files: dict[str, str], requires: str = "") -> Path:
+def build_wheel(folder: Path, name: str, version: str, files: dict[str, str], requires: str = "") -> Path:
     info = f"{name}-{version}.dist-info"
     requirement = f"Requires-Dist: {requires}\n" if requires else ""
     members = {
@@ -50,52 +50,48 @@ def release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setenv("PIP_CONFIG_FILE", os.devnull)
     monkeypatch.setenv("PIP_NO_INDEX", "1")
     monkeypatch.setenv("PIP_FIND_LINKS", str(tmp_path))
-    tested = wheel(tmp_path, "parser", "1.0", {})
-    wheel(tmp_path, "parser", "1.1", {})
+    tested = build_wheel(tmp_path, "parser", "1.0", {})
+    build_wheel(tmp_path, "parser", "1.1", {})
     lock = f"parser==1.0 --hash=sha256:{hashlib.sha256(tested.read_bytes()).hexdigest()}\n"
-    return wheel(tmp_path, "cloudgrpc", "9.0", {LOCK: lock}, requires="parser>=1")
+    return build_wheel(tmp_path, "cloudgrpc", "9.0", {LOCK_FILE: lock}, requires="parser>=1")
 
 
-def test_the_package_carries_the_lock_that_the_tests_run_with() -> None:
-    assert (ROOT / LOCK).read_bytes() == (ROOT / "scripts/locks/run.txt").read_bytes()
+def test_packaged_lock_file_matches_tested_lock_file() -> None:
+    assert (ROOT / LOCK_FILE).read_bytes() == (ROOT / "scripts/locks/run.txt").read_bytes()
 
 
 @pytest.mark.lengthy
-def test_a_box_installs_the_locked_version_although_a_newer_one_exists(release: Path, tmp_path: Path) -> None:
+def test_wheel_install_uses_locked_version_even_if_newer_exists(release: Path, tmp_path: Path) -> None:
     folder = Releases(tmp_path / "opt").add(release)
     installed = {path.stem for path in folder.glob("venv/lib/*/site-packages/*.dist-info")}
     assert {"cloudgrpc-9.0", "parser-1.0"} <= installed
 
 
 @pytest.mark.lengthy
-def test_a_box_refuses_a_package_with_another_digest(release: Path, tmp_path: Path) -> None:
-    wheel(tmp_path, "parser", "1.0", {"changed.py": ""})
+def test_wheel_install_rejects_package_with_wrong_hash(release: Path, tmp_path: Path) -> None:
+    build_wheel(tmp_path, "parser", "1.0", {"changed.py": ""})
     with pytest.raises(SetupFailed, match="Expected sha256"):
         Releases(tmp_path / "opt").add(release)
 
 
-def test_a_wheel_is_not_installed_with_a_32_bit_python(
-    release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    put_on_path(tmp_path, "python3", f'exec {sys.executable} -c "{SMALL_MAXSIZE}; $3"', monkeypatch)
+def test_wheel_install_rejects_32_bit_python(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    put_on_path(tmp_path, "python3", f'exec {sys.executable} -c "{FAKE_32_BIT}; $3"', monkeypatch)
     with pytest.raises(SetupFailed, match="needs a 64-bit system"):
         Releases(tmp_path / "opt").add(release)
     assert list(tmp_path.glob("opt/releases/*")) == []
 
 
-def test_the_join_line_refuses_a_32_bit_system_on_a_64_bit_kernel(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_join_command_rejects_32_bit_system_on_64_bit_kernel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     put_on_path(tmp_path, "uname", "echo aarch64", monkeypatch)
     put_on_path(tmp_path, "getconf", "echo 32", monkeypatch)
-    ran = run_to_end(["sh", str(ROOT / "cloudgrpc/setup/files/box.sh"), "--fetch"], cwd=tmp_path, text=True)
-    assert ran.returncode == 1
-    assert ran.stderr.startswith("error: CloudGrpc needs a 64-bit system, but this one is 32-bit.")
+    result = run_to_end(["sh", str(ROOT / "cloudgrpc/setup/files/box.sh"), "--fetch"], cwd=tmp_path, text=True)
+    assert result.returncode == 1
+    assert result.stderr.startswith("error: CloudGrpc needs a 64-bit system, but this one is 32-bit.")
     assert not (tmp_path / "unpacked").exists()
 
 
-def test_a_clone_refuses_a_32_bit_python() -> None:
-    program = f"{SMALL_MAXSIZE}; import run; run.main(['--version'])"
-    ran = run_to_end([sys.executable, "-c", program], cwd=ROOT / "scripts", text=True)
-    assert ran.returncode == 1
-    assert ran.stderr.startswith("error: CloudGrpc needs a 64-bit system and Python")
+def test_run_script_rejects_32_bit_python() -> None:
+    program = f"{FAKE_32_BIT}; import run; run.main(['--version'])"
+    result = run_to_end([sys.executable, "-c", program], cwd=ROOT / "scripts", text=True)
+    assert result.returncode == 1
+    assert result.stderr.startswith("error: CloudGrpc needs a 64-bit system and Python")

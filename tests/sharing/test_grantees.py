@@ -11,11 +11,23 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import User, upload_messages
-from support.cluster import Cluster
-from support.every_rpc import CONTENT, METHODS, RPCS, UNLIMITED, Needs, Person, call, names, ruled, settle, with_fields
+from support.clients.grpc_user import GrpcUser, upload_messages
+from support.cluster import LocalCluster
+from support.every_rpc import (
+    CONTENT,
+    METHODS,
+    RPCS,
+    UNLIMITED,
+    RequiredCredentials,
+    SeededUser,
+    call,
+    create_person,
+    methods_by_rule,
+    methods_needing,
+    with_fields,
+)
 from support.program import PATIENCE_S
-from support.snapshots import CODES, Watch, check_refused, check_told_nothing, connect, with_id
+from support.snapshots import NOT_FOUND_CODES, StateChangeDetector, check_no_leak, check_rejected, connect, with_id
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -25,24 +37,26 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-WITH_IDS = [name for name in names(Needs.SESSION) if RPCS[name].to_others == "NOT_FOUND"]
+RPCS_WITH_IDS = [name for name in methods_needing(RequiredCredentials.SESSION) if RPCS[name].to_others == "NOT_FOUND"]
 FAVOURITE = "FileService/SetFavourite"  # only affects the caller's own view
-LOOKS = ruled(effect="READS") & set(WITH_IDS) | {FAVOURITE}
+READ_RPCS = methods_by_rule(effect="READS") & set(RPCS_WITH_IDS) | {FAVOURITE}
 # This includes reading shares, links, albums and payments, which is also restricted to the owner.
-CHANGES = [name for name in WITH_IDS if name not in {*ruled("SESSION_OR_KEY", effect="READS"), FAVOURITE}]
+WRITE_RPCS = [
+    name for name in RPCS_WITH_IDS if name not in {*methods_by_rule("SESSION_OR_KEY", effect="READS"), FAVOURITE}
+]
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
     """A cluster that runs no maintenance during the tests, so that every change comes from a request."""
-    still: dict[str, object] = {
+    idle: dict[str, object] = {
         "upkeep_round_s": 3600,
         "cluster_heartbeat_s": 3600,
         "cluster_offline_after_s": 7200,
         "cluster_node_timeout_s": PATIENCE_S,
         "logging_level": "info",
     }
-    cluster = Cluster(tmp_path_factory.mktemp("grantees"), nodes=1, capacity_gb=2000, **still, **UNLIMITED)  # type: ignore[arg-type]
+    cluster = LocalCluster(tmp_path_factory.mktemp("grantees"), nodes=1, capacity_gb=2000, **idle, **UNLIMITED)  # type: ignore[arg-type]
     try:
         yield cluster.start()
     finally:
@@ -50,89 +64,89 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 @pytest.fixture(scope="module")
-def watch(cluster: Cluster) -> Iterator[Watch]:
-    with closing(Watch(cluster)) as watch:
+def watch(cluster: LocalCluster) -> Iterator[StateChangeDetector]:
+    with closing(StateChangeDetector(cluster)) as watch:
         yield watch
 
 
 @pytest.fixture(scope="module")
-def channel(cluster: Cluster) -> Iterator[grpc.Channel]:
+def channel(cluster: LocalCluster) -> Iterator[grpc.Channel]:
     with connect(cluster.address) as channel:
         yield channel
 
 
 @pytest.fixture(scope="module")
-def alice(cluster: Cluster) -> Person:
+def alice(cluster: LocalCluster) -> SeededUser:
     """The owner of the shared items.
 
     She shares the file `file_id` and the folder `folder_id`, which contains the file `inner_id`. No test changes them.
     """
-    return settle(cluster, "alice", cluster.enroll("giver@example.org"))
+    return create_person(cluster, "alice", cluster.enroll("giver@example.org"))
 
 
 @pytest.fixture(scope="module")
-def reader(cluster: Cluster, alice: Person) -> User:
-    return grantee(cluster, alice, "read")
+def reader(cluster: LocalCluster, alice: SeededUser) -> GrpcUser:
+    return create_grantee(cluster, alice, "read")
 
 
 @pytest.fixture(scope="module")
-def writer(cluster: Cluster, alice: Person) -> User:
-    return grantee(cluster, alice, "write")
+def writer(cluster: LocalCluster, alice: SeededUser) -> GrpcUser:
+    return create_grantee(cluster, alice, "write")
 
 
-def grantee(cluster: Cluster, owner: Person, permission: str) -> User:
+def create_grantee(cluster: LocalCluster, owner: SeededUser, permission: str) -> GrpcUser:
     user = cluster.enroll(f"{permission}-grantee@example.org")
     for entry_id in (owner.folder_id, owner.file_id):
         owner.user.share(entry_id, user.email, permission)
     return user
 
 
-def shared_by(person: Person) -> dict[str, str]:
+def shared_ids(person: SeededUser) -> dict[str, str]:
     return {"a folder": person.folder_id, "a file in it": person.inner_id, "a file": person.file_id}
 
 
-def not_shared_by(person: Person) -> dict[str, str]:
-    return {kind: one for kind, one in person.ids.items() if one not in shared_by(person).values()}
+def unshared_ids(person: SeededUser) -> dict[str, str]:
+    return {kind: entry_id for kind, entry_id in person.ids.items() if entry_id not in shared_ids(person).values()}
 
 
-@pytest.mark.parametrize("name", CHANGES)
-def test_a_grantee_with_read_permission_changes_nothing(
-    watch: Watch, channel: grpc.Channel, alice: Person, reader: User, name: str
+@pytest.mark.parametrize("name", WRITE_RPCS)
+def test_read_grantee_cannot_change_anything(
+    watch: StateChangeDetector, channel: grpc.Channel, alice: SeededUser, reader: GrpcUser, name: str
 ) -> None:
-    asked = with_fields(RPCS[name].ask(alice), session_token=reader.token)
-    for kind, entry_id in {**shared_by(alice), **not_shared_by(alice)}.items():
-        because = f"{name} for {kind}"
-        with watch.nothing_changes(because):
-            outcome = call(channel, name, with_id(name, asked, entry_id))
-        assert outcome.status in {"PERMISSION_DENIED", "NOT_FOUND"}, f"{because}: {outcome}"
+    messages = with_fields(RPCS[name].ask(alice), session_token=reader.token)
+    for kind, entry_id in {**shared_ids(alice), **unshared_ids(alice)}.items():
+        context = f"{name} for {kind}"
+        with watch.assert_unchanged(context):
+            outcome = call(channel, name, with_id(name, messages, entry_id))
+        assert outcome.status in {"PERMISSION_DENIED", "NOT_FOUND"}, f"{context}: {outcome}"
         assert not outcome.replies
 
 
-@pytest.mark.parametrize("name", sorted(LOOKS))
-def test_a_grantee_learns_nothing_outside_the_shared_folder(
-    channel: grpc.Channel, alice: Person, reader: User, name: str
+@pytest.mark.parametrize("name", sorted(READ_RPCS))
+def test_grantee_learns_nothing_outside_shared_folder(
+    channel: grpc.Channel, alice: SeededUser, reader: GrpcUser, name: str
 ) -> None:
-    asked = with_fields(RPCS[name].ask(alice), session_token=reader.token, path="/")
-    known = f"{[*shared_by(alice).values()]} {alice.email}".encode()
-    for kind, entry_id in shared_by(alice).items():
-        outcome = call(channel, name, with_id(name, asked, entry_id))
+    messages = with_fields(RPCS[name].ask(alice), session_token=reader.token, path="/")
+    known = f"{[*shared_ids(alice).values()]} {alice.email}".encode()
+    for kind, entry_id in shared_ids(alice).items():
+        outcome = call(channel, name, with_id(name, messages, entry_id))
         assert outcome.status in {"OK", "NOT_FOUND", "PERMISSION_DENIED"}, f"{name} for {kind}: {outcome}"
-        check_told_nothing(outcome, alice, f"{name} for {kind}", known)
+        check_no_leak(outcome, alice, f"{name} for {kind}", known)
 
 
-@pytest.mark.parametrize("name", WITH_IDS)
-def test_what_is_not_shared_does_not_exist_for_grantees_either(
-    watch: Watch, channel: grpc.Channel, alice: Person, writer: User, name: str
+@pytest.mark.parametrize("name", RPCS_WITH_IDS)
+def test_unshared_entries_are_not_found_for_grantees(
+    watch: StateChangeDetector, channel: grpc.Channel, alice: SeededUser, writer: GrpcUser, name: str
 ) -> None:
-    asked = with_fields(RPCS[name].ask(alice), session_token=writer.token)
-    for kind, entry_id in not_shared_by(alice).items():
-        because = f"{name} for {kind}"
-        with watch.nothing_changes(because):
-            outcome = call(channel, name, with_id(name, asked, entry_id))
-        check_refused(outcome, "NOT_FOUND", CODES.get(name, "not_found"), because)
+    messages = with_fields(RPCS[name].ask(alice), session_token=writer.token)
+    for kind, entry_id in unshared_ids(alice).items():
+        context = f"{name} for {kind}"
+        with watch.assert_unchanged(context):
+            outcome = call(channel, name, with_id(name, messages, entry_id))
+        check_rejected(outcome, "NOT_FOUND", NOT_FOUND_CODES.get(name, "not_found"), context)
 
 
-OWNER_ACTIONS: dict[str, Callable[[Person], Message]] = {
+OWNER_ACTIONS: dict[str, Callable[[SeededUser], Message]] = {
     "deleting for good": lambda p: pb.DeleteFileRequest(file_id=p.inner_id, permanent=True),
     "deleting a folder for good": lambda p: pb.DeleteFolderRequest(
         folder_id=p.folder_id, permanent=True, recursive=True
@@ -153,25 +167,30 @@ OWNER_ACTIONS: dict[str, Callable[[Person], Message]] = {
 }
 
 
-def name_of(request: Message) -> str:
+def rpc_name(request: Message) -> str:
     """Return the name of the RPC that takes this request."""
     return next(name for name, method in METHODS.items() if method.input_type is request.DESCRIPTOR)
 
 
 @pytest.mark.parametrize("action", OWNER_ACTIONS)
-def test_what_only_the_owner_may_is_refused_to_who_may_write(
-    watch: Watch, channel: grpc.Channel, alice: Person, writer: User, reader: User, action: str
+def test_owner_only_actions_are_rejected_for_write_grantee(
+    watch: StateChangeDetector,
+    channel: grpc.Channel,
+    alice: SeededUser,
+    writer: GrpcUser,
+    reader: GrpcUser,
+    action: str,
 ) -> None:
     request = OWNER_ACTIONS[action](alice)
-    name = name_of(request)
-    with watch.nothing_changes(action):
+    name = rpc_name(request)
+    with watch.assert_unchanged(action):
         outcome = call(channel, name, with_fields([request], session_token=writer.token))
     assert (outcome.status, outcome.replies) in {("PERMISSION_DENIED", ()), ("NOT_FOUND", ())}, outcome
     if action.startswith(("ending another's", "opening another's")):
-        check_refused(outcome, "NOT_FOUND", "share_unknown", action)
+        check_rejected(outcome, "NOT_FOUND", "share_unknown", action)
 
 
-def written(person: Person, user: User) -> list[tuple[str, Sequence[Message]]]:
+def write_requests(person: SeededUser, user: GrpcUser) -> list[tuple[str, Sequence[Message]]]:
     """Return the requests that a `write` share allows, as (RPC, messages). Run each once, in this order."""
     metadata = pb.FileMetadata(filename="new", parent_folder_id=person.folder_id)
     return [
@@ -195,18 +214,18 @@ def written(person: Person, user: User) -> list[tuple[str, Sequence[Message]]]:
     ]
 
 
-def test_what_a_share_to_write_allows_works_and_is_refused_to_who_may_read(
-    cluster: Cluster, watch: Watch, channel: grpc.Channel
+def test_write_actions_succeed_for_writer_and_are_rejected_for_reader(
+    cluster: LocalCluster, watch: StateChangeDetector, channel: grpc.Channel
 ) -> None:
-    dora = settle(cluster, "dora", cluster.enroll("giver-of-dora@example.org"))
-    reader, writer = (cluster.enroll(f"{may}-of-dora@example.org") for may in ("read", "write"))
+    dora = create_person(cluster, "dora", cluster.enroll("giver-of-dora@example.org"))
+    reader, writer = (cluster.enroll(f"{access}-of-dora@example.org") for access in ("read", "write"))
     for user, permission in ((reader, "read"), (writer, "write")):
         for entry_id in (dora.folder_id, dora.file_id):
             dora.user.share(entry_id, user.email, permission)
-    for name, messages in written(dora, writer):
+    for name, messages in write_requests(dora, writer):
         if name != "FileService/CopyFile":
-            with watch.nothing_changes(name):
+            with watch.assert_unchanged(name):
                 outcome = call(channel, name, with_fields(messages, session_token=reader.token))
-            check_refused(outcome, "PERMISSION_DENIED", "read_only_share", name)
+            check_rejected(outcome, "PERMISSION_DENIED", "read_only_share", name)
         outcome = call(channel, name, with_fields(messages, session_token=writer.token))
         assert outcome.status == "OK", f"{name}: {outcome}"

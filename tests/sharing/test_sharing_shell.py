@@ -10,159 +10,169 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import Exit
-from support.clients.shell_user import Person
-from support.settings import CALM
+from support.clients.shell_user import ShellUser
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture(scope="module")
-def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def shared_cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     return make_shared_cluster(
-        nodes=1, drive_new_account_mb=1, web_public_url="http://drive.example.org", limits_resend_s=0.001, **CALM
+        nodes=1, drive_new_account_mb=1, web_public_url="http://drive.example.org", limits_resend_s=0.001, **IDLE
     )
 
 
 @pytest.fixture
-def hers(shared_cluster: Cluster, tmp_path: Path) -> User:
+def alice_api(shared_cluster: LocalCluster, tmp_path: Path) -> GrpcUser:
     return shared_cluster.enroll(f"alice-{tmp_path.name}@example.org")
 
 
 @pytest.fixture
-def his(shared_cluster: Cluster, tmp_path: Path) -> User:
+def bob_api(shared_cluster: LocalCluster, tmp_path: Path) -> GrpcUser:
     return shared_cluster.enroll(f"bob-{tmp_path.name}@example.org")
 
 
 @pytest.fixture
-def alice(hers: User, tmp_path: Path) -> Person:
-    return at_shell(hers, tmp_path / "alice")
+def alice(alice_api: GrpcUser, tmp_path: Path) -> ShellUser:
+    return signed_in_shell(alice_api, tmp_path / "alice")
 
 
 @pytest.fixture
-def bob(his: User, tmp_path: Path) -> Person:
-    return at_shell(his, tmp_path / "bob")
+def bob(bob_api: GrpcUser, tmp_path: Path) -> ShellUser:
+    return signed_in_shell(bob_api, tmp_path / "bob")
 
 
-def at_shell(user: User, folder: Path) -> Person:
+def signed_in_shell(user: GrpcUser, folder: Path) -> ShellUser:
     folder.mkdir()
-    person = Person(user.cluster, folder)
-    person.is_signed_in_as(user)
+    person = ShellUser(user.cluster, folder)
+    person.use_session(user)
     return person
 
 
-def token_in(told: str) -> str:
-    (token,) = re.findall(r"Token (\S+)", told)
+def extract_token(output: str) -> str:
+    (token,) = re.findall(r"Token (\S+)", output)
     return str(token)
 
 
-def test_a_share_is_told_to_both_with_the_path_to_type(alice: Person, hers: User, bob: Person, his: User) -> None:
-    folder = hers.mkdir("our trip")
-    hers.upload("map.pdf", b"x" * 1500, folder=folder)
-    plan = hers.upload("plan", b"x").file_id
-    said = alice.script(
-        f"share {his.email} 'our trip' --write --until '2099-12-31 18:00'",
-        f"share {his.email} plan",
+def test_share_is_shown_to_both_users_with_usable_path(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    folder = alice_api.mkdir("our trip")
+    alice_api.upload("map.pdf", b"x" * 1500, folder=folder)
+    plan = alice_api.upload("plan", b"x").file_id
+    output = alice.script(
+        f"share {bob_api.email} 'our trip' --write --until '2099-12-31 18:00'",
+        f"share {bob_api.email} plan",
         "shares",
         "shares plan",
     )
-    assert f"Shared /our trip/ with {his.email} (can edit) until 2099-12-31 18:00\nToken " in said
-    assert f"Shared /plan with {his.email} (can view)\nToken " in said
-    assert re.search(rf"\n{his.email}  write   2099-12-31 18:00  /our trip/\n", said)
-    assert len(re.findall(rf"\n{his.email}  read    -+ +/plan\n", said)) == 2  # in both lists
-    said = bob.script("shared", f"ls 'shared:{hers.email}/our trip'", f"stat 'shared:{hers.email}/our trip/map.pdf'")
-    assert re.search(rf"\n +write   2099-12-31 18:00  shared:{hers.email}/our trip/\n", said)
-    assert re.search(rf"\n +1 B  read    -  +shared:{hers.email}/plan\n", said)
-    assert "map.pdf" in said
-    mine = json.loads(alice.here("shares", "--json"))
+    assert f"Shared /our trip/ with {bob_api.email} (can edit) until 2099-12-31 18:00\nToken " in output
+    assert f"Shared /plan with {bob_api.email} (can view)\nToken " in output
+    assert re.search(rf"\n{bob_api.email}  write   2099-12-31 18:00  /our trip/\n", output)
+    assert len(re.findall(rf"\n{bob_api.email}  read    -+ +/plan\n", output)) == 2  # in both lists
+    output = bob.script(
+        "shared", f"ls 'shared:{alice_api.email}/our trip'", f"stat 'shared:{alice_api.email}/our trip/map.pdf'"
+    )
+    assert re.search(rf"\n +write   2099-12-31 18:00  shared:{alice_api.email}/our trip/\n", output)
+    assert re.search(rf"\n +1 B  read    -  +shared:{alice_api.email}/plan\n", output)
+    assert "map.pdf" in output
+    mine = json.loads(alice.run_in_process("shares", "--json"))
     assert {(share["path"], share["kind"], share["with"], share["permission"]) for share in mine} == {
-        ("/our trip", "folder", his.email, "write"),
-        ("/plan", "file", his.email, "read"),
+        ("/our trip", "folder", bob_api.email, "write"),
+        ("/plan", "file", bob_api.email, "read"),
     }
-    (of_plan,) = json.loads(alice.here("shares", "plan", "--json"))
-    assert (of_plan["id"], of_plan["until"]) == (plan, None)
-    theirs = json.loads(bob.here("shared", "--json"))
+    (plan_share,) = json.loads(alice.run_in_process("shares", "plan", "--json"))
+    assert (plan_share["id"], plan_share["until"]) == (plan, None)
+    theirs = json.loads(bob.run_in_process("shared", "--json"))
     assert {(share["path"], share["owner"], share["size"], share["token"]) for share in theirs} == {
         (
-            f"shared:{hers.email}/our trip",
-            hers.email,
+            f"shared:{alice_api.email}/our trip",
+            alice_api.email,
             None,
             mine[0]["token"] if mine[0]["kind"] == "folder" else mine[1]["token"],
         ),
-        (f"shared:{hers.email}/plan", hers.email, 1, of_plan["token"]),
+        (f"shared:{alice_api.email}/plan", alice_api.email, 1, plan_share["token"]),
     }
 
 
-def test_who_may_use_a_file_through_the_folders_above_it_is_told(alice: Person, hers: User, his: User) -> None:
+def test_stat_shows_access_inherited_from_parent_folders(
+    alice: ShellUser, alice_api: GrpcUser, bob_api: GrpcUser
+) -> None:
     name = ("\u00e9t\u00e9", "e\u0301te\u0301")
-    folder = hers.mkdir(name[0])
-    inner = hers.mkdir("trip", folder)
-    plan = hers.upload("plan", b"x", folder=inner).file_id
-    hers.mkdir("trip 2", folder)
+    folder = alice_api.mkdir(name[0])
+    inner = alice_api.mkdir("trip", folder)
+    plan = alice_api.upload("plan", b"x", folder=inner).file_id
+    alice_api.mkdir("trip 2", folder)
     for shared_id, permission in ((folder, "write"), (inner, "read"), (plan, "read")):
-        hers.share(shared_id, his.email, permission, "2099-12-31T18:00:00Z" if shared_id == inner else "")
+        alice_api.share(shared_id, bob_api.email, permission, "2099-12-31T18:00:00Z" if shared_id == inner else "")
     paths = (f"/{name[1]}/trip/plan", f"/{name[0]}/trip", "/", f"/{name[0]}/trip 2")
-    facts = json.loads(alice.here("stat", "--json", *paths))
-    assert [[(share["permission"], share["through"]) for share in each["shared_with"]] for each in facts] == [
+    entries = json.loads(alice.run_in_process("stat", "--json", *paths))
+    assert [[(share["permission"], share["through"]) for share in entry["shared_with"]] for entry in entries] == [
         [("read", None), ("read", f"/{name[0]}/trip"), ("write", f"/{name[0]}")],
         [("read", None), ("write", f"/{name[0]}")],
         [],
         [("write", f"/{name[0]}")],
     ]
-    assert facts[0]["shared_with"][1]["until"] == "2099-12-31T18:00:00.000Z"
-    told = alice.here("stat", paths[0])
-    assert f"{his.email} can view\n" in told
-    assert f"{his.email} can edit, inherited from /{name[0]}\n" in told
-    assert re.search(rf"{his.email} can view, until 2099-12-31 ..:.., inherited from /{name[0]}/trip\n", told)
+    assert entries[0]["shared_with"][1]["until"] == "2099-12-31T18:00:00.000Z"
+    output = alice.run_in_process("stat", paths[0])
+    assert f"{bob_api.email} can view\n" in output
+    assert f"{bob_api.email} can edit, inherited from /{name[0]}\n" in output
+    assert re.search(rf"{bob_api.email} can view, until 2099-12-31 ..:.., inherited from /{name[0]}/trip\n", output)
 
 
-def test_a_token_is_opened_by_whom_it_was_given_to_alone(alice: Person, hers: User, bob: Person, his: User) -> None:
-    hers.mkdir("trip")
-    token = token_in(alice.here("share", his.email, "trip"))
-    said = bob.here("shared", "open", token)
-    assert f"shared:{hers.email}/trip/ is shared with you (can view)" in said
-    assert json.loads(bob.here("shared", "open", token, "--json"))["path"] == f"shared:{hers.email}/trip"
-    alice.here("shared", "open", token, exit_code=Exit.NOT_FOUND)
+def test_shared_open_only_works_for_recipient(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    alice_api.mkdir("trip")
+    token = extract_token(alice.run_in_process("share", bob_api.email, "trip"))
+    output = bob.run_in_process("shared", "open", token)
+    assert f"shared:{alice_api.email}/trip/ is shared with you (can view)" in output
+    assert json.loads(bob.run_in_process("shared", "open", token, "--json"))["path"] == f"shared:{alice_api.email}/trip"
+    alice.run_in_process("shared", "open", token, exit_code=Exit.NOT_FOUND)
     for word in ("f" * 32, "no token"):
-        told = bob.here("shared", "open", word, exit_code=Exit.NOT_FOUND)
-        assert f"Share {word} doesn't exist." in told
-        assert "cloudgrpc shell shared (shared with you)" in told
+        error = bob.run_in_process("shared", "open", word, exit_code=Exit.NOT_FOUND)
+        assert f"Share {word} doesn't exist." in error
+        assert "cloudgrpc shell shared (shared with you)" in error
 
 
-def test_a_share_ends_by_its_owner_by_its_token_and_by_its_guest(
-    alice: Person, hers: User, bob: Person, his: User
+def test_unshare_works_for_owner_and_recipient_by_path_or_token(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
 ) -> None:
     for name in ("a", "b", "c", "d"):
-        hers.upload(name, b"x")
-    alice.script_here(*(f"share {his.email} {name}" for name in ("a", "b", "c", "d")))
-    tokens = {share["path"]: share["token"] for share in json.loads(alice.here("shares", "--json"))}
-    said = alice.script_here(f"unshare {his.email} a", f"unshare {tokens['/b']}")
-    assert f"Stopped sharing /a with {his.email}" in said
-    said = bob.script_here(f"unshare shared:{hers.email}/c", f"unshare {tokens['/d']}", "shared")
-    assert f"shared:{hers.email}/c is no longer shared with you." in said
-    assert "Nothing is shared with you." in said
-    assert "You aren't sharing anything." in alice.here("shares")
-    told = alice.here("unshare", his.email, "a", exit_code=Exit.NOT_FOUND)
-    assert f"/a isn't shared with {his.email}." in told
-    assert "List shares with: cloudgrpc shell shares (shared by you)" in told
-    alice.here("unshare", his.email, exit_code=Exit.USAGE)
-    alice.here("unshare", his.email, "/", exit_code=Exit.USAGE)
-    alice.here("unshare", tokens["/b"], exit_code=Exit.NOT_FOUND)
-    alice.here("unshare", "no token", exit_code=Exit.NOT_FOUND)
+        alice_api.upload(name, b"x")
+    alice.script_in_process(*(f"share {bob_api.email} {name}" for name in ("a", "b", "c", "d")))
+    tokens = {share["path"]: share["token"] for share in json.loads(alice.run_in_process("shares", "--json"))}
+    output = alice.script_in_process(f"unshare {bob_api.email} a", f"unshare {tokens['/b']}")
+    assert f"Stopped sharing /a with {bob_api.email}" in output
+    output = bob.script_in_process(f"unshare shared:{alice_api.email}/c", f"unshare {tokens['/d']}", "shared")
+    assert f"shared:{alice_api.email}/c is no longer shared with you." in output
+    assert "Nothing is shared with you." in output
+    assert "You aren't sharing anything." in alice.run_in_process("shares")
+    error = alice.run_in_process("unshare", bob_api.email, "a", exit_code=Exit.NOT_FOUND)
+    assert f"/a isn't shared with {bob_api.email}." in error
+    assert "List shares with: cloudgrpc shell shares (shared by you)" in error
+    alice.run_in_process("unshare", bob_api.email, exit_code=Exit.USAGE)
+    alice.run_in_process("unshare", bob_api.email, "/", exit_code=Exit.USAGE)
+    alice.run_in_process("unshare", tokens["/b"], exit_code=Exit.NOT_FOUND)
+    alice.run_in_process("unshare", "no token", exit_code=Exit.NOT_FOUND)
 
 
-def test_a_guest_leaves_only_the_whole_of_what_was_shared(alice: Person, hers: User, bob: Person, his: User) -> None:
-    hers.upload("a", b"x", folder=hers.mkdir("trip"))
-    alice.here("share", his.email, "trip")
-    bob.here("unshare", f"shared:{hers.email}/trip/a", exit_code=Exit.USAGE)
-    bob.here("unshare", f"shared:{hers.email}/other", exit_code=Exit.NOT_FOUND)
-    assert len(json.loads(bob.here("shared", "--json"))) == 1
+def test_recipient_can_only_leave_whole_share(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    alice_api.upload("a", b"x", folder=alice_api.mkdir("trip"))
+    alice.run_in_process("share", bob_api.email, "trip")
+    bob.run_in_process("unshare", f"shared:{alice_api.email}/trip/a", exit_code=Exit.USAGE)
+    bob.run_in_process("unshare", f"shared:{alice_api.email}/other", exit_code=Exit.NOT_FOUND)
+    assert len(json.loads(bob.run_in_process("shared", "--json"))) == 1
 
 
 @pytest.mark.parametrize(
@@ -178,150 +188,163 @@ def test_a_guest_leaves_only_the_whole_of_what_was_shared(alice: Person, hers: U
         (["bob@example.org", "plan", "--until", "soon"], Exit.USAGE, "such as 2026-12-31"),
     ],
 )
-def test_what_cannot_be_shared_is_told_and_nothing_is(
-    alice: Person, hers: User, words: list[str], exit_code: int, told: str
+def test_invalid_share_command_shows_error_and_shares_nothing(
+    alice: ShellUser, alice_api: GrpcUser, words: list[str], exit_code: int, told: str
 ) -> None:
-    hers.upload("plan", b"x")
-    said = alice.here("share", *words, exit_code=exit_code)
-    assert told in said
-    assert alice.here("shares", "--json") == "[]\n"
+    alice_api.upload("plan", b"x")
+    output = alice.run_in_process("share", *words, exit_code=exit_code)
+    assert told in output
+    assert alice.run_in_process("shares", "--json") == "[]\n"
 
 
-def test_who_shares_with_themselves_is_told_in_words(alice: Person, hers: User) -> None:
-    hers.upload("plan", b"x")
-    assert alice.here("share", hers.email.upper(), "plan", exit_code=Exit.BAD_INPUT).startswith(
-        f"{hers.email.upper()} is your own email address.\n"
+def test_sharing_with_self_shows_friendly_error(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice_api.upload("plan", b"x")
+    assert alice.run_in_process("share", alice_api.email.upper(), "plan", exit_code=Exit.BAD_INPUT).startswith(
+        f"{alice_api.email.upper()} is your own email address.\n"
     )
-    assert "share_with_email" not in alice.here("share", "bob@", "plan", exit_code=Exit.BAD_INPUT)
+    assert "share_with_email" not in alice.run_in_process("share", "bob@", "plan", exit_code=Exit.BAD_INPUT)
 
 
-def test_somebody_without_an_account_sees_it_once_they_have_one(
-    shared_cluster: Cluster, alice: Person, hers: User, tmp_path: Path
+def test_share_with_unregistered_email_appears_after_sign_up(
+    shared_cluster: LocalCluster, alice: ShellUser, alice_api: GrpcUser, tmp_path: Path
 ) -> None:
-    hers.upload("plan", b"x")
+    alice_api.upload("plan", b"x")
     email = f"carol-{tmp_path.name}@example.org"
-    alice.here("share", email, "plan")
-    carol = at_shell(shared_cluster.enroll(email), tmp_path / "carol")
-    assert f"shared:{hers.email}/plan" in carol.here("shared")
+    alice.run_in_process("share", email, "plan")
+    carol = signed_in_shell(shared_cluster.enroll(email), tmp_path / "carol")
+    assert f"shared:{alice_api.email}/plan" in carol.run_in_process("shared")
 
 
-def test_a_reader_may_copy_but_change_nothing_and_not_share_on(
-    alice: Person, hers: User, bob: Person, his: User
+def test_reader_can_copy_but_not_change_or_reshare(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
 ) -> None:
-    folder = hers.mkdir("trip")
-    hers.upload("map", b"x", folder=folder)
-    hers.upload("alone", b"x")
-    alice.script_here(f"share {his.email} trip", f"share {his.email} alone --write")
-    trip = f"shared:{hers.email}/trip"
-    for words in (
+    folder = alice_api.mkdir("trip")
+    alice_api.upload("map", b"x", folder=folder)
+    alice_api.upload("alone", b"x")
+    alice.script_in_process(f"share {bob_api.email} trip", f"share {bob_api.email} alone --write")
+    trip = f"shared:{alice_api.email}/trip"
+    for args in (
         ["mkdir", f"{trip}/new"],
         ["rm", f"{trip}/map"],
         ["mv", f"{trip}/map", f"{trip}/plan"],
         ["rm", "-r", trip],
         ["share", "dora@example.org", trip],
     ):
-        bob.here(*words, exit_code=Exit.NOT_ALLOWED)
-    told = bob.here("cp", "--replace", f"{trip}/map", f"shared:{hers.email}/alone", exit_code=Exit.USAGE)
-    assert "shared without its parent folder" in told
-    assert hers.names(folder) == ["map"]
-    assert f"Copied {trip}/ to /mine/ (1 file, 1 folder, 1 B)" in bob.here("cp", "-r", trip, "mine")
-    assert his.names(his.ls().folders[0].folder_id) == ["map"]
+        bob.run_in_process(*args, exit_code=Exit.NOT_ALLOWED)
+    error = bob.run_in_process(
+        "cp", "--replace", f"{trip}/map", f"shared:{alice_api.email}/alone", exit_code=Exit.USAGE
+    )
+    assert "shared without its parent folder" in error
+    assert alice_api.names(folder) == ["map"]
+    assert f"Copied {trip}/ to /mine/ (1 file, 1 folder, 1 B)" in bob.run_in_process("cp", "-r", trip, "mine")
+    assert bob_api.names(bob_api.ls().folders[0].folder_id) == ["map"]
 
 
-def test_a_writer_changes_what_is_shared_and_the_owner_restores_it(
-    alice: Person, hers: User, bob: Person, his: User
+def test_writer_can_change_shared_folder_and_owner_can_restore(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
 ) -> None:
-    folder = hers.mkdir("trip")
-    hers.upload("map", b"x", folder=folder)
-    his.upload("photo", b"x")
-    alice.here("share", his.email, "trip", "--write")
-    trip = f"shared:{hers.email}/trip"
-    said = bob.script_here(
+    folder = alice_api.mkdir("trip")
+    alice_api.upload("map", b"x", folder=folder)
+    bob_api.upload("photo", b"x")
+    alice.run_in_process("share", bob_api.email, "trip", "--write")
+    trip = f"shared:{alice_api.email}/trip"
+    output = bob.script_in_process(
         f"mkdir -p {trip}/day/one", f"cp photo {trip}/day", f"cd {trip}", "mv map plan", "rm day/photo"
     )
-    assert f"Moved {trip}/map to {trip}/plan" in said
-    assert "to its owner's trash" in said
-    assert hers.names(folder) == ["plan"]
-    bob.here("rm", "--permanent", f"{trip}/plan", exit_code=Exit.NOT_ALLOWED)
-    bob.here("mv", "photo", trip, exit_code=Exit.NOT_ALLOWED)
-    assert "Restored /trip/day/photo" in alice.here("restore", "photo")
+    assert f"Moved {trip}/map to {trip}/plan" in output
+    assert "to its owner's trash" in output
+    assert alice_api.names(folder) == ["plan"]
+    bob.run_in_process("rm", "--permanent", f"{trip}/plan", exit_code=Exit.NOT_ALLOWED)
+    bob.run_in_process("mv", "photo", trip, exit_code=Exit.NOT_ALLOWED)
+    assert "Restored /trip/day/photo" in alice.run_in_process("restore", "photo")
 
 
-def test_a_list_is_shared_with_and_what_is_unclear_fails_the_command(alice: Person, hers: User) -> None:
-    hers.mkdir("class")
-    alice.here("share", '"Ndi, A." <a@example.org>, b@example.org', "class")
-    said = alice.shell("share", "-", "class", said="Eto\tc@example.org\ncarl@gmail\n", exit_code=Exit.BAD_INPUT)
-    assert "No email address found in: carl@gmail" in said
-    assert sorted(one.shared_with_email for one in hers.shares()) == [f"{name}@example.org" for name in "abc"]
+def test_share_with_list_shares_valid_addresses_and_fails_on_unclear_ones(
+    alice: ShellUser, alice_api: GrpcUser
+) -> None:
+    alice_api.mkdir("class")
+    alice.run_in_process("share", '"Ndi, A." <a@example.org>, b@example.org', "class")
+    output = alice.shell("share", "-", "class", said="Eto\tc@example.org\ncarl@gmail\n", exit_code=Exit.BAD_INPUT)
+    assert "No email address found in: carl@gmail" in output
+    assert sorted(item.shared_with_email for item in alice_api.shares()) == [f"{name}@example.org" for name in "abc"]
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
-def test_a_list_is_read_as_excel_saved_it(alice: Person, hers: User, encoding: str) -> None:
-    hers.mkdir("class")
+def test_share_reads_address_list_in_excel_encodings(alice: ShellUser, alice_api: GrpcUser, encoding: str) -> None:
+    alice_api.mkdir("class")
     with alice.start("share", "-", "class") as process:
         assert isinstance(process.stdin, io.TextIOWrapper)
         process.stdin.buffer.write("Aïcha\taïcha@example.org\r\n".encode(encoding))
         process.communicate(timeout=60)
-    assert [one.shared_with_email for one in hers.shares()] == ["aïcha@example.org"]
+    assert [item.shared_with_email for item in alice_api.shares()] == ["aïcha@example.org"]
 
 
-def test_the_rest_of_a_script_is_not_taken_for_a_list(alice: Person, hers: User) -> None:
-    hers.mkdir("class")
-    said = alice.shell(said="share - class\nunshare eve@example.org other\n", exit_code=Exit.USAGE)
-    assert "< list.txt" in said
-    assert not hers.shares()
+def test_share_does_not_read_rest_of_script_as_address_list(alice: ShellUser, alice_api: GrpcUser) -> None:
+    alice_api.mkdir("class")
+    output = alice.shell(said="share - class\nunshare eve@example.org other\n", exit_code=Exit.USAGE)
+    assert "< list.txt" in output
+    assert not alice_api.shares()
 
 
-def test_a_member_joins_by_a_link_restores_a_deletion_and_reads_the_history(
-    alice: Person, hers: User, bob: Person, his: User
+def test_member_joins_by_link_restores_file_and_reads_history(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
 ) -> None:
-    hers.upload("map", b"x", folder=hers.mkdir("trip"))
-    url, trip = json.loads(alice.here("link", "trip", "--join-write", "--json"))["url"], f"shared:{hers.email}/trip"
-    assert f"{trip}/ (can edit)" in bob.here("shared", "join", url)
-    bob.here("rm", f"{trip}/map")
-    bob.here("trash", "rm", "map", exit_code=Exit.NOT_ALLOWED)
-    assert "shared folders are still in the trash" in bob.here("trash", "empty")
-    assert f"Restored {trip}/map" in bob.here("restore", f"{trip}/map")
-    events = json.loads(bob.here("history", trip, "--json"))
-    assert [(one["message"], one["by"]) for one in events[1:]] == [
-        (f"{trip}/map was deleted", his.email),
-        (f"{trip}/map was added", hers.email),
+    alice_api.upload("map", b"x", folder=alice_api.mkdir("trip"))
+    url, trip = (
+        json.loads(alice.run_in_process("link", "trip", "--join-write", "--json"))["url"],
+        f"shared:{alice_api.email}/trip",
+    )
+    assert f"{trip}/ (can edit)" in bob.run_in_process("shared", "join", url)
+    bob.run_in_process("rm", f"{trip}/map")
+    bob.run_in_process("trash", "rm", "map", exit_code=Exit.NOT_ALLOWED)
+    assert "shared folders are still in the trash" in bob.run_in_process("trash", "empty")
+    assert f"Restored {trip}/map" in bob.run_in_process("restore", f"{trip}/map")
+    events = json.loads(bob.run_in_process("history", trip, "--json"))
+    assert [(item["message"], item["by"]) for item in events[1:]] == [
+        (f"{trip}/map was deleted", bob_api.email),
+        (f"{trip}/map was added", alice_api.email),
     ]
-    assert "1 joined" in alice.here("links")
-    alice.here("links", "end", url)
-    bob.here("shared", "join", url, exit_code=Exit.NOT_FOUND)
+    assert "1 joined" in alice.run_in_process("links")
+    alice.run_in_process("links", "end", url)
+    bob.run_in_process("shared", "join", url, exit_code=Exit.NOT_FOUND)
 
 
-def test_a_guest_answers_waiting_shares_and_removes_an_ended_one(hers: User, bob: Person, his: User) -> None:
-    folder, who = hers.mkdir("trip"), hers.email
-    hers.share(folder, his.email)
+def test_recipient_responds_to_pending_shares_and_removes_ended_share(
+    alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    folder, who = alice_api.mkdir("trip"), alice_api.email
+    alice_api.share(folder, bob_api.email)
     assert f"shared:{who}/trip/\nPending shares from: {who}\n" in bob.script("shared")
     assert "Nothing is shared" in bob.script(f"shared decline {who}", "shared")
     assert f"Blocked {who}.\n{who}\n" in bob.script(f"shared block {who}", "shared blocked")
-    token = hers.share(folder, his.email)
+    token = alice_api.share(folder, bob_api.email)
     assert "Pending" not in bob.script(f"shared unblock {who}", f"shared accept {who}", "shared")
-    hers.unshare(token)
+    alice_api.unshare(token)
     assert f"shared:{who}/trip/" in bob.script("shared ended")
     assert "don't have copies of anything" in bob.script(f"unshare shared:{who}/trip", "shared ended")
 
 
-def test_two_shares_of_one_name_are_told_apart(alice: Person, hers: User, bob: Person, his: User) -> None:
-    first, second = hers.mkdir("first"), hers.mkdir("second")
-    hers.upload("a.txt", b"1", folder=first)
-    hers.upload("a.txt", b"22", folder=second)
-    alice.script_here(f"share {his.email} /first/a.txt", f"share {his.email} /second/a.txt")
-    said = bob.script_here(
-        "shared", f"cp 'shared:{hers.email}/a (2).txt' mine", f"unshare 'shared:{hers.email}/a (2).txt'"
+def test_shares_with_same_name_are_numbered(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    first, second = alice_api.mkdir("first"), alice_api.mkdir("second")
+    alice_api.upload("a.txt", b"1", folder=first)
+    alice_api.upload("a.txt", b"22", folder=second)
+    alice.script_in_process(f"share {bob_api.email} /first/a.txt", f"share {bob_api.email} /second/a.txt")
+    output = bob.script_in_process(
+        "shared", f"cp 'shared:{alice_api.email}/a (2).txt' mine", f"unshare 'shared:{alice_api.email}/a (2).txt'"
     )
-    assert f"shared:{hers.email}/a (2).txt" in said
-    assert his.ls().files[0].file_size == 2
-    assert [share["path"] for share in json.loads(alice.here("shares", "--json"))] == ["/first/a.txt"]
+    assert f"shared:{alice_api.email}/a (2).txt" in output
+    assert bob_api.ls().files[0].file_size == 2
+    assert [share["path"] for share in json.loads(alice.run_in_process("shares", "--json"))] == ["/first/a.txt"]
 
 
-def test_sharing_again_changes_what_they_may_do(alice: Person, hers: User, bob: Person, his: User) -> None:
-    hers.upload("plan", b"x")
-    said = alice.script_here(f"share {his.email} plan --write", f"share {his.email} plan --until 7d")
-    assert len(set(re.findall(r"Token (\S+)", said))) == 1
-    (share,) = json.loads(bob.here("shared", "--json"))
+def test_sharing_again_updates_permission(
+    alice: ShellUser, alice_api: GrpcUser, bob: ShellUser, bob_api: GrpcUser
+) -> None:
+    alice_api.upload("plan", b"x")
+    output = alice.script_in_process(f"share {bob_api.email} plan --write", f"share {bob_api.email} plan --until 7d")
+    assert len(set(re.findall(r"Token (\S+)", output))) == 1
+    (share,) = json.loads(bob.run_in_process("shared", "--json"))
     assert share["permission"] == "read"
     assert share["until"]

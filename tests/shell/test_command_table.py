@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-SCREEN = 80  # columns
+SCREEN_WIDTH = 80  # columns
 
 
 @pytest.fixture
@@ -30,7 +30,7 @@ def shell(tmp_path: Path) -> Iterator[Shell]:
         yield Shell(gateway, SessionStore(tmp_path))
 
 
-def parsers(command: Command) -> Iterator[argparse.ArgumentParser]:
+def iter_parsers(command: Command) -> Iterator[argparse.ArgumentParser]:
     """Yield the parser of a command and those of its subcommands."""
     yield command.parser
     for action in command.parser._actions:
@@ -38,26 +38,24 @@ def parsers(command: Command) -> Iterator[argparse.ArgumentParser]:
             yield from action.choices.values()
 
 
-def test_every_command_is_in_the_table_under_its_name(shell: Shell) -> None:
-    for part in shell._parts():
+def test_command_table_lists_every_command_by_name(shell: Shell) -> None:
+    for part in shell._command_groups():
         assert [command.name for command in part.load()] == list(part.names)
     assert [command.name for group in shell.commands.groups().values() for command in group] == list(shell.commands)
 
 
-def test_a_command_is_loaded_without_the_others(shell: Shell) -> None:
+def test_commands_are_loaded_lazily(shell: Shell) -> None:
     assert shell.commands["ls"].name == "ls"
     assert "upload" not in shell.commands._loaded
     assert "no such command" not in shell.commands
 
 
-def test_every_command_has_a_summary_and_a_help_that_fits_the_screen(
-    shell: Shell, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("COLUMNS", str(SCREEN))
+def test_every_command_has_summary_and_help_that_fits_screen(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", str(SCREEN_WIDTH))
     for command in shell.commands.values():
         assert command.summary.endswith(".")
-        for parser in parsers(command):
-            too_long = [line for line in parser.format_help().splitlines() if len(line) > SCREEN]
+        for parser in iter_parsers(command):
+            too_long = [line for line in parser.format_help().splitlines() if len(line) > SCREEN_WIDTH]
             assert not too_long, parser.prog
 
 
@@ -69,26 +67,26 @@ def test_help_lists_commands_in_two_columns_that_fit_the_screen(
     cells = [re.split(r" {2,}", row.strip(), maxsplit=1) for row in rows]
     assert sorted(cells) == sorted([name, command.summary] for name, command in shell.commands.items())
     assert len({row.index(summary) for row, (_, summary) in zip(rows, cells, strict=True)}) == 1
-    assert not [row for row in rows if len(row) > SCREEN]
+    assert not [row for row in rows if len(row) > SCREEN_WIDTH]
 
 
-def test_every_action_is_called_by_the_words_that_are_typed(shell: Shell) -> None:
+def test_subcommand_prog_matches_typed_command(shell: Shell) -> None:
     for name, command in shell.commands.items():
-        command_parser, *actions = parsers(command)
+        command_parser, *actions = iter_parsers(command)
         assert command_parser.prog == name
         assert all(re.fullmatch(rf"{name} [a-z]+", parser.prog) for parser in actions)
     with pytest.raises(UsageWrong, match=r"^versions list: the following arguments are required: PATH\.$"):
         shell.commands["versions"].parser.parse_args([])
 
 
-def test_every_example_is_understood_by_its_command(shell: Shell) -> None:
+def test_every_help_example_parses(shell: Shell) -> None:
     for command in shell.commands.values():
-        for parser in parsers(command):
+        for parser in iter_parsers(command):
             assert parser.epilog
             title, *examples = parser.epilog.splitlines()
             assert title == "examples:"
             for example in examples:
                 # Drop the explanation, which follows two spaces, and any pipe, which the system shell would handle.
                 typed, _, _ = re.split(r" {2,}", example.strip())[0].partition(" | ")
-                name, *words = shlex.split(typed)
-                shell.commands[name].parser.parse_args(words)
+                name, *args = shlex.split(typed)
+                shell.commands[name].parser.parse_args(args)

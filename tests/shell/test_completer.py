@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, NoReturn
 import pytest
 
 from cloudgrpc.errors import SessionEnded
-from cloudgrpc.shell.prompt.completer import SHOWN, TOO_MANY, Completer
+from cloudgrpc.shell.prompt.completer import MAX_COMPLETIONS, TOO_MANY, Completer
 from cloudgrpc.terminal.completion_hints import COMMAND, LOCAL, LOCAL_FOLDER, LOCAL_TO_REMOTE, REMOTE, SIDE, suggest
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -20,46 +20,46 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-def _nothing(_: argparse.Namespace) -> None:
+def _noop(_: argparse.Namespace) -> None:
     pass
 
 
-def _nobody() -> NoReturn:
+def _no_session() -> NoReturn:
     raise SessionEnded
 
 
-def _commands() -> list[Command]:
-    put = Parser("put", "Put.", "put x")
-    LOCAL.on(put.add_argument("paths", metavar="PATH", nargs="+"))
-    LOCAL_FOLDER.on(put.add_argument("--from", metavar="FOLDER"))
+def _build_commands() -> list[Command]:
+    put = CommandParser("put", "Put.", "put x")
+    LOCAL.apply_to(put.add_argument("paths", metavar="PATH", nargs="+"))
+    LOCAL_FOLDER.apply_to(put.add_argument("--from", metavar="FOLDER"))
     suggest(put.add_argument("--type"), ["image", "video"])
     put.add_argument("--how", choices=["fast", "slow"])
     put.add_argument("-r", "--recursive", action="store_true", help="with all below")
-    bin_ = Parser("bin", "Bin.", "bin")
-    actions = Actions(bin_, _nothing)
-    actions.add("empty", _nothing, "Empty it.", "bin empty").add_argument("--yes", action="store_true")
-    actions.add("show", _nothing, "Show it.", "bin show")
-    look = Parser("look", "Look.", "look")
-    REMOTE.on(look.add_argument("path", nargs="?"))
-    send = Parser("send", "Send.", "send")
-    LOCAL_TO_REMOTE.on(send.add_argument("paths", nargs="+"))
-    match = Parser("match", "Match.", "match")
-    SIDE.on(match.add_argument("source"))
-    help_ = Parser("help", "Help.", "help")
-    COMMAND.on(help_.add_argument("command", nargs="?"))
+    bin_ = CommandParser("bin", "Bin.", "bin")
+    actions = SubcommandSet(bin_, _noop)
+    actions.add("empty", _noop, "Empty it.", "bin empty").add_argument("--yes", action="store_true")
+    actions.add("show", _noop, "Show it.", "bin show")
+    look = CommandParser("look", "Look.", "look")
+    REMOTE.apply_to(look.add_argument("path", nargs="?"))
+    send = CommandParser("send", "Send.", "send")
+    LOCAL_TO_REMOTE.apply_to(send.add_argument("paths", nargs="+"))
+    match = CommandParser("match", "Match.", "match")
+    SIDE.apply_to(match.add_argument("source"))
+    help_ = CommandParser("help", "Help.", "help")
+    COMMAND.apply_to(help_.add_argument("command", nargs="?"))
     return [
-        Command("Put things.", put, _nothing),
+        Command("Put things.", put, _noop),
         Command("The bin.", bin_, run_action),
-        Command("Look.", look, _nothing),
-        Command("Help.", help_, _nothing),
-        Command("Send.", send, _nothing),
-        Command("Match.", match, _nothing),
+        Command("Look.", look, _noop),
+        Command("Help.", help_, _noop),
+        Command("Send.", send, _noop),
+        Command("Match.", match, _noop),
     ]
 
 
 @pytest.fixture
 def completer() -> Completer:
-    return Completer({command.name: command for command in _commands()}, _nobody)
+    return Completer({command.name: command for command in _build_commands()}, _no_session)
 
 
 @pytest.mark.parametrize(
@@ -87,20 +87,20 @@ def completer() -> Completer:
         ("look /", []),
     ],
 )
-def test_tab_offers_what_can_come_next(completer: Completer, line: str, offered: list[str]) -> None:
+def test_tab_offers_valid_candidates(completer: Completer, line: str, offered: list[str]) -> None:
     assert [candidate.name for candidate in completer.complete(line)] == offered
 
 
-def test_a_command_is_offered_with_what_it_does(completer: Completer) -> None:
-    assert [(each.rest, each.meaning) for each in completer.complete("pu")] == [("t ", "Put things.")]
-    assert [(each.rest, each.meaning) for each in completer.complete("put --rec")] == [("ursive ", "with all below")]
+def test_candidates_include_description(completer: Completer) -> None:
+    assert [(item.rest, item.meaning) for item in completer.complete("pu")] == [("t ", "Put things.")]
+    assert [(item.rest, item.meaning) for item in completer.complete("put --rec")] == [("ursive ", "with all below")]
 
 
 @pytest.mark.parametrize(
     "name", ["plain.txt", "two words.txt", "it's.txt", 'a"b.txt', "back\\slash.txt", "#1 * [x].txt"]
 )
 @pytest.mark.parametrize("quote", ["", "'", '"'])
-def test_a_local_path_is_completed_whatever_its_name_and_quotes(
+def test_local_path_completion_handles_special_characters_and_quotes(
     completer: Completer, tmp_path: Path, name: str, quote: str
 ) -> None:
     (tmp_path / name).touch()
@@ -110,32 +110,36 @@ def test_a_local_path_is_completed_whatever_its_name_and_quotes(
     assert only.rest.endswith(f"{quote} ")
 
 
-def test_a_local_folder_goes_on_and_hidden_files_wait_for_their_dot(completer: Completer, tmp_path: Path) -> None:
+def test_local_folder_completes_with_slash_and_hidden_files_need_leading_dot(
+    completer: Completer, tmp_path: Path
+) -> None:
     (tmp_path / "docs").mkdir()
     (tmp_path / "letter.txt").touch()
     (tmp_path / ".hidden").touch()
-    assert [each.name for each in completer.complete(f"put {tmp_path}/")] == ["docs/", "letter.txt"]
-    assert [each.rest for each in completer.complete(f"put {tmp_path}/do")] == ["cs/"]
-    assert [each.name for each in completer.complete(f"put {tmp_path}/.")] == [".hidden"]
-    assert [each.name for each in completer.complete(f"put --from {tmp_path}/")] == ["docs/"]
+    assert [item.name for item in completer.complete(f"put {tmp_path}/")] == ["docs/", "letter.txt"]
+    assert [item.rest for item in completer.complete(f"put {tmp_path}/do")] == ["cs/"]
+    assert [item.name for item in completer.complete(f"put {tmp_path}/.")] == [".hidden"]
+    assert [item.name for item in completer.complete(f"put --from {tmp_path}/")] == ["docs/"]
     assert completer.complete(f"put {tmp_path}/docs/nowhere/x") == []
 
 
-def test_a_later_word_may_lie_on_either_side(completer: Completer, tmp_path: Path) -> None:
+def test_argument_can_complete_to_local_or_remote_path(completer: Completer, tmp_path: Path) -> None:
     (tmp_path / "docs").mkdir()
     (tmp_path / "letter.txt").touch()
     # No one is signed in, so only local paths can be completed.
-    assert [each.name for each in completer.complete(f"send {tmp_path}/")] == ["docs/", "letter.txt"]
-    assert [each.meaning for each in completer.complete(f"send x {tmp_path}/l")] == ["on this computer"]
-    assert [each.name for each in completer.complete("match dr")] == ["drive:"]
-    assert [each.name for each in completer.complete(f"match {tmp_path}/")] == ["docs/"]
+    assert [item.name for item in completer.complete(f"send {tmp_path}/")] == ["docs/", "letter.txt"]
+    assert [item.meaning for item in completer.complete(f"send x {tmp_path}/l")] == ["on this computer"]
+    assert [item.name for item in completer.complete("match dr")] == ["drive:"]
+    assert [item.name for item in completer.complete(f"match {tmp_path}/")] == ["docs/"]
     assert completer.complete("match drive:/") == []
 
 
-def test_too_many_are_cut_without_a_common_beginning_that_would_mislead(completer: Completer, tmp_path: Path) -> None:
-    for number in range(SHOWN + 1):
+def test_too_many_candidates_are_truncated_without_misleading_common_prefix(
+    completer: Completer, tmp_path: Path
+) -> None:
+    for number in range(MAX_COMPLETIONS + 1):
         (tmp_path / f"file{number:04}").touch()
     offered = completer.complete(f"put {tmp_path}/")
-    assert len(offered) == SHOWN + 1
+    assert len(offered) == MAX_COMPLETIONS + 1
     assert offered[-1] == TOO_MANY
     assert offered[-1].rest == ""

@@ -12,15 +12,15 @@ from cloudgrpc.shell.files.confirmation import agreed_to_delete, needs_confirmat
 pytestmark = pytest.mark.quick
 
 
-class Terminal(io.StringIO):
+class FakeConfirmationTerminal(io.StringIO):
     def isatty(self) -> bool:
         return True
 
 
 @pytest.mark.parametrize("paths", [["/photos/"], ["/a.txt", "/b.txt"]], ids=["folder", "files"])
-def test_deleting_a_folder_or_several_files_permanently_needs_a_yes(monkeypatch, paths):
-    monkeypatch.setattr(sys, "stderr", Terminal())
+def test_permanent_delete_of_folder_or_several_files_needs_confirmation(monkeypatch, paths):
+    monkeypatch.setattr(sys, "stderr", FakeConfirmationTerminal())
     for typed, is_confirmed in {"y\n": True, "n\n": False, "\n": False, "": False}.items():
-        monkeypatch.setattr(sys, "stdin", Terminal(typed))
+        monkeypatch.setattr(sys, "stdin", FakeConfirmationTerminal(typed))
         assert needs_confirmation(paths)
         assert agreed_to_delete(paths, []) is is_confirmed, typed

@@ -13,23 +13,23 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.chunks.base import compute_checksum
 from support.clients.admin_cli import admin
-from support.clients.grpc_user import refused
+from support.clients.grpc_user import rejected
 from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
-GOOD_COPIES = """
+GOOD_COPIES_SQL = """
     SELECT chunk.chunk_id, chunk.length, chunk.checksum, copy.node_id
     FROM chunk LEFT JOIN copy ON copy.chunk_id = chunk.chunk_id AND copy.state = 'good'
     WHERE EXISTS (SELECT 1 FROM extent WHERE extent.chunk_id = chunk.chunk_id)"""
 # Used storage includes everything that can be restored: all items below a root folder, and those in the trash.
-RECOUNT = """
+RECOUNT_SQL = """
     WITH RECURSIVE kept(entry_id) AS (
         SELECT entry_id FROM entry WHERE parent_id IS NULL AND purged_at IS NULL
         UNION ALL SELECT entry.entry_id FROM entry JOIN kept ON entry.parent_id = kept.entry_id)
@@ -41,20 +41,20 @@ RECOUNT = """
     FROM account"""
 
 
-def dice() -> random.Random:
+def seeded_rng() -> random.Random:
     """Return a random generator for a test.
 
     Its seed is printed, and is shown if the test fails. Set the environment variable SEED to repeat the test.
     """
-    thrown = int(os.environ.get("SEED") or secrets.randbits(32))
-    print(f"SEED={thrown}")
-    return random.Random(thrown)
+    seed = int(os.environ.get("SEED") or secrets.randbits(32))
+    print(f"SEED={seed}")
+    return random.Random(seed)
 
 
-class Truth:
+class AcknowledgedFiles:
     """The files that a user is expected to have, by path. A file is only added once the gateway confirms its upload."""
 
-    def __init__(self, user: User) -> None:
+    def __init__(self, user: GrpcUser) -> None:
         self.user = user
         self.files: dict[str, tuple[str, str]] = {}  # path -> (file ID, digest)
         self.deleted: dict[str, str] = {}  # path -> file ID
@@ -65,7 +65,7 @@ class Truth:
         self.files[path] = (file_id, digest(data))
         return file_id
 
-    def can_upload(self, path: str, data: bytes) -> bool:
+    def try_upload(self, path: str, data: bytes) -> bool:
         """Upload a file. Return False if the cluster has no space for it."""
         try:
             self.upload(path, data)
@@ -91,8 +91,8 @@ class Truth:
         self.deleted[path] = file_id
 
     def read(self, path: str) -> None:
-        file_id, told = self.files[path]
-        assert digest(self.user.download(file_id)) == told, f"{path} came back different"
+        file_id, expected = self.files[path]
+        assert digest(self.user.download(file_id)) == expected, f"{path} came back different"
 
     def check(self) -> None:
         """Check that every file exists with the right content, and that deleted files are gone."""
@@ -101,14 +101,14 @@ class Truth:
         for path in sorted(self.files):
             self.read(path)
         for file_id in self.deleted.values():
-            with refused("NOT_FOUND"):
+            with rejected("NOT_FOUND"):
                 self.user.metadata(file_id)
 
 
-class Traffic:
+class BackgroundTraffic:
     """Reads and writes files in several threads."""
 
-    def __init__(self, truth: Truth, rng: random.Random, size: int = 30_000) -> None:
+    def __init__(self, truth: AcknowledgedFiles, rng: random.Random, size: int = 30_000) -> None:
         self._truth = truth
         self._seeds = [rng.getrandbits(32) for _ in range(3)]
         self._size = size
@@ -117,10 +117,10 @@ class Traffic:
         self.failures: list[str] = []
 
     @contextmanager
-    def going_on(self) -> Iterator[Traffic]:
+    def running(self) -> Iterator[BackgroundTraffic]:
         """Read and write while the block runs. Fail if a request fails, or if there were no reads or no writes."""
         threads = [
-            threading.Thread(target=self._go_on, args=(work, random.Random(seed)))
+            threading.Thread(target=self._run_loop, args=(work, random.Random(seed)))
             for work, seed in zip((self._read, self._read, self._write), self._seeds, strict=True)
         ]
         for thread in threads:
@@ -135,7 +135,7 @@ class Traffic:
         assert self.reads
         assert self.writes
 
-    def _go_on(self, work: Callable[[random.Random], None], rng: random.Random) -> None:
+    def _run_loop(self, work: Callable[[random.Random], None], rng: random.Random) -> None:
         while not self._over.is_set():
             try:
                 work(rng)
@@ -152,18 +152,18 @@ class Traffic:
         self.writes += 1
 
 
-class Watch:
+class CopyCountMonitor:
     """Polls the metadata for each chunk's number of good copies, and records the lowest count."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._over = threading.Event()
         self.samples: list[int] = []
 
     @contextmanager
-    def looking(self, minimum: int) -> Iterator[Watch]:
+    def monitoring(self, minimum: int) -> Iterator[CopyCountMonitor]:
         """Poll while the block runs. Fail if any chunk ever had fewer than `minimum` good copies."""
-        thread = threading.Thread(target=self._look)
+        thread = threading.Thread(target=self._poll)
         thread.start()
         try:
             yield self
@@ -173,100 +173,104 @@ class Watch:
         assert self.samples
         assert min(self.samples) >= minimum, f"a chunk had only {min(self.samples)} good copies"
 
-    def _look(self) -> None:
+    def _poll(self) -> None:
         with self._cluster.polling():
             while not self._over.is_set():
-                if held := [len(nodes) for _, _, nodes in good_copies(self._cluster).values()]:
-                    self.samples.append(min(held))
+                if counts := [len(nodes) for _, _, nodes in read_good_copies(self._cluster).values()]:
+                    self.samples.append(min(counts))
                 time.sleep(0.05)
 
 
-def check_whole(cluster: Cluster, *truths: Truth, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:
+def check_integrity(
+    cluster: LocalCluster, *truths: AcknowledgedFiles, lost: Iterable[str] = (), seconds: float = PATIENCE_S
+) -> None:
     """Wait for the cluster to repair itself, then check all files, accounts and copies.
 
     `lost` lists the nodes that will never come back.
     """
-    wait_until_spread(cluster, lost, seconds)
+    wait_for_replication(cluster, lost, seconds)
     for truth in truths:
         truth.check()
-    for wrong in (recount(cluster), damaged_copies(cluster, lost)):
-        assert not wrong, wrong
+    for problems in (find_usage_errors(cluster), find_damaged_copies(cluster, lost)):
+        assert not problems, problems
     admin(cluster, "check")
 
 
-def wait_until_spread(cluster: Cluster, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:
+def wait_for_replication(cluster: LocalCluster, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:
     """Wait until every chunk in use has exactly the target number of copies, all present on disk."""
-    wrong = [""]
+    problems = [""]
 
     def is_spread() -> bool:
-        wrong[:] = misplaced(cluster, lost)
-        return not wrong
+        problems[:] = find_misplaced(cluster, lost)
+        return not problems
 
     try:
         cluster.wait(is_spread, seconds, "the wanted copies of every chunk")
     except AssertionError as error:
-        raise AssertionError("\n".join([*wrong[:10], str(error)])) from None
+        raise AssertionError("\n".join([*problems[:10], str(error)])) from None
 
 
-def misplaced(cluster: Cluster, lost: Iterable[str] = ()) -> list[str]:
+def find_misplaced(cluster: LocalCluster, lost: Iterable[str] = ()) -> list[str]:
     """Describe each chunk that has the wrong number of copies, or whose copies are missing from disk."""
     factor = int(str(cluster.settings.get("cluster_replication_factor", 2)))
-    staying = [node for (node,) in cluster.rows("SELECT node_id FROM node WHERE draining_at IS NULL")]
-    wanted = min(factor, len(staying))
-    living = set(staying) - set(lost)
-    copies = {chunk: set(nodes) & living for chunk, (_, _, nodes) in good_copies(cluster).items()}
-    wrong = [f"{chunk} is on {nodes}, not on {wanted} nodes" for chunk, nodes in copies.items() if len(nodes) != wanted]
-    if wrong:
-        return wrong
-    on_disk = holders(cluster, copies)
+    active = [node for (node,) in cluster.rows("SELECT node_id FROM node WHERE draining_at IS NULL")]
+    target = min(factor, len(active))
+    available = set(active) - set(lost)
+    copies = {chunk: set(nodes) & available for chunk, (_, _, nodes) in read_good_copies(cluster).items()}
+    problems = [
+        f"{chunk} is on {nodes}, not on {target} nodes" for chunk, nodes in copies.items() if len(nodes) != target
+    ]
+    if problems:
+        return problems
+    on_disk = nodes_by_chunk(cluster, copies)
     return [f"{chunk} is on the disks of {on_disk[chunk]}" for chunk, nodes in copies.items() if nodes - on_disk[chunk]]
 
 
-def holders(cluster: Cluster, chunks: Iterable[str]) -> dict[str, set[str]]:
+def nodes_by_chunk(cluster: LocalCluster, chunks: Iterable[str]) -> dict[str, set[str]]:
     """Return the nodes that have each chunk on their disk. Each disk is read only once."""
     nodes = [name for name in cluster.programs if name != "gateway"]
     files = {node: cluster.chunk_files(node).keys() for node in nodes}
     return {chunk: {node for node in nodes if chunk in files[node]} for chunk in chunks}
 
 
-def good_copies(cluster: Cluster) -> dict[str, tuple[int, str, list[str]]]:
+def read_good_copies(cluster: LocalCluster) -> dict[str, tuple[int, str, list[str]]]:
     """Return the length, checksum and nodes with a good copy for every chunk that belongs to a file.
 
     The values come from the metadata.
     """
-    found: dict[str, tuple[int, str, list[str]]] = {}
-    for chunk_id, length, checksum, node in cluster.rows(GOOD_COPIES):
-        nodes = found.setdefault(chunk_id, (length, checksum, []))[2]
+    chunks: dict[str, tuple[int, str, list[str]]] = {}
+    for chunk_id, length, checksum, node in cluster.rows(GOOD_COPIES_SQL):
+        nodes = chunks.setdefault(chunk_id, (length, checksum, []))[2]
         nodes += [node] if node else []
-    return found
+    return chunks
 
 
-def damaged_copies(cluster: Cluster, lost: Iterable[str] = ()) -> list[str]:
+def find_damaged_copies(cluster: LocalCluster, lost: Iterable[str] = ()) -> list[str]:
     """Return the copies that are marked as good in the metadata but have the wrong content.
 
     The check runs twice, because a copy may have just been moved to another node.
     """
-    seen_once = _damaged(cluster, lost)
-    seen_twice = seen_once & _damaged(cluster, lost) if seen_once else set()
+    seen_once = _scan_for_damage(cluster, lost)
+    seen_twice = seen_once & _scan_for_damage(cluster, lost) if seen_once else set()
     return sorted(f"{chunk_id} on {node}" for chunk_id, node in seen_twice)
 
 
-def _damaged(cluster: Cluster, lost: Iterable[str]) -> set[tuple[str, str]]:
+def _scan_for_damage(cluster: LocalCluster, lost: Iterable[str]) -> set[tuple[str, str]]:
     damaged = set()
-    for chunk_id, (length, checksum, nodes) in good_copies(cluster).items():
+    for chunk_id, (length, checksum, nodes) in read_good_copies(cluster).items():
         for node in set(nodes) - set(lost):
             path = cluster.node_folder(node) / chunk_id[:2] / chunk_id
             stored = path.read_bytes() if path.exists() else b""
-            if checksum_of(stored[max(0, len(stored) - length) :]) != checksum:
+            if compute_checksum(stored[max(0, len(stored) - length) :]) != checksum:
                 damaged.add((chunk_id, node))
     return damaged
 
 
-def recount(cluster: Cluster) -> list[str]:
+def find_usage_errors(cluster: LocalCluster) -> list[str]:
     """Describe the accounts whose used storage differs from the sum of their files and uploads."""
     return [
         f"{email}: uses {used} and reserves {reserved}, its files have {files} and its uploads {uploads}"
-        for email, used, reserved, files, uploads in cluster.rows(RECOUNT)
+        for email, used, reserved, files, uploads in cluster.rows(RECOUNT_SQL)
         if (used, reserved) != (files, uploads)
     ]
 

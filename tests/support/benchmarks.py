@@ -5,7 +5,7 @@ from __future__ import annotations
 import subprocess
 import sys
 
-from support.installed import search_path
+from support.installed_programs import search_path
 from support.processes.environment import clean_environment
 from support.program import ROOT
 
@@ -15,12 +15,12 @@ TIMEOUT_S = 540
 def run_tiny(*words: str) -> str:
     """Run a benchmark and return the result it prints. Fail the test if the benchmark fails."""
     command = [sys.executable, str(ROOT / "scripts" / "bench.py"), "--tiny", *words]
-    variables = {**clean_environment(), "PATH": search_path()}
+    env = {**clean_environment(), "PATH": search_path()}
 
     # The script needs to import modules from its own folder.
-    del variables["PYTHONSAFEPATH"]
+    del env["PYTHONSAFEPATH"]
     with subprocess.Popen(
-        command, env=variables, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
     ) as benchmark:
         try:
             result, progress = benchmark.communicate(timeout=TIMEOUT_S)

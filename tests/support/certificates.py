@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from cryptography import x509
 
-from cloudgrpc.trust.identity import Identity, identity_of, serial_of
+from cloudgrpc.trust.identity import CertificateIdentity, get_identity, serial_hex
 
 
-def identity_of_pem(pem: bytes) -> Identity | None:
-    return identity_of(x509.load_pem_x509_certificate(pem))
+def identity_from_pem(pem: bytes) -> CertificateIdentity | None:
+    return get_identity(x509.load_pem_x509_certificate(pem))
 
 
-def serial_of_pem(pem: bytes) -> str:
-    return serial_of(x509.load_pem_x509_certificate(pem))
+def serial_from_pem(pem: bytes) -> str:
+    return serial_hex(x509.load_pem_x509_certificate(pem))

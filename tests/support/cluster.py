@@ -30,12 +30,12 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support import migrated_database, row_limit
-from support.clients.grpc_user import CALL_S, User
+from support.clients.grpc_user import CALL_S, GrpcUser
 from support.faults.backdating import move_postgres_clock, wait_offline
 from support.moved_clock import MovedClock
-from support.processes import forked, launcher, rounds
+from support.processes import forked, launcher, maintenance_runs
 from support.processes.environment import clean_environment
-from support.program import HOST, PATIENCE_S, ROOT, Program, answers, free_port, kill_all
+from support.program import HOST, PATIENCE_S, ROOT, ClusterProcess, free_port, is_responding, kill_all
 from support.settings import QUICK, TRUSTING, UNLIMITED, unavoidable_changes
 from support.waiting import wait_until
 
@@ -50,10 +50,10 @@ T = TypeVar("T")
 
 CHUNK_FILE = re.compile(r"[0-9a-f]{32}\Z")
 CODE_LINE = "OTP code for {email}: "
-JOINED = "joined the gateway"
+JOINED_MESSAGE = "joined the gateway"
 
 
-class Cluster:
+class LocalCluster:
     """A gateway and its nodes. Settings are given as `section_key=value`, such as `upkeep_grace_s=30`.
 
     `nodes`: the number of nodes, which are named node1, node2 and so on. `database`: a PostgreSQL database, or None for
@@ -90,7 +90,7 @@ class Cluster:
         else:
             self.settings = {**(QUICK if quick else {}), **UNLIMITED, **TRUSTING, **settings}
         self.port = free_port()
-        self.programs: dict[str, Program] = {}
+        self.programs: dict[str, ClusterProcess] = {}
         self._node_ports: dict[str, int] = {}
         self._first_nodes = [f"node{number}" for number in range(1, nodes + 1)]
         self._channel: grpc.Channel | None = None
@@ -102,12 +102,12 @@ class Cluster:
         if movable and database:
             move_postgres_clock(self, 0)
 
-    def start(self) -> Cluster:
+    def start(self) -> LocalCluster:
         # Scenarios and start-up tests let the gateway create its own database. Other tests use an already migrated one
         # to save time.
         creates_database = self.is_production or self.is_as_deployed or self.checkout != ROOT
         if self.database is None and not creates_database:
-            migrated_database.place_in(self.data)
+            migrated_database.copy_into(self.data)
         self.start_gateway()
         self.start_nodes(*self._first_nodes)
         return self
@@ -127,37 +127,37 @@ class Cluster:
     def close(self) -> None:
         """Kill every process, including frozen ones, and wait for them all to exit."""
         kill_all(self.programs.values())
-        self._rounds_socket.unlink(missing_ok=True)
+        self._maintenance_socket.unlink(missing_ok=True)
         if self._channel is not None:
             self._channel.close()
 
     # Processes
 
-    def start_gateway(self, launcher: Path | None = None, ready: bool = True, **settings: object) -> Program:
+    def start_gateway(self, launcher: Path | None = None, ready: bool = True, **settings: object) -> ClusterProcess:
         """Start the gateway.
 
         `launcher`: a Python file to run instead of `-m cloudgrpc`, such as one that makes certain functions crash.
         """
-        words = ["gateway", "--host", HOST, "--port", str(self.port), "--data-dir", str(self.data)]
-        gateway = self._program("gateway", words, settings)
+        args = ["gateway", "--host", HOST, "--port", str(self.port), "--data-dir", str(self.data)]
+        gateway = self._program("gateway", args, settings)
         gateway.launcher = launcher
         gateway.start()
         if ready:
             self.wait_ready(gateway, self.port)
             # The port starts responding slightly before the start-up messages are printed.
-            self.wait(lambda: "  listens on  " in gateway.said or not gateway.is_running, what="its first lines")
+            self.wait(lambda: "  listens on  " in gateway.output or not gateway.is_running, what="its first lines")
         return gateway
 
-    def start_second_gateway(self, **settings: object) -> Program:
+    def start_second_gateway(self, **settings: object) -> ClusterProcess:
         """Start a second gateway on the same PostgreSQL database, with its own port and a copy of the secrets."""
         folder = self.folder / "second-gateway"
         if not folder.exists():
             shutil.copytree(self.data, folder, ignore=shutil.ignore_patterns("*cache*", "spool", "tmp"))
-        words = ["gateway", "--host", HOST, "--port", str(free_port()), "--data-dir", str(folder)]
-        gateway = self._program("second-gateway", words, settings)
+        args = ["gateway", "--host", HOST, "--port", str(free_port()), "--data-dir", str(folder)]
+        gateway = self._program("second-gateway", args, settings)
         gateway.launcher = self.gateway.launcher
         gateway.start()
-        self.wait(lambda: "  listens on  " in gateway.said or not gateway.is_running, what="its first lines")
+        self.wait(lambda: "  listens on  " in gateway.output or not gateway.is_running, what="its first lines")
         return gateway
 
     def kill_gateway(self) -> None:
@@ -167,7 +167,7 @@ class Cluster:
         return self.gateway.stop()
 
     @property
-    def gateway(self) -> Program:
+    def gateway(self) -> ClusterProcess:
         return self.programs["gateway"]
 
     @property
@@ -184,12 +184,12 @@ class Cluster:
         launcher: Path | None = None,
         more_words: Sequence[str] = (),
         **settings: object,
-    ) -> Program:
+    ) -> ClusterProcess:
         """Start or restart a node. Its port stays the same. `ready`: wait until the gateway has registered it."""
         port = self._node_ports.setdefault(node_id, free_port())
         capacity = f"{self.capacity_gb if capacity_gb is None else capacity_gb:g}"
-        words = ["node", node_id, str(port), capacity, "--host", HOST, "--data-dir", str(data or self.data)]
-        node = self._program(node_id, [*words, "--gateway", self.address, *more_words], settings)
+        args = ["node", node_id, str(port), capacity, "--host", HOST, "--data-dir", str(data or self.data)]
+        node = self._program(node_id, [*args, "--gateway", self.address, *more_words], settings)
         node.launcher = launcher
         node.start()
         if ready:
@@ -203,7 +203,7 @@ class Cluster:
         for node_id in node_ids:
             self.wait_joined(node_id)
 
-    def node(self, node_id: str) -> Program:
+    def node(self, node_id: str) -> ClusterProcess:
         return self.programs[node_id]
 
     def node_port(self, node_id: str) -> int:
@@ -224,7 +224,7 @@ class Cluster:
         for name in names:
             self.programs[name].resume()
 
-    def silence(self, node_id: str) -> None:
+    def take_offline(self, node_id: str) -> None:
         """Kill a node, and wait until the gateway marks it offline.
 
         This is fast because it backdates the node's last heartbeat or, in a production cluster, advances the clock.
@@ -232,7 +232,7 @@ class Cluster:
         self.kill(node_id)
         if self.is_production:
             while node_id in self.online():
-                self.pass_heartbeat()
+                self.advance_to_heartbeat()
         else:
             wait_offline(self, node_id)
 
@@ -244,7 +244,7 @@ class Cluster:
         self.run_round("liveness")
         return dict(self.rows("SELECT node_id, last_heartbeat_at FROM node"))
 
-    def pass_heartbeat(self) -> None:
+    def advance_to_heartbeat(self) -> None:
         """Advance the clock to every running node's next heartbeat, then have the gateway check for silent nodes."""
         running = [node_id for node_id in self._node_ports if self.programs[node_id].is_running]
         before = self.heartbeats()
@@ -258,14 +258,14 @@ class Cluster:
         """Advance the clock of all processes and the database, and wait until maintenance is idle again.
 
         No maintenance step is running while the clock moves. If a step can't finish, for example because a node is
-        frozen, use `jump` instead.
+        frozen, use `jump_clock` instead.
         """
         with self._maintenance_suspended():
-            self.jump(seconds)
+            self.jump_clock(seconds)
 
-    def jump(self, seconds: float) -> None:
+    def jump_clock(self, seconds: float) -> None:
         """Advance the clock while work is in progress, so that its timeouts expire. Don't wait for anything."""
-        self._move(lambda clock: clock.advance(seconds))
+        self._move_clock(lambda clock: clock.advance(seconds))
 
     def pass_time(self, seconds: float) -> None:
         """Advance the clock, and wait until the gateway trusts the new time.
@@ -273,31 +273,31 @@ class Cluster:
         The gateway doesn't delete anything by age until it trusts the time.
         """
         self.advance(seconds)
-        self.run_round(rounds.CLOCK_CHECK)
+        self.run_round(maintenance_runs.CLOCK_CHECK)
 
     def set_wrong_clock(self, ahead: timedelta) -> None:
         """Set the wall clock of all processes and the database to a wrong time, without any time elapsing."""
-        self._move(lambda clock: clock.set_wrong(ahead.total_seconds()))
+        self._move_clock(lambda clock: clock.set_skew(ahead.total_seconds()))
 
     @property
     def has_wrong_clock(self) -> bool:
-        return self._clock is not None and self._clock.is_wrong
+        return self._clock is not None and self._clock.is_skewed
 
     def _maintenance_suspended(self) -> AbstractContextManager[None]:
         gateway = self.programs.get("gateway")
         if gateway is None or not gateway.is_running or launcher.ROUNDS_SOCKET not in gateway.controls:
             return nullcontext()
         self._wait_for_maintenance()
-        return rounds.moving_clock(self._rounds_socket)
+        return maintenance_runs.moving_clock(self._maintenance_socket)
 
-    def _move(self, change: Callable[[MovedClock], None]) -> None:
+    def _move_clock(self, change: Callable[[MovedClock], None]) -> None:
         assert self._clock, "the cluster was made without movable=True"
         change(self._clock)
         if self.database:
             move_postgres_clock(self, self._clock.ahead_us / 1_000_000)
         for program in self.programs.values():
             if program.is_running:
-                program.notice_move()
+                program.notify_clock_moved()
 
     # Maintenance
 
@@ -309,10 +309,10 @@ class Cluster:
         """
         for name in names:
             self._wait_for_maintenance()
-            rounds.run_round(self._rounds_socket, name)
+            maintenance_runs.run_round(self._maintenance_socket, name)
 
     def _wait_for_maintenance(self) -> None:
-        self.wait(lambda: rounds.is_listening(self._rounds_socket), what="the gateway's maintenance")
+        self.wait(lambda: maintenance_runs.is_listening(self._maintenance_socket), what="the gateway's maintenance")
 
     # Waiting
 
@@ -332,9 +332,9 @@ class Cluster:
                 connection.close()
             self._polling.kept = outer
 
-    def wait_ready(self, program: Program, port: int, seconds: float = PATIENCE_S) -> None:
+    def wait_ready(self, program: ClusterProcess, port: int, seconds: float = PATIENCE_S) -> None:
         """Wait until the port responds to gRPC calls. Raise AssertionError if the process exits first."""
-        self.wait(lambda: answers(port) or not program.is_running, seconds, f"{program.name} listening")
+        self.wait(lambda: is_responding(port) or not program.is_running, seconds, f"{program.name} listening")
         if not program.is_running:
             raise AssertionError(f"{program.name} ended with exit code {program.wait()}\n{program.tail()}")
 
@@ -345,8 +345,8 @@ class Cluster:
         than the gateway's own list of nodes.
         """
         node = self.programs[node_id]
-        self.wait(lambda: JOINED in node.said or not node.is_running, what=f"{node_id} taken in")
-        if JOINED not in node.said:
+        self.wait(lambda: JOINED_MESSAGE in node.output or not node.is_running, what=f"{node_id} taken in")
+        if JOINED_MESSAGE not in node.output:
             raise AssertionError(f"{node_id} ended with exit code {node.wait()}\n{node.tail()}")
 
     def tail(self) -> str:
@@ -356,25 +356,25 @@ class Cluster:
 
     def send_code(self, email: str) -> str:
         """Request a sign-in code, and return it from the gateway's output."""
-        seen = self.gateway.out.stat().st_size
+        offset = self.gateway.out.stat().st_size
         self.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
-        self.wait(lambda: self._code_after(seen, email), what=f"a code for {email}")
-        return self._code_after(seen, email)
+        self.wait(lambda: self._code_after(offset, email), what=f"a code for {email}")
+        return self._code_after(offset, email)
 
-    def prove(self, email: str) -> str:
+    def verify_email(self, email: str) -> str:
         """Verify an email address, and return the verification token that Enroll and Login need."""
-        verified = pb.VerifyOTPRequest(email=email, otp=self.send_code(email))
-        return self.auth.VerifyOTP(verified, timeout=CALL_S).verification_token
+        request = pb.VerifyOTPRequest(email=email, otp=self.send_code(email))
+        return self.auth.VerifyOTP(request, timeout=CALL_S).verification_token
 
-    def enroll(self, email: str, full_name: str = "Test Person") -> User:
-        request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=self.prove(email))
-        answer = self.auth.Enroll(request, timeout=CALL_S)
-        return User(self, email, answer.user_id, answer.session_token)
+    def enroll(self, email: str, full_name: str = "Test Person") -> GrpcUser:
+        request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=self.verify_email(email))
+        response = self.auth.Enroll(request, timeout=CALL_S)
+        return GrpcUser(self, email, response.user_id, response.session_token)
 
-    def login(self, email: str) -> User:
-        request = pb.LoginRequest(email=email, verification_token=self.prove(email))
-        answer = self.auth.Login(request, timeout=CALL_S)
-        return User(self, email, answer.user_id, answer.session_token)
+    def login(self, email: str) -> GrpcUser:
+        request = pb.LoginRequest(email=email, verification_token=self.verify_email(email))
+        response = self.auth.Login(request, timeout=CALL_S)
+        return GrpcUser(self, email, response.user_id, response.session_token)
 
     def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
         """Run a subcommand to completion, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
@@ -397,8 +397,8 @@ class Cluster:
         """Return all chunk files on a node's disk by chunk ID, excluding incomplete and quarantined files."""
         top = self.node_folder(node_id)
         folders = [name for name in os.listdir(top) if len(name) == 2] if top.exists() else []  # noqa: PTH208 - slow
-        found = ((folder, name) for folder in folders for name in os.listdir(f"{top}/{folder}"))  # noqa: PTH208
-        return {name: top / folder / name for folder, name in found if CHUNK_FILE.match(name)}
+        files = ((folder, name) for folder in folders for name in os.listdir(f"{top}/{folder}"))  # noqa: PTH208
+        return {name: top / folder / name for folder, name in files if CHUNK_FILE.match(name)}
 
     def holders(self, chunk_id: str) -> list[str]:
         """Return the nodes that have a file for this chunk on their disk."""
@@ -424,7 +424,7 @@ class Cluster:
             cursor.execute(query)
             return list(cursor.fetchall())
 
-    def change(self, statement: str, *, owner: User | None = None) -> None:
+    def change(self, statement: str, *, owner: GrpcUser | None = None) -> None:
         """Change exactly one row in the metadata database, bypassing the gateway.
 
         `owner`: lock this user's drive first, as the gateway does. Otherwise, if changing the row counts as a change to
@@ -498,7 +498,7 @@ class Cluster:
 
     def environment(self, **settings: object) -> dict[str, str]:
         """Return the environment for the cluster's processes. `settings` override the cluster's settings."""
-        said = {f"CLOUDGRPC_{key.upper()}": str(value) for key, value in {**self.settings, **settings}.items()}
+        variables = {f"CLOUDGRPC_{key.upper()}": str(value) for key, value in {**self.settings, **settings}.items()}
         return {
             **clean_environment(),
             "PYTHONPATH": str(self.checkout),
@@ -506,7 +506,7 @@ class Cluster:
             "XDG_CONFIG_HOME": str(self.folder / "home" / ".config"),
             **(self.database.environment if self.database else {}),
             "GRPC_SERVER_PORT": str(self.port),
-            **said,
+            **variables,
         }
 
     def _stub(self, kind: Callable[[grpc.Channel], T]) -> T:
@@ -514,23 +514,23 @@ class Cluster:
             self._stubs[kind, self.channel] = kind(self.channel)
         return cast("T", self._stubs[kind, self.channel])
 
-    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> Program:
-        known = self.programs.get(name)
-        if known is not None and known.is_running:
+    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> ClusterProcess:
+        existing = self.programs.get(name)
+        if existing is not None and existing.is_running:
             raise RuntimeError(f"{name} is running already")
-        program = Program(name, words, self.environment(**settings), self.logs)
+        program = ClusterProcess(name, words, self.environment(**settings), self.logs)
         program.may_fork = not self.is_as_deployed
         if self._clock is not None:
             program.controls[launcher.CLOCK_FOLDER] = str(self.logs)
         # Earlier releases can't run maintenance tasks by name.
         if name == "gateway" and self.checkout == ROOT and not self.is_as_deployed:
-            program.controls[launcher.ROUNDS_SOCKET] = str(self._rounds_socket)
+            program.controls[launcher.ROUNDS_SOCKET] = str(self._maintenance_socket)
             program.controls[launcher.ROW_LIMIT_LOG] = str(row_limit.log_path())
         self.programs[name] = program
         return program
 
     @property
-    def _rounds_socket(self) -> Path:
+    def _maintenance_socket(self) -> Path:
         """The maintenance control socket. Socket paths are limited to about 100 bytes, so it can't be in `folder`."""
         return Path(tempfile.gettempdir()) / f"cloudgrpc-rounds-{os.getpid()}-{self.port}"
 
@@ -538,13 +538,13 @@ class Cluster:
         """Return the latest code for `email` in the gateway's output after `position`, or "" if there's none yet."""
         with self.gateway.out.open("rb") as out:
             out.seek(position)
-            told = out.read().decode(errors="replace")
-        codes = re.findall(re.escape(CODE_LINE.format(email=email)) + r"(\d{6}) ", told)
+            output = out.read().decode(errors="replace")
+        codes = re.findall(re.escape(CODE_LINE.format(email=email)) + r"(\d{6}) ", output)
         return str(codes[-1]) if codes else ""
 
     # Returns Any because SQLite and PostgreSQL connections have the same methods but no common type.
     def _connect(self, mode: str = "ro") -> Any:
         if self.database is None:
             return sqlite3.connect(f"file:{self.data / 'metadata.sqlite3'}?mode={mode}", uri=True, timeout=10)
-        place = self.database
-        return psycopg2.connect(host=place.host, port=place.port, dbname=place.name, user=place.user)
+        database = self.database
+        return psycopg2.connect(host=database.host, port=database.port, dbname=database.name, user=database.user)

@@ -7,14 +7,14 @@ from contextlib import closing
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.servers.postgres import Postgres
 
 
 class DatabaseSnapshot:
     """A snapshot of the cluster's database. On PostgreSQL, the gateway must be stopped while it's taken."""
 
-    def __init__(self, cluster: Cluster, postgres: Postgres | None = None) -> None:
+    def __init__(self, cluster: LocalCluster, postgres: Postgres | None = None) -> None:
         self._cluster = cluster
         self._postgres = postgres
         if postgres:
@@ -24,7 +24,7 @@ class DatabaseSnapshot:
         with closing(sqlite3.connect(cluster.data / "metadata.sqlite3")) as live:
             live.backup(self._memory)
 
-    def put_back(self) -> None:
+    def restore(self) -> None:
         """Replace the database with the snapshot. To a running gateway, this looks like a failover."""
         if self._postgres:
             self._postgres.replace(self._cluster.database, self._copy)

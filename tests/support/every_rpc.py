@@ -16,23 +16,23 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.actions.accounts.notice_lists import NoticeLists
-from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.actions.accounts.notification_lists import NotificationLists
+from cloudgrpc.chunks.base import compute_checksum
 from cloudgrpc.core.accounts import server_proof
 from cloudgrpc.core.accounts.device_links import Challenge, DeviceLinks, DeviceRequest
-from cloudgrpc.core.accounts.mail_topics import SHARES
+from cloudgrpc.core.accounts.email_topics import SHARES
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.authenticator import Authenticator
-from support.clients.grpc_user import CALL_S, User, upload_messages
+from support.clients.grpc_user import CALL_S, GrpcUser, upload_messages
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
     from google.protobuf.message import Message
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 METHODS = {
     f"{service.name}/{method.name}": method
@@ -105,14 +105,14 @@ UNLIMITED: dict[str, object] = {
     "web_public_url": "http://drive.example.org",  # links can't be created without the web app's URL
 }
 
-FREE = "00000000000000000000000000000000"  # an ID that does not exist
+UNKNOWN_ID = "00000000000000000000000000000000"  # an ID that does not exist
 CONTENT = b"what is in it"
 # How long to keep the request stream open when cancelling a call, so that the cancellation arrives before the stream
 # ends.
 LINGER_S = 0.05
 
 
-class Needs(Enum):
+class RequiredCredentials(Enum):
     """The credentials that a method requires."""
 
     NOTHING = "nothing"
@@ -126,13 +126,13 @@ class Needs(Enum):
 
 
 @dataclass
-class Person:
+class SeededUser:
     """A user who owns one item of each kind.
 
     All names begin with `name`, so that tests can find them in replies and in the database.
     """
 
-    user: User
+    user: GrpcUser
     name: str
     file_id: str = ""
     inner_id: str = ""  # a file in the folder `folder_id`
@@ -159,7 +159,7 @@ class Person:
     more_tokens: list[str] = field(default_factory=list)
 
     @property
-    def cluster(self) -> Cluster:
+    def cluster(self) -> LocalCluster:
         return self.user.cluster
 
     @property
@@ -200,13 +200,13 @@ class Person:
         return [*self.ids.values(), self.request_id, self.token, *self.more_tokens, self.proof, self.name]
 
 
-def settle(cluster: Cluster, name: str, giver: User) -> Person:
-    """Create a user who owns one item of each kind. `giver`: the user who shares a folder with them."""
+def create_person(cluster: LocalCluster, name: str, sharer: GrpcUser) -> SeededUser:
+    """Create a user who owns one item of each kind. `sharer`: the user who shares a folder with them."""
     user = cluster.enroll(f"{name}@example.org", f"{name} Person")
-    person = Person(user, name, request_id=f"{name}-request")
-    person.given_id = giver.mkdir(f"{name}-given")
-    person.given_token = giver.share(person.given_id, user.email)
-    person.invitation = giver.link(giver.mkdir(secrets.token_hex(8)), access="join_read").url
+    person = SeededUser(user, name, request_id=f"{name}-request")
+    person.given_id = sharer.mkdir(f"{name}-given")
+    person.given_token = sharer.share(person.given_id, user.email)
+    person.invitation = sharer.link(sharer.mkdir(secrets.token_hex(8)), access="join_read").url
     person.folder_id = user.mkdir(f"{name}-folder")
     person.inner_id = user.upload(f"{name}-inner", CONTENT, folder=person.folder_id).file_id
     person.share_token = user.share(person.folder_id, f"friend-of-{name}@example.org")
@@ -216,7 +216,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     person.whole_upload_id = user.begin(f"{name}-whole", 0)
     person.trashed_id = user.upload(f"{name}-trashed", CONTENT).file_id
     user.delete(person.trashed_id)
-    sign_in_again(person)
+    add_session(person)
     person.root_id = str(cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{user.user_id}'")[0][0])
     person.version_id = str(cluster.rows(f"SELECT version_id FROM entry WHERE entry_id = '{person.file_id}'")[0][0])
     cluster.change(  # mark the file as a photo that no decoder will process during the test
@@ -227,17 +227,17 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     person.chunk_id = cluster.chunks_of(person.file_id)[0]
     query = f"SELECT checksum FROM chunk WHERE chunk_id = '{person.chunk_id}'"
     person.chunk_checksum = str(cluster.rows(query)[0][0])
-    person.proof = cluster.prove(user.email)
-    give_vouchers(person)
-    pay_again(person)
-    give_key_again(person)
+    person.proof = cluster.verify_email(user.email)
+    add_vouchers(person)
+    add_open_payment(person)
+    add_admin_key(person)
     person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
     person.album_id = user.album(f"{name}-album", person.file_id).album_id
     person.access_key_id = user.add_key(f"{name}-key").info.key_id
     return person
 
 
-def give_vouchers(person: Person) -> None:
+def add_vouchers(person: SeededUser) -> None:
     """Create two vouchers worth one byte each, and redeem the one whose code is the person's name."""
     for code in (person.name, f"{person.name}-unused"):
         digest = voucher_codes.digest(code)
@@ -248,7 +248,7 @@ def give_vouchers(person: Person) -> None:
     person.cluster.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=person.token, code=person.name))
 
 
-def pay_again(person: Person) -> None:
+def add_open_payment(person: SeededUser) -> None:
     """Create an open payment that an admin can close, and store its ID in `payment_id`."""
     person.payment_id = secrets.token_hex(16)
     values = {
@@ -264,14 +264,14 @@ def pay_again(person: Person) -> None:
         "reference": f"{person.name}-{person.payment_id}",
         "attention": f"{person.name}-attention",
     }
-    told = ", ".join(f"'{value}'" for value in values.values())
+    literals = ", ".join(f"'{value}'" for value in values.values())
     person.cluster.change(
         f"INSERT INTO payment ({', '.join(values)}, storage_bytes, price_xaf, amount_xaf, created_at)"
-        f" VALUES ({told}, 1, 500, 10, 1)"
+        f" VALUES ({literals}, 1, 500, 10, 1)"
     )
 
 
-def give_key_again(person: Person) -> None:
+def add_admin_key(person: SeededUser) -> None:
     """Create an admin key, and store its name in `key_name`. The key itself is unknown."""
     person.key_name = f"{person.name}-{secrets.token_hex(8)}"
     person.cluster.change(
@@ -280,7 +280,7 @@ def give_key_again(person: Person) -> None:
     )
 
 
-def sign_in_again(person: Person) -> None:
+def add_session(person: SeededUser) -> None:
     """Create another session, and store its ID in `session_id`."""
     person.more_tokens.append(person.cluster.login(person.email).token)
     newest = f"account_id = '{person.user.user_id}' ORDER BY created_at DESC LIMIT 1"
@@ -288,7 +288,7 @@ def sign_in_again(person: Person) -> None:
 
 
 @dataclass(frozen=True)
-class Rpc:
+class RpcCase:
     """A gRPC method.
 
     `ask` returns the request messages for a successful call.
@@ -297,86 +297,94 @@ class Rpc:
     doesn't refer to a specific item, because the response is then about the caller.
     """
 
-    needs: Needs
-    ask: Callable[[Person], list[Message]]
+    needs: RequiredCredentials
+    ask: Callable[[SeededUser], list[Message]]
     to_others: str = "OK"
 
 
-def _just_now() -> str:
+def _now_iso() -> str:
     return datetime.now(UTC).isoformat()
 
 
-def _session(make: Callable[[Person], Message], to_others: str = "OK") -> Rpc:
-    return Rpc(Needs.SESSION, lambda person: [make(person)], to_others)
+def _session(make: Callable[[SeededUser], Message], to_others: str = "OK") -> RpcCase:
+    return RpcCase(RequiredCredentials.SESSION, lambda person: [make(person)], to_others)
 
 
-def _ones_own(make: Callable[[Person], Message]) -> Rpc:
+def _owner_rpc(make: Callable[[SeededUser], Message]) -> RpcCase:
     """Return an entry for a method that accesses one of the user's items. Other users get NOT_FOUND."""
     return _session(make, "NOT_FOUND")
 
 
-def _export_proof(person: Person) -> str:
+def _export_proof(person: SeededUser) -> str:
     return server_proof.for_export((person.cluster.data / "secrets/digest.key").read_text().strip())
 
 
-def _admins(make: Callable[[Person], Any]) -> Rpc:
+def _admin_rpc(make: Callable[[SeededUser], Any]) -> RpcCase:
     """Return an entry for a method that needs the admin key. The key is added to the request."""
 
-    def ask(person: Person) -> list[Message]:
+    def build_messages(person: SeededUser) -> list[Message]:
         request = make(person)
         request.admin_key = admin_key(person.cluster)
         return [request]
 
-    return Rpc(Needs.ADMIN_KEY, ask)
+    return RpcCase(RequiredCredentials.ADMIN_KEY, build_messages)
 
 
-def _gateways(make: Callable[[Person], Message]) -> Rpc:
-    return Rpc(Needs.SECRET_OF_GATEWAY, lambda person: [make(person)])
+def _gateway_rpc(make: Callable[[SeededUser], Message]) -> RpcCase:
+    return RpcCase(RequiredCredentials.SECRET_OF_GATEWAY, lambda person: [make(person)])
 
 
-def _nodes(make: Callable[[Person], Message]) -> Rpc:
-    return Rpc(Needs.SECRET_OF_NODE, lambda person: [make(person)])
+def _node_rpc(make: Callable[[SeededUser], Message]) -> RpcCase:
+    return RpcCase(RequiredCredentials.SECRET_OF_NODE, lambda person: [make(person)])
 
 
-def _mail_token(person: Person) -> str:
+def _email_token(person: SeededUser) -> str:
     key = (person.cluster.data / "secrets" / "digest.key").read_text().strip()
-    return NoticeLists(None, None, key, "").mail_token(person.email, SHARES)
+    return NotificationLists(None, None, key, "").make_unsubscribe_token(person.email, SHARES)
 
 
-def _links(person: Person) -> DeviceLinks:
+def _device_links(person: SeededUser) -> DeviceLinks:
     return DeviceLinks((person.cluster.data / "secrets" / "digest.key").read_text().strip())
 
 
-def _new_passkey(person: Person) -> Message:
-    challenge = _links(person).token(Challenge(person.user.user_id, "", time.time_ns() // 1000))
-    passkey = Authenticator(person.name, str(UNLIMITED["web_public_url"])).created(challenge.encode())
+def _new_passkey(person: SeededUser) -> Message:
+    challenge = _device_links(person).token(Challenge(person.user.user_id, "", time.time_ns() // 1000))
+    passkey = Authenticator(person.name, str(UNLIMITED["web_public_url"])).create_credential(challenge.encode())
     return pb.AddPasskeyRequest(session_token=person.token, passkey=passkey)
 
 
-def _device_link(person: Person) -> dict[str, str]:
+def _device_link(person: SeededUser) -> dict[str, str]:
     request = DeviceRequest(secrets.token_hex(32), "a laptop", "", time.time_ns() // 1000)
-    return {"session_token": person.token, "token": _links(person).token(request)}
+    return {"session_token": person.token, "token": _device_links(person).token(request)}
 
 
-RPCS: dict[str, Rpc] = {
-    "AuthService/SendOTP": Rpc(Needs.NOTHING, lambda person: [pb.SendOTPRequest(email=person.email)]),
-    "AuthService/VerifyOTP": Rpc(Needs.NOTHING, lambda p: [pb.VerifyOTPRequest(email=p.email, otp="000000")]),
-    "AuthService/Enroll": Rpc(
-        Needs.PROOF,
+RPCS: dict[str, RpcCase] = {
+    "AuthService/SendOTP": RpcCase(RequiredCredentials.NOTHING, lambda person: [pb.SendOTPRequest(email=person.email)]),
+    "AuthService/VerifyOTP": RpcCase(
+        RequiredCredentials.NOTHING, lambda p: [pb.VerifyOTPRequest(email=p.email, otp="000000")]
+    ),
+    "AuthService/Enroll": RpcCase(
+        RequiredCredentials.PROOF,
         lambda p: [pb.EnrollRequest(email=p.email, full_name=f"{p.name} Person", verification_token=p.proof)],
     ),
-    "AuthService/Login": Rpc(Needs.PROOF, lambda p: [pb.LoginRequest(email=p.email, verification_token=p.proof)]),
-    "AuthService/BeginPasskey": Rpc(Needs.NOTHING, lambda _: [pb.BeginPasskeyRequest()]),
-    "AuthService/GetTerms": Rpc(Needs.NOTHING, lambda _: [pb.GetTermsRequest()]),
+    "AuthService/Login": RpcCase(
+        RequiredCredentials.PROOF, lambda p: [pb.LoginRequest(email=p.email, verification_token=p.proof)]
+    ),
+    "AuthService/BeginPasskey": RpcCase(RequiredCredentials.NOTHING, lambda _: [pb.BeginPasskeyRequest()]),
+    "AuthService/GetTerms": RpcCase(RequiredCredentials.NOTHING, lambda _: [pb.GetTermsRequest()]),
     "AuthService/AcceptTerms": _session(lambda p: pb.AcceptTermsRequest(session_token=p.token)),
     "AuthService/ListPasskeys": _session(lambda p: pb.ListPasskeysRequest(session_token=p.token)),
     "AuthService/AddPasskey": _session(_new_passkey, "FAILED_PRECONDITION"),
-    "AuthService/RemovePasskey": _session(lambda p: pb.RemovePasskeyRequest(session_token=p.token, passkey_id=FREE)),
+    "AuthService/RemovePasskey": _session(
+        lambda p: pb.RemovePasskeyRequest(session_token=p.token, passkey_id=UNKNOWN_ID)
+    ),
     "AuthService/Logout": _session(lambda p: pb.LogoutRequest(session_token=p.token)),
     "AuthService/WhoAmI": _session(lambda p: pb.WhoAmIRequest(session_token=p.token)),
     "AuthService/ListSessions": _session(lambda p: pb.ListSessionsRequest(session_token=p.token)),
     "AuthService/MakePairingCode": _session(lambda p: pb.MakePairingCodeRequest(session_token=p.token)),
-    "AuthService/EndSession": _ones_own(lambda p: pb.EndSessionRequest(session_token=p.token, session_id=p.session_id)),
+    "AuthService/EndSession": _owner_rpc(
+        lambda p: pb.EndSessionRequest(session_token=p.token, session_id=p.session_id)
+    ),
     "AuthService/ListHousehold": _session(lambda p: pb.ListHouseholdRequest(session_token=p.token)),
     "AuthService/ReportTime": _session(
         lambda p: pb.ReportTimeRequest(session_token=p.token, time=datetime.now(UTC).isoformat())
@@ -398,13 +406,13 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.AddAccessKeyRequest(session_token=p.token, options={"name": secrets.token_hex(8)})
     ),
     "AuthService/ListAccessKeys": _session(lambda p: pb.ListAccessKeysRequest(session_token=p.token)),
-    "AuthService/EndAccessKey": _ones_own(
+    "AuthService/EndAccessKey": _owner_rpc(
         lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
     ),
     "AuthService/GetDeviceRequest": _session(lambda p: pb.GetDeviceRequestRequest(**_device_link(p))),
     "AuthService/AllowDevice": _session(lambda p: pb.AllowDeviceRequest(**_device_link(p))),
-    "FileService/UploadFile": Rpc(
-        Needs.SESSION,
+    "FileService/UploadFile": RpcCase(
+        RequiredCredentials.SESSION,
         lambda p: list(upload_messages(p.token, "new", CONTENT, folder=p.folder_id, request_id="new")),
         "NOT_FOUND",
     ),
@@ -419,56 +427,56 @@ RPCS: dict[str, Rpc] = {
             ],
         )
     ),
-    "FileService/DownloadFile": _ones_own(lambda p: pb.DownloadFileRequest(session_token=p.token, file_id=p.file_id)),
-    "FileService/DownloadFiles": _ones_own(
+    "FileService/DownloadFile": _owner_rpc(lambda p: pb.DownloadFileRequest(session_token=p.token, file_id=p.file_id)),
+    "FileService/DownloadFiles": _owner_rpc(
         lambda p: pb.DownloadFilesRequest(session_token=p.token, file_ids=[p.file_id])
     ),
-    "FileService/ListFiles": _ones_own(
+    "FileService/ListFiles": _owner_rpc(
         lambda p: pb.ListFilesRequest(session_token=p.token, folder_id=p.folder_id, page_size=1)
     ),
-    "FileService/DeleteFile": _ones_own(
+    "FileService/DeleteFile": _owner_rpc(
         lambda p: pb.DeleteFileRequest(session_token=p.token, file_id=p.file_id, permanent=True)
     ),
-    "FileService/GetFileMetadata": _ones_own(
+    "FileService/GetFileMetadata": _owner_rpc(
         lambda p: pb.FileMetadataRequest(session_token=p.token, file_id=p.file_id)
     ),
-    "FileService/CreateFolder": _ones_own(
+    "FileService/CreateFolder": _owner_rpc(
         lambda p: pb.CreateFolderRequest(session_token=p.token, folder_name="made", parent_folder_id=p.folder_id)
     ),
-    "FileService/ShareFile": _ones_own(
+    "FileService/ShareFile": _owner_rpc(
         lambda p: pb.ShareFileRequest(
             session_token=p.token, file_id=p.file_id, share_with_email="x@example.org", permission="read"
         )
     ),
     "FileService/GetSharedFiles": _session(lambda p: pb.GetSharedFilesRequest(session_token=p.token)),
-    "FileService/ResolvePath": _ones_own(
+    "FileService/ResolvePath": _owner_rpc(
         lambda p: pb.ResolvePathRequest(session_token=p.token, path=f"/{p.name}-folder/{p.name}-inner")
     ),
-    "FileService/MoveFile": _ones_own(
+    "FileService/MoveFile": _owner_rpc(
         lambda p: pb.MoveFileRequest(session_token=p.token, file_id=p.file_id, target_folder_id=p.folder_id)
     ),
-    "FileService/RenameFile": _ones_own(
+    "FileService/RenameFile": _owner_rpc(
         lambda p: pb.RenameFileRequest(session_token=p.token, file_id=p.file_id, new_name="renamed", expected_version=2)
     ),
-    "FileService/SetAttributes": _ones_own(
+    "FileService/SetAttributes": _owner_rpc(
         lambda p: pb.SetAttributesRequest(
             session_token=p.token, file_id=p.file_id, attributes=pb.FileAttributes(modified_ns=1, mode=0o600)
         )
     ),
-    "FileService/CopyFile": _ones_own(
+    "FileService/CopyFile": _owner_rpc(
         lambda p: pb.CopyFileRequest(session_token=p.token, file_id=p.folder_id, new_name="copy")
     ),
-    "FileService/DeleteFolder": _ones_own(
+    "FileService/DeleteFolder": _owner_rpc(
         lambda p: pb.DeleteFolderRequest(session_token=p.token, folder_id=p.folder_id, recursive=True)
     ),
-    "FileService/SearchFiles": _ones_own(
+    "FileService/SearchFiles": _owner_rpc(
         lambda p: pb.SearchFilesRequest(session_token=p.token, folder_id=p.folder_id, name="*inner")
     ),
-    "FileService/ListPhotoMonths": _ones_own(
+    "FileService/ListPhotoMonths": _owner_rpc(
         lambda p: pb.ListPhotoMonthsRequest(session_token=p.token, folder_id=p.folder_id)
     ),
-    "FileService/ListPhotos": _ones_own(lambda p: pb.ListPhotosRequest(session_token=p.token, folder_id=p.folder_id)),
-    "FileService/GetPhotoDetails": _ones_own(
+    "FileService/ListPhotos": _owner_rpc(lambda p: pb.ListPhotosRequest(session_token=p.token, folder_id=p.folder_id)),
+    "FileService/GetPhotoDetails": _owner_rpc(
         lambda p: pb.GetPhotoDetailsRequest(session_token=p.token, file_id=p.file_id)
     ),
     "FileService/SetCaptions": _session(
@@ -479,7 +487,7 @@ RPCS: dict[str, Rpc] = {
     "FileService/SetOnThisDayChoices": _session(
         lambda p: pb.SetOnThisDayChoicesRequest(session_token=p.token, hide_day="2019-02-14")
     ),
-    "FileService/SetHidden": _ones_own(
+    "FileService/SetHidden": _owner_rpc(
         lambda p: pb.SetHiddenRequest(session_token=p.token, file_ids=[p.file_id], is_hidden=True)
     ),
     "FileService/SetScreenshotsHidden": _session(
@@ -493,10 +501,10 @@ RPCS: dict[str, Rpc] = {
     ),
     "FileService/ListRecentFiles": _session(lambda p: pb.ListRecentFilesRequest(session_token=p.token)),
     "FileService/ListFavourites": _session(lambda p: pb.ListFavouritesRequest(session_token=p.token)),
-    "FileService/SetPhotoDate": _ones_own(
+    "FileService/SetPhotoDate": _owner_rpc(
         lambda p: pb.SetPhotoDateRequest(session_token=p.token, file_id=p.file_id, taken_at="2019-02-14T12:00:00Z")
     ),
-    "FileService/SetFavourite": _ones_own(
+    "FileService/SetFavourite": _owner_rpc(
         lambda p: pb.SetFavouriteRequest(session_token=p.token, file_id=p.file_id, is_favourite=True)
     ),
     "HistoryService/ListNotices": _session(lambda p: pb.ListNoticesRequest(session_token=p.token)),
@@ -504,47 +512,47 @@ RPCS: dict[str, Rpc] = {
     "HistoryService/SetNoticeChoices": _session(
         lambda p: pb.SetNoticeChoicesRequest(session_token=p.token, wants_sms=False)
     ),
-    "HistoryService/SetShareMails": Rpc(
-        Needs.MAIL_TOKEN, lambda p: [pb.SetShareMailsRequest(mail_token=_mail_token(p), enabled=True)]
+    "HistoryService/SetShareMails": RpcCase(
+        RequiredCredentials.MAIL_TOKEN, lambda p: [pb.SetShareMailsRequest(mail_token=_email_token(p), enabled=True)]
     ),
     "HistoryService/ListTrash": _session(lambda p: pb.ListTrashRequest(session_token=p.token)),
-    "HistoryService/RestoreFile": _ones_own(
+    "HistoryService/RestoreFile": _owner_rpc(
         lambda p: pb.RestoreFileRequest(session_token=p.token, file_id=p.trashed_id)
     ),
     "HistoryService/RestoreSince": _session(
         lambda p: pb.RestoreSinceRequest(session_token=p.token, since="2020-01-01T00:00:00Z")
     ),
     "HistoryService/PreviewRewind": _session(
-        lambda p: pb.PreviewRewindRequest(session_token=p.token, moment=_just_now())
+        lambda p: pb.PreviewRewindRequest(session_token=p.token, moment=_now_iso())
     ),
-    "HistoryService/Rewind": _session(lambda p: pb.RewindRequest(session_token=p.token, moment=_just_now())),
+    "HistoryService/Rewind": _session(lambda p: pb.RewindRequest(session_token=p.token, moment=_now_iso())),
     "HistoryService/DismissMassChange": _session(lambda p: pb.DismissMassChangeRequest(session_token=p.token)),
-    "HistoryService/PreviewDeletion": _ones_own(
+    "HistoryService/PreviewDeletion": _owner_rpc(
         lambda p: pb.PreviewDeletionRequest(session_token=p.token, older_versions_of=p.file_id)
     ),
     "HistoryService/EmptyTrash": _session(lambda p: pb.EmptyTrashRequest(session_token=p.token)),
-    "HistoryService/ListVersions": _ones_own(
+    "HistoryService/ListVersions": _owner_rpc(
         lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)
     ),
-    "HistoryService/RestoreVersion": _ones_own(
+    "HistoryService/RestoreVersion": _owner_rpc(
         lambda p: pb.RestoreVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
     ),
-    "HistoryService/DeleteVersion": _ones_own(
+    "HistoryService/DeleteVersion": _owner_rpc(
         lambda p: pb.DeleteVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
     ),
-    "HistoryService/DeleteOlderVersions": _ones_own(
+    "HistoryService/DeleteOlderVersions": _owner_rpc(
         lambda p: pb.DeleteOlderVersionsRequest(session_token=p.token, file_id=p.file_id)
     ),
     "HistoryService/ListHistory": _session(lambda p: pb.ListHistoryRequest(session_token=p.token)),
-    "SharingService/ListShares": _ones_own(lambda p: pb.ListSharesRequest(session_token=p.token, file_id=p.folder_id)),
-    "SharingService/ShareWithList": _ones_own(
+    "SharingService/ListShares": _owner_rpc(lambda p: pb.ListSharesRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ShareWithList": _owner_rpc(
         lambda p: pb.ShareWithListRequest(session_token=p.token, file_id=p.folder_id, addresses="y@example.org")
     ),
     "SharingService/GetInvitation": _session(
         lambda p: pb.GetInvitationRequest(session_token=p.token, link=p.invitation)
     ),
     "SharingService/JoinFolder": _session(lambda p: pb.JoinFolderRequest(session_token=p.token, link=p.invitation)),
-    "SharingService/UnshareFile": _ones_own(
+    "SharingService/UnshareFile": _owner_rpc(
         lambda p: pb.UnshareFileRequest(session_token=p.token, share_token=p.share_token)
     ),
     "SharingService/AnswerShares": _session(
@@ -555,40 +563,40 @@ RPCS: dict[str, Rpc] = {
     "SharingService/RemoveEndedShare": _session(
         lambda p: pb.RemoveEndedShareRequest(session_token=p.token, owner_email="y@example.org", share_name="a")
     ),
-    "SharingService/OpenShare": _ones_own(
+    "SharingService/OpenShare": _owner_rpc(
         lambda p: pb.OpenShareRequest(session_token=p.token, share_token=p.given_token)
     ),
-    "SharingService/CreateLink": _ones_own(lambda p: pb.CreateLinkRequest(session_token=p.token, file_id=p.folder_id)),
-    "SharingService/ListLinks": _ones_own(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
-    "SharingService/ChangeLink": _ones_own(
+    "SharingService/CreateLink": _owner_rpc(lambda p: pb.CreateLinkRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ListLinks": _owner_rpc(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ChangeLink": _owner_rpc(
         lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))
     ),
-    "SharingService/EndLink": _ones_own(lambda p: pb.EndLinkRequest(session_token=p.token, link_id=p.link_id)),
-    "SharingService/CreateAlbum": _ones_own(
+    "SharingService/EndLink": _owner_rpc(lambda p: pb.EndLinkRequest(session_token=p.token, link_id=p.link_id)),
+    "SharingService/CreateAlbum": _owner_rpc(
         lambda p: pb.CreateAlbumRequest(session_token=p.token, name="another", file_ids=[p.file_id])
     ),
     "SharingService/ListAlbums": _session(lambda p: pb.ListAlbumsRequest(session_token=p.token)),
-    "SharingService/OpenAlbum": _ones_own(lambda p: pb.OpenAlbumRequest(session_token=p.token, album_id=p.album_id)),
-    "SharingService/ChangeAlbum": _ones_own(
+    "SharingService/OpenAlbum": _owner_rpc(lambda p: pb.OpenAlbumRequest(session_token=p.token, album_id=p.album_id)),
+    "SharingService/ChangeAlbum": _owner_rpc(
         lambda p: pb.ChangeAlbumRequest(session_token=p.token, album_id=p.album_id, name="renamed")
     ),
-    "SharingService/DeleteAlbum": _ones_own(
+    "SharingService/DeleteAlbum": _owner_rpc(
         lambda p: pb.DeleteAlbumRequest(session_token=p.token, album_id=p.album_id)
     ),
-    "UploadService/BeginUpload": _ones_own(
+    "UploadService/BeginUpload": _owner_rpc(
         lambda p: pb.BeginUploadRequest(
             metadata=pb.FileMetadata(session_token=p.token, filename="begun", parent_folder_id=p.folder_id)
         )
     ),
-    "UploadService/PutChunks": Rpc(
-        Needs.SESSION,
+    "UploadService/PutChunks": RpcCase(
+        RequiredCredentials.SESSION,
         lambda p: [
             pb.PutChunksRequest(header=pb.PutChunksHeader(session_token=p.token, upload_id=p.upload_id, count=1)),
             pb.PutChunksRequest(chunk_data=CONTENT),
         ],
         "NOT_FOUND",
     ),
-    "UploadService/GetUpload": _ones_own(lambda p: pb.GetUploadRequest(session_token=p.token, upload_id=p.upload_id)),
+    "UploadService/GetUpload": _owner_rpc(lambda p: pb.GetUploadRequest(session_token=p.token, upload_id=p.upload_id)),
     "UploadService/FindContents": _session(
         lambda p: pb.FindContentsRequest(session_token=p.token, contents=[pb.LocalContent(size=1)])
     ),
@@ -603,47 +611,47 @@ RPCS: dict[str, Rpc] = {
     "UploadService/RecordBackup": _session(lambda p: pb.RecordBackupRequest(session_token=p.token)),
     "UploadService/ListUploads": _session(lambda p: pb.ListUploadsRequest(session_token=p.token)),
     "DirectService/ListDirectNodes": _session(lambda p: pb.ListDirectNodesRequest(session_token=p.token)),
-    "DirectService/GetDownloadTickets": _ones_own(
+    "DirectService/GetDownloadTickets": _owner_rpc(
         lambda p: pb.GetDownloadTicketsRequest(session_token=p.token, file_id=p.file_id, length=1)
     ),
-    "DirectService/GetUploadTickets": _ones_own(
+    "DirectService/GetUploadTickets": _owner_rpc(
         lambda p: pb.GetUploadTicketsRequest(session_token=p.token, upload_id=p.upload_id, count=1)
     ),
-    "DirectService/RecordReceipts": _ones_own(
+    "DirectService/RecordReceipts": _owner_rpc(
         lambda p: pb.RecordReceiptsRequest(session_token=p.token, upload_id=p.upload_id)
     ),
-    "UploadService/FinishUpload": _ones_own(
+    "UploadService/FinishUpload": _owner_rpc(
         lambda p: pb.FinishUploadRequest(session_token=p.token, upload_id=p.whole_upload_id)
     ),
-    "UploadService/CancelUpload": _ones_own(
+    "UploadService/CancelUpload": _owner_rpc(
         lambda p: pb.CancelUploadRequest(session_token=p.token, upload_id=p.upload_id)
     ),
     "StorageService/GetStorageInfo": _session(lambda p: pb.StorageInfoRequest(session_token=p.token)),
     "StorageService/SetAutoFree": _session(lambda p: pb.SetAutoFreeRequest(session_token=p.token, enabled=True)),
     "StorageService/ListLargestFiles": _session(lambda p: pb.ListLargestFilesRequest(session_token=p.token)),
     "StorageService/ListDuplicates": _session(lambda p: pb.ListDuplicatesRequest(session_token=p.token)),
-    "StorageService/TrashDuplicate": _ones_own(
+    "StorageService/TrashDuplicate": _owner_rpc(
         lambda p: pb.TrashDuplicateRequest(session_token=p.token, file_id=p.file_id, kept_file_id=p.inner_id)
     ),
     "StorageService/GetStorageUsage": _session(lambda p: pb.StorageUsageRequest(session_token=p.token)),
-    "PaymentService/GetStorageTiers": Rpc(Needs.NOTHING, lambda p: [pb.GetStorageTiersRequest()]),
+    "PaymentService/GetStorageTiers": RpcCase(RequiredCredentials.NOTHING, lambda p: [pb.GetStorageTiersRequest()]),
     "PaymentService/InitiatePayment": _session(
         lambda p: pb.InitiatePaymentRequest(
             session_token=p.token, tier_id="basic", provider="mtn_momo", phone_number="237670000012", request_id="buy"
         ),
         "UNAVAILABLE",  # for every caller, because these clusters have no Campay account
     ),
-    "PaymentService/CheckPaymentStatus": _ones_own(
+    "PaymentService/CheckPaymentStatus": _owner_rpc(
         lambda p: pb.CheckPaymentStatusRequest(session_token=p.token, payment_id=p.payment_id)
     ),
     "PaymentService/GetPaymentHistory": _session(lambda p: pb.GetPaymentHistoryRequest(session_token=p.token, limit=9)),
-    "PaymentService/ClaimPayment": _ones_own(
+    "PaymentService/ClaimPayment": _owner_rpc(
         lambda p: pb.ClaimPaymentRequest(session_token=p.token, payment_id=p.payment_id, text="SGH7K2LM9P")
     ),
-    "PaymentService/IssueGiftVoucher": _ones_own(
+    "PaymentService/IssueGiftVoucher": _owner_rpc(
         lambda p: pb.IssueGiftVoucherRequest(session_token=p.token, payment_id=p.payment_id)
     ),
-    "PaymentService/CancelPayment": _ones_own(
+    "PaymentService/CancelPayment": _owner_rpc(
         lambda p: pb.CancelPaymentRequest(session_token=p.token, payment_id=p.payment_id)
     ),
     "PaymentService/PreviewVoucher": _session(
@@ -652,35 +660,38 @@ RPCS: dict[str, Rpc] = {
     "PaymentService/RedeemVoucher": _session(
         lambda p: pb.RedeemVoucherRequest(session_token=p.token, code=p.name), "FAILED_PRECONDITION"
     ),
-    "JoinService/Join": Rpc(
-        Needs.JOIN_CODE, lambda p: [pb.JoinRequest(secret=p.name, node_id="node9", csr=b"no request for a certificate")]
+    "JoinService/Join": RpcCase(
+        RequiredCredentials.JOIN_CODE,
+        lambda p: [pb.JoinRequest(secret=p.name, node_id="node9", csr=b"no request for a certificate")],
     ),
-    "JoinService/Rejoin": Rpc(Needs.JOIN_CODE, lambda _: [pb.RejoinRequest(certificate=b"no certificate")]),
-    "NodeService/RenewCertificate": _gateways(
+    "JoinService/Rejoin": RpcCase(
+        RequiredCredentials.JOIN_CODE, lambda _: [pb.RejoinRequest(certificate=b"no certificate")]
+    ),
+    "NodeService/RenewCertificate": _gateway_rpc(
         lambda p: pb.RenewCertificateRequest(node_id="node1", csr=b"no request for a certificate")
     ),
-    "NodeService/RegisterNode": _gateways(
+    "NodeService/RegisterNode": _gateway_rpc(
         lambda p: pb.RegisterNodeRequest(
-            node_id="stranger", host="127.0.0.1", port=1, storage_capacity=1, cpu_cores=1, instance_id=FREE
+            node_id="stranger", host="127.0.0.1", port=1, storage_capacity=1, cpu_cores=1, instance_id=UNKNOWN_ID
         )
     ),
-    "NodeService/Heartbeat": _gateways(
+    "NodeService/Heartbeat": _gateway_rpc(
         lambda p: pb.HeartbeatRequest(node_id="node1", storage_used=1, instance_id=_instance_id(p.cluster))
     ),
-    "NodeService/Tunnel": _gateways(lambda p: pb.TunnelRequest(instance_id=FREE)),
-    "NodeService/StoreChunk": _nodes(lambda p: _new_chunk()),
-    "NodeService/RetrieveChunk": _nodes(lambda p: pb.RetrieveChunkRequest(chunk_id=p.chunk_id)),
-    "NodeService/DeleteChunk": _nodes(lambda p: pb.DeleteChunkRequest(chunk_id=p.chunk_id)),
-    "NodeService/ListChunks": _nodes(lambda p: pb.ListChunksRequest(page_size=1)),
-    "NodeService/RetrieveChunks": _nodes(lambda p: pb.RetrieveChunksRequest(chunk_ids=[p.chunk_id])),
-    "NodeService/StoreChunks": _nodes(lambda p: pb.StoreChunksRequest(chunks=[_new_chunk()])),
-    "NodeService/DeleteChunks": _nodes(lambda p: pb.DeleteChunksRequest(chunk_ids=[p.chunk_id])),
-    "NodeService/VerifyChunks": _nodes(
+    "NodeService/Tunnel": _gateway_rpc(lambda p: pb.TunnelRequest(instance_id=UNKNOWN_ID)),
+    "NodeService/StoreChunk": _node_rpc(lambda p: _new_chunk()),
+    "NodeService/RetrieveChunk": _node_rpc(lambda p: pb.RetrieveChunkRequest(chunk_id=p.chunk_id)),
+    "NodeService/DeleteChunk": _node_rpc(lambda p: pb.DeleteChunkRequest(chunk_id=p.chunk_id)),
+    "NodeService/ListChunks": _node_rpc(lambda p: pb.ListChunksRequest(page_size=1)),
+    "NodeService/RetrieveChunks": _node_rpc(lambda p: pb.RetrieveChunksRequest(chunk_ids=[p.chunk_id])),
+    "NodeService/StoreChunks": _node_rpc(lambda p: pb.StoreChunksRequest(chunks=[_new_chunk()])),
+    "NodeService/DeleteChunks": _node_rpc(lambda p: pb.DeleteChunksRequest(chunk_ids=[p.chunk_id])),
+    "NodeService/VerifyChunks": _node_rpc(
         lambda p: pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=p.chunk_id, checksum=p.chunk_checksum)])
     ),
-    "NodeService/GetUpkeepLimits": _nodes(lambda p: pb.GetUpkeepLimitsRequest()),
-    "NodeService/GetDirectAccess": _nodes(lambda p: pb.GetDirectAccessRequest()),
-    "NodeService/CopyChunk": _nodes(
+    "NodeService/GetUpkeepLimits": _node_rpc(lambda p: pb.GetUpkeepLimitsRequest()),
+    "NodeService/GetDirectAccess": _node_rpc(lambda p: pb.GetDirectAccessRequest()),
+    "NodeService/CopyChunk": _node_rpc(
         lambda p: pb.CopyChunkRequest(
             chunk_id=p.chunk_id,
             checksum=p.chunk_checksum,
@@ -688,118 +699,120 @@ RPCS: dict[str, Rpc] = {
             source_port=p.cluster.node_port("node1"),
         )
     ),
-    "AdminService/GetSystemStatus": _admins(lambda p: pb.SystemStatusRequest()),
-    "AdminService/StreamSystemEvents": _admins(lambda p: pb.StreamEventsRequest(user=p.email, stop_at_end=True)),
-    "AdminService/ListAllUsers": _admins(lambda p: pb.ListUsersRequest(search=p.email, page_size=1)),
-    "AdminService/ListAllNodes": _admins(lambda p: pb.ListNodesRequest()),
-    "AdminService/ListPayments": _admins(lambda p: pb.ListPaymentsRequest(user=p.email, page_size=1)),
-    "AdminService/GetPaymentTotals": _admins(lambda p: pb.PaymentTotalsRequest(user=p.email)),
-    "AdminService/GetPaymentStats": _admins(lambda p: pb.PaymentStatsRequest()),
-    "AdminService/GetAllPayments": _admins(lambda p: pb.GetAllPaymentsRequest(limit=1)),
-    "AdminService/ReconcilePayment": _admins(lambda p: pb.ReconcilePaymentRequest(payment_id=p.payment_id)),
-    "AdminService/SetPaymentReference": _admins(
+    "AdminService/GetSystemStatus": _admin_rpc(lambda p: pb.SystemStatusRequest()),
+    "AdminService/StreamSystemEvents": _admin_rpc(lambda p: pb.StreamEventsRequest(user=p.email, stop_at_end=True)),
+    "AdminService/ListAllUsers": _admin_rpc(lambda p: pb.ListUsersRequest(search=p.email, page_size=1)),
+    "AdminService/ListAllNodes": _admin_rpc(lambda p: pb.ListNodesRequest()),
+    "AdminService/ListPayments": _admin_rpc(lambda p: pb.ListPaymentsRequest(user=p.email, page_size=1)),
+    "AdminService/GetPaymentTotals": _admin_rpc(lambda p: pb.PaymentTotalsRequest(user=p.email)),
+    "AdminService/GetPaymentStats": _admin_rpc(lambda p: pb.PaymentStatsRequest()),
+    "AdminService/GetAllPayments": _admin_rpc(lambda p: pb.GetAllPaymentsRequest(limit=1)),
+    "AdminService/ReconcilePayment": _admin_rpc(lambda p: pb.ReconcilePaymentRequest(payment_id=p.payment_id)),
+    "AdminService/SetPaymentReference": _admin_rpc(
         lambda p: pb.SetPaymentReferenceRequest(payment_id=p.payment_id, transaction_ref="a-reference")
     ),
-    "AdminService/ListClaims": _admins(lambda p: pb.ListClaimsRequest()),
-    "AdminService/MatchStatement": _admins(lambda p: pb.MatchStatementRequest(statement=b"ID,Amount\nSGH7K2LM9P,10")),
-    "AdminService/ConfirmPayment": _admins(
+    "AdminService/ListClaims": _admin_rpc(lambda p: pb.ListClaimsRequest()),
+    "AdminService/MatchStatement": _admin_rpc(
+        lambda p: pb.MatchStatementRequest(statement=b"ID,Amount\nSGH7K2LM9P,10")
+    ),
+    "AdminService/ConfirmPayment": _admin_rpc(
         lambda p: pb.ConfirmPaymentRequest(payment_id=p.payment_id, transaction_id="SGH7K2LM9P", received_amount=10)
     ),
-    "AdminService/RefusePayment": _admins(lambda p: pb.RefusePaymentRequest(payment_id=p.payment_id)),
-    "AdminService/ImportTransactions": _admins(
+    "AdminService/RefusePayment": _admin_rpc(lambda p: pb.RefusePaymentRequest(payment_id=p.payment_id)),
+    "AdminService/ImportTransactions": _admin_rpc(
         lambda p: pb.ImportTransactionsRequest(statement=b"ID,Paid In\nTGH7K2LM9P,10")
     ),
-    "AdminService/ListTransactions": _admins(lambda p: pb.ListTransactionsRequest()),
-    "AdminService/KeepPayment": _admins(lambda p: pb.KeepPaymentRequest(payment_id=p.payment_id)),
-    "AdminService/GetForwarder": _admins(lambda p: pb.GetForwarderRequest()),
-    "AdminService/SetForwarder": _admins(lambda p: pb.SetForwarderRequest(senders=["MPESA"])),
-    "AdminService/DisconnectForwarder": _admins(lambda p: pb.DisconnectForwarderRequest()),
-    "AdminService/GetPaymentPlaces": _admins(lambda p: pb.GetPaymentPlacesRequest()),
-    "AdminService/SetPaymentPlaces": _admins(lambda p: pb.SetPaymentPlacesRequest()),
-    "AdminService/ClosePayment": _admins(
+    "AdminService/ListTransactions": _admin_rpc(lambda p: pb.ListTransactionsRequest()),
+    "AdminService/KeepPayment": _admin_rpc(lambda p: pb.KeepPaymentRequest(payment_id=p.payment_id)),
+    "AdminService/GetForwarder": _admin_rpc(lambda p: pb.GetForwarderRequest()),
+    "AdminService/SetForwarder": _admin_rpc(lambda p: pb.SetForwarderRequest(senders=["MPESA"])),
+    "AdminService/DisconnectForwarder": _admin_rpc(lambda p: pb.DisconnectForwarderRequest()),
+    "AdminService/GetPaymentPlaces": _admin_rpc(lambda p: pb.GetPaymentPlacesRequest()),
+    "AdminService/SetPaymentPlaces": _admin_rpc(lambda p: pb.SetPaymentPlacesRequest()),
+    "AdminService/ClosePayment": _admin_rpc(
         lambda p: pb.ClosePaymentRequest(payment_id=p.payment_id, reason="nothing came")
     ),
-    "AdminService/RefundPayment": _admins(
+    "AdminService/RefundPayment": _admin_rpc(
         lambda p: pb.RefundPaymentRequest(payment_id=p.payment_id, reason="paid twice")
     ),
     # Do not start a drain, because the other tests need the node.
-    "AdminService/ChangeNode": _admins(lambda p: pb.ChangeNodeRequest(node_id="node1", limit_bytes=0)),
-    "AdminService/DrainNode": _admins(lambda p: pb.DrainNodeRequest(node_id="node1", undrain=True)),
-    "AdminService/RemoveNode": _admins(lambda p: pb.RemoveNodeRequest(node_id="node1", dry_run=True)),
-    "AdminService/StartRepair": _admins(lambda p: pb.StartRepairRequest(now=True)),
-    "AdminService/StartScrub": _admins(lambda p: pb.StartScrubRequest(node_id="node1")),
-    "AdminService/RetryPreviews": _admins(lambda p: pb.RetryPreviewsRequest()),
-    "AdminService/ConfirmClock": _admins(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
-    "AdminService/ReclaimSpace": _admins(lambda p: pb.ReclaimSpaceRequest(dry_run=True)),
-    "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
-    "AdminService/AnnounceExport": _admins(lambda p: pb.AnnounceExportRequest(proof=_export_proof(p))),
-    "AdminService/ExportChunks": _admins(
+    "AdminService/ChangeNode": _admin_rpc(lambda p: pb.ChangeNodeRequest(node_id="node1", limit_bytes=0)),
+    "AdminService/DrainNode": _admin_rpc(lambda p: pb.DrainNodeRequest(node_id="node1", undrain=True)),
+    "AdminService/RemoveNode": _admin_rpc(lambda p: pb.RemoveNodeRequest(node_id="node1", dry_run=True)),
+    "AdminService/StartRepair": _admin_rpc(lambda p: pb.StartRepairRequest(now=True)),
+    "AdminService/StartScrub": _admin_rpc(lambda p: pb.StartScrubRequest(node_id="node1")),
+    "AdminService/RetryPreviews": _admin_rpc(lambda p: pb.RetryPreviewsRequest()),
+    "AdminService/ConfirmClock": _admin_rpc(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
+    "AdminService/ReclaimSpace": _admin_rpc(lambda p: pb.ReclaimSpaceRequest(dry_run=True)),
+    "AdminService/CheckCluster": _admin_rpc(lambda p: pb.CheckClusterRequest()),
+    "AdminService/AnnounceExport": _admin_rpc(lambda p: pb.AnnounceExportRequest(proof=_export_proof(p))),
+    "AdminService/ExportChunks": _admin_rpc(
         lambda p: pb.ExportChunksRequest(proof=_export_proof(p), chunk_ids=["0" * 32])
     ),
-    "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
-    "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
-    "AdminService/CreateVouchers": _admins(lambda p: pb.CreateVouchersRequest(tier_id="starter", count=1)),
-    "AdminService/ListVouchers": _admins(lambda p: pb.ListVouchersRequest()),
-    "AdminService/RevokeVoucher": _admins(
+    "AdminService/BackupMetadata": _admin_rpc(lambda p: pb.BackupMetadataRequest()),
+    "AdminService/RestoreMetadata": _admin_rpc(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
+    "AdminService/CreateVouchers": _admin_rpc(lambda p: pb.CreateVouchersRequest(tier_id="starter", count=1)),
+    "AdminService/ListVouchers": _admin_rpc(lambda p: pb.ListVouchersRequest()),
+    "AdminService/RevokeVoucher": _admin_rpc(
         lambda p: pb.RevokeVoucherRequest(voucher_id=voucher_codes.digest(f"{p.name}-unused")[:12])
     ),
-    "AdminService/GetShopReport": _admins(lambda p: pb.ShopReportRequest()),
-    "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
-    "AdminService/MoveDrive": _admins(lambda p: pb.MoveDriveRequest(action="cancel")),
-    "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
-    "AdminService/RestoreNewerState": _admins(lambda p: pb.RestoreNewerStateRequest()),
-    "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
-    "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),
-    "AdminService/AddAdminKey": _admins(
+    "AdminService/GetShopReport": _admin_rpc(lambda p: pb.ShopReportRequest()),
+    "AdminService/ListNodeBackups": _admin_rpc(lambda p: pb.ListNodeBackupsRequest()),
+    "AdminService/MoveDrive": _admin_rpc(lambda p: pb.MoveDriveRequest(action="cancel")),
+    "AdminService/ReconcileCluster": _admin_rpc(lambda p: pb.ReconcileClusterRequest()),
+    "AdminService/RestoreNewerState": _admin_rpc(lambda p: pb.RestoreNewerStateRequest()),
+    "AdminService/ReviewRestoredAccess": _admin_rpc(lambda p: pb.ReviewRestoredAccessRequest()),
+    "AdminService/GetUserDetails": _admin_rpc(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),
+    "AdminService/AddAdminKey": _admin_rpc(
         lambda p: pb.AddAdminKeyRequest(name=f"key-{secrets.token_hex(8)}", role="view")
     ),
-    "AdminService/ListAdminKeys": _admins(lambda p: pb.ListAdminKeysRequest()),
-    "AdminService/RevokeAdminKey": _admins(lambda p: pb.RevokeAdminKeyRequest(name=p.key_name)),
+    "AdminService/ListAdminKeys": _admin_rpc(lambda p: pb.ListAdminKeysRequest()),
+    "AdminService/RevokeAdminKey": _admin_rpc(lambda p: pb.RevokeAdminKeyRequest(name=p.key_name)),
     # These clusters have no certificate authority, so nodes cannot be invited and have no certificates.
-    "AdminService/InviteNode": _admins(lambda p: pb.InviteNodeRequest(node_id="node9")),
-    "AdminService/RevokeNode": _admins(lambda p: pb.RevokeNodeRequest(node_id="node9")),
-    "AdminService/ListCertificates": _admins(lambda p: pb.ListCertificatesRequest()),
-    "AdminService/ListMasterKeys": _admins(lambda p: pb.ListMasterKeysRequest()),
-    "AdminService/SetQuota": _admins(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
-    "AdminService/CreateUser": _admins(
+    "AdminService/InviteNode": _admin_rpc(lambda p: pb.InviteNodeRequest(node_id="node9")),
+    "AdminService/RevokeNode": _admin_rpc(lambda p: pb.RevokeNodeRequest(node_id="node9")),
+    "AdminService/ListCertificates": _admin_rpc(lambda p: pb.ListCertificatesRequest()),
+    "AdminService/ListMasterKeys": _admin_rpc(lambda p: pb.ListMasterKeysRequest()),
+    "AdminService/SetQuota": _admin_rpc(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
+    "AdminService/CreateUser": _admin_rpc(
         lambda p: pb.CreateUserRequest(email=f"{secrets.token_hex(8)}@example.org", full_name="New", quota_bytes=1)
     ),
-    "AdminService/BeginImport": _admins(lambda p: pb.BeginImportRequest(user=p.email, folder_name="Photos")),
-    "AdminService/MakeSignInLink": _admins(lambda p: pb.MakeSignInLinkRequest(email=p.email)),
-    "AdminService/RenameUser": _admins(lambda p: pb.RenameUserRequest(user=p.email, full_name=f"{p.name} Person")),
+    "AdminService/BeginImport": _admin_rpc(lambda p: pb.BeginImportRequest(user=p.email, folder_name="Photos")),
+    "AdminService/MakeSignInLink": _admin_rpc(lambda p: pb.MakeSignInLinkRequest(email=p.email)),
+    "AdminService/RenameUser": _admin_rpc(lambda p: pb.RenameUserRequest(user=p.email, full_name=f"{p.name} Person")),
     # This request is rejected on purpose, because other tests need the account.
-    "AdminService/RemoveUser": _admins(lambda p: pb.RemoveUserRequest(user=p.email, confirmation="no")),
-    "AdminService/InviteUsers": _admins(lambda p: pb.InviteUsersRequest(emails=["invited@example.org"])),
-    "AdminService/ListInvitations": _admins(lambda p: pb.ListInvitationsRequest()),
-    "AdminService/RevokeInvitation": _admins(lambda p: pb.RevokeInvitationRequest(email="invited@example.org")),
-    "AdminService/GetSite": _admins(lambda p: pb.GetSiteRequest()),
-    "AdminService/Announce": _admins(lambda _: pb.AnnounceRequest(english="A stop")),
-    "AdminService/SetSite": _admins(
+    "AdminService/RemoveUser": _admin_rpc(lambda p: pb.RemoveUserRequest(user=p.email, confirmation="no")),
+    "AdminService/InviteUsers": _admin_rpc(lambda p: pb.InviteUsersRequest(emails=["invited@example.org"])),
+    "AdminService/ListInvitations": _admin_rpc(lambda p: pb.ListInvitationsRequest()),
+    "AdminService/RevokeInvitation": _admin_rpc(lambda p: pb.RevokeInvitationRequest(email="invited@example.org")),
+    "AdminService/GetSite": _admin_rpc(lambda p: pb.GetSiteRequest()),
+    "AdminService/Announce": _admin_rpc(lambda _: pb.AnnounceRequest(english="A stop")),
+    "AdminService/SetSite": _admin_rpc(
         lambda p: pb.SetSiteRequest(
             settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]
         )
     ),
     # This request is rejected because the user has signed in.
-    "AdminService/AddUserKey": _admins(lambda p: pb.AddUserKeyRequest(user=p.email, options={"name": "robot"})),
-    "AdminService/ListUserKeys": _admins(lambda p: pb.ListUserKeysRequest(user=p.email)),
-    "AdminService/EndUserKey": _admins(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
-    "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
-    "AdminService/ListReports": _admins(lambda p: pb.ListReportsRequest(user=p.email)),
-    "AdminService/HandleReport": _admins(lambda p: pb.HandleReportRequest(link=p.link_id, action="dismiss")),
-    "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
-    "AdminService/SetUserDisabled": _admins(
+    "AdminService/AddUserKey": _admin_rpc(lambda p: pb.AddUserKeyRequest(user=p.email, options={"name": "robot"})),
+    "AdminService/ListUserKeys": _admin_rpc(lambda p: pb.ListUserKeysRequest(user=p.email)),
+    "AdminService/EndUserKey": _admin_rpc(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
+    "AdminService/ListAllLinks": _admin_rpc(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
+    "AdminService/ListReports": _admin_rpc(lambda p: pb.ListReportsRequest(user=p.email)),
+    "AdminService/HandleReport": _admin_rpc(lambda p: pb.HandleReportRequest(link=p.link_id, action="dismiss")),
+    "AdminService/EndLinks": _admin_rpc(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
+    "AdminService/SetUserDisabled": _admin_rpc(
         # Enables the account, because `disabled` is not set.
         lambda p: pb.SetUserDisabledRequest(user=p.user.user_id, reason="no reason")
     ),
 }
 
 
-def names(*needs: Needs) -> list[str]:
+def methods_needing(*needs: RequiredCredentials) -> list[str]:
     """Return the names of the methods that need one of these credentials."""
     return [name for name, row in RPCS.items() if row.needs in needs]
 
 
-def ruled(*callers: str, effect: str = "") -> set[str]:
+def methods_by_rule(*callers: str, effect: str = "") -> set[str]:
     """Return the names of the methods that have these callers and this effect in `RULES`.
 
     Both filters are optional.
@@ -813,37 +826,37 @@ def with_fields(messages: Sequence[Message], **values: Any) -> list[Message]:
     for message in messages:
         copy = type(message)()
         copy.CopyFrom(message)
-        _set(copy, values)
+        _set_fields(copy, values)
         copies.append(copy)
     return copies
 
 
-def _set(message: Any, values: dict[str, Any]) -> None:
+def _set_fields(message: Any, values: dict[str, Any]) -> None:
     for name in set(message.DESCRIPTOR.fields_by_name) & set(values):
         setattr(message, name, values[name])
-    for told, value in message.ListFields():
-        if told.message_type and not told.is_repeated:
-            _set(value, values)
+    for descriptor, value in message.ListFields():
+        if descriptor.message_type and not descriptor.is_repeated:
+            _set_fields(value, values)
 
 
 def _new_chunk() -> pb.StoreChunkRequest:
-    return pb.StoreChunkRequest(chunk_id=FREE, chunk_data=CONTENT, checksum=checksum_of(CONTENT))
+    return pb.StoreChunkRequest(chunk_id=UNKNOWN_ID, chunk_data=CONTENT, checksum=compute_checksum(CONTENT))
 
 
-def _instance_id(cluster: Cluster) -> str:
+def _instance_id(cluster: LocalCluster) -> str:
     return str(cluster.rows("SELECT instance_id FROM node WHERE node_id = 'node1'")[0][0])
 
 
-def admin_key(cluster: Cluster) -> str:
+def admin_key(cluster: LocalCluster) -> str:
     return (cluster.data / "secrets" / "admin.key").read_text().strip()
 
 
-def cluster_secret(cluster: Cluster) -> str:
+def cluster_secret(cluster: LocalCluster) -> str:
     return (cluster.data / "secrets" / "cluster.key").read_text().strip()
 
 
 @dataclass(frozen=True)
-class Outcome:
+class RpcOutcome:
     """The result of a call.
 
     `status`: the gRPC status. `code`: the error code, or "". `words`: the error message. `replies`: all responses
@@ -856,7 +869,7 @@ class Outcome:
     replies: tuple[bytes, ...]
 
     @property
-    def told(self) -> bytes:
+    def received_bytes(self) -> bytes:
         """Everything that the caller received, as bytes."""
         return b"\n".join([self.words.encode(), *self.replies])
 
@@ -870,7 +883,7 @@ def call(
     take: int | None = None,
     leave: Callable[[Any], None] | None = None,
     timeout_s: float = CALL_S,
-) -> Outcome:
+) -> RpcOutcome:
     """Call a method with these messages, which may be arbitrary bytes, and return the result.
 
     `take`: cancel the call after this many responses.
@@ -881,42 +894,44 @@ def call(
     if leave is None and not (METHODS[name].client_streaming or METHODS[name].server_streaming):
         return _call_and_wait(channel, name, messages[0], metadata, timeout_s)
     sent = threading.Event()
-    under_way = _start(channel, name, _sending(messages, sent, stays_open=leave is not None), metadata, timeout_s)
+    active_call = _start_call(
+        channel, name, _request_stream(messages, sent, stays_open=leave is not None), metadata, timeout_s
+    )
     if leave is not None:
-        under_way.add_done_callback(lambda _: sent.set())  # the server may respond before all messages are sent
+        active_call.add_done_callback(lambda _: sent.set())  # the server may respond before all messages are sent
         sent.wait(timeout_s)
-        leave(under_way)
+        leave(active_call)
     replies: list[bytes] = []
     try:
-        for reply in under_way if METHODS[name].server_streaming else _only(under_way):
+        for reply in active_call if METHODS[name].server_streaming else _unary_reply(active_call):
             replies.append(reply)
             if take is not None and len(replies) >= take:
-                under_way.cancel()
+                active_call.cancel()
     except grpc.FutureCancelledError:
-        return Outcome("CANCELLED", "", "", ())
+        return RpcOutcome("CANCELLED", "", "", ())
     except grpc.RpcError:
-        return _failed(under_way, replies)
-    return Outcome("OK", "", "", tuple(replies))
+        return _error_outcome(active_call, replies)
+    return RpcOutcome("OK", "", "", tuple(replies))
 
 
 def _call_and_wait(
     channel: grpc.Channel, name: str, message: Message | bytes, metadata: Sequence[tuple[str, str]], timeout_s: float
-) -> Outcome:
+) -> RpcOutcome:
     """Make a blocking unary call. Using a future would make gRPC start a thread."""
     packed = message if isinstance(message, bytes) else message.SerializeToString()
     try:
         reply: bytes = channel.unary_unary(f"/cloudstorage.{name}")(packed, timeout_s, tuple(metadata))
     except grpc.RpcError as failure:
-        return _failed(failure, [])
-    return Outcome("OK", "", "", (reply,))
+        return _error_outcome(failure, [])
+    return RpcOutcome("OK", "", "", (reply,))
 
 
-def _failed(ended: Any, replies: Sequence[bytes]) -> Outcome:
+def _error_outcome(ended: Any, replies: Sequence[bytes]) -> RpcOutcome:
     code = next((str(value) for key, value in ended.trailing_metadata() or () if key == rpc.ERROR_KEY), "")
-    return Outcome(ended.code().name, code, ended.details() or "", tuple(replies))
+    return RpcOutcome(ended.code().name, code, ended.details() or "", tuple(replies))
 
 
-def _start(
+def _start_call(
     channel: grpc.Channel,
     name: str,
     messages: Iterator[bytes],
@@ -931,17 +946,17 @@ def _start(
     if method.client_streaming:
         return channel.stream_unary(path).future(messages, **options)
     only = next(messages)
-    next(messages, None)  # lets the generator `_sending` report that the message was sent
+    next(messages, None)  # lets the generator `_request_stream` report that the message was sent
     if method.server_streaming:
         return channel.unary_stream(path)(only, **options)
     return channel.unary_unary(path).future(only, **options)
 
 
-def _only(under_way: Any) -> Iterator[bytes]:
-    yield under_way.result()
+def _unary_reply(active_call: Any) -> Iterator[bytes]:
+    yield active_call.result()
 
 
-def _sending(messages: Sequence[Message | bytes], sent: threading.Event, *, stays_open: bool) -> Iterator[bytes]:
+def _request_stream(messages: Sequence[Message | bytes], sent: threading.Event, *, stays_open: bool) -> Iterator[bytes]:
     for message in messages:
         yield message if isinstance(message, bytes) else message.SerializeToString()
     sent.set()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 import psutil
 
 from cloudgrpc import __version__
-from support.clients.shell_user import Terminal
+from support.clients.shell_user import ShellTerminal
 from support.program import HOST, PATIENCE_S, ROOT, free_port, free_ports, package_index_environment
 from support.reaper import mark
 from support.waiting import wait_until
@@ -31,10 +31,12 @@ RELEASE_0_6_0 = "0e1ede37"
 # The cache of earlier release archives, with one folder per commit.
 RELEASED_ARCHIVES = Path("/var/tmp/cloudgrpc-released")
 NODES = 2
-CHILDREN = NODES + 2  # the nodes, the gateway and the payment sandbox
+CHILD_PROCESSES = NODES + 2  # the nodes, the gateway and the payment sandbox
 # A script that makes the terminal the process's controlling terminal, as a login does, so that Ctrl-C sends a signal to
 # the process.
-AT_HOME = "import fcntl, os, sys, termios; fcntl.ioctl(0, termios.TIOCSCTTY, 0); os.execv(sys.argv[1], sys.argv[1:])"
+CLAIM_TTY_SCRIPT = (
+    "import fcntl, os, sys, termios; fcntl.ioctl(0, termios.TIOCSCTTY, 0); os.execv(sys.argv[1], sys.argv[1:])"
+)
 
 
 def released_archive(commit: str) -> Path:
@@ -42,8 +44,8 @@ def released_archive(commit: str) -> Path:
 
     The first call builds it with that release's own build script, which takes a few minutes.
     """
-    kept = RELEASED_ARCHIVES / commit
-    if not kept.exists():
+    cached = RELEASED_ARCHIVES / commit
+    if not cached.exists():
         RELEASED_ARCHIVES.mkdir(mode=0o700, exist_ok=True)
         with tempfile.TemporaryDirectory(dir=RELEASED_ARCHIVES) as source:
             sources = subprocess.check_output(["git", "archive", commit], cwd=ROOT)
@@ -51,12 +53,12 @@ def released_archive(commit: str) -> Path:
             environment = package_index_environment()
             environment.pop("PYTHONPATH", None)
             subprocess.run([sys.executable, "scripts/build.py", "--onedir"], cwd=source, env=environment, check=True)
-            Path(source, "dist").rename(kept)
-    (archive,) = kept.glob("*.tar.gz")
+            Path(source, "dist").rename(cached)
+    (archive,) = cached.glob("*.tar.gz")
     return archive
 
 
-class Place:
+class ExecutableSandbox:
     """A folder for running the executable. It contains the home folder and the unpacked files."""
 
     def __init__(self, folder: Path, program: Path = FILE) -> None:
@@ -93,17 +95,17 @@ class Place:
             start_new_session=True,
         )
 
-    def terminal(self, *words: str) -> Terminal:
-        command = [sys.executable, "-c", AT_HOME, str(self.program), *words]
-        told = {**self.environment, "TERM": "xterm-256color", "PROMPT_TOOLKIT_NO_CPR": "1"}
-        return Terminal(command, self.folder, told)
+    def terminal(self, *words: str) -> ShellTerminal:
+        command = [sys.executable, "-c", CLAIM_TTY_SCRIPT, str(self.program), *words]
+        environment = {**self.environment, "TERM": "xterm-256color", "PROMPT_TOOLKIT_NO_CPR": "1"}
+        return ShellTerminal(command, self.folder, environment)
 
     def folders(self) -> list[str]:
         """Return the names of the folders that the executable is currently unpacked into."""
         return sorted(path.name for path in self.unpacked.iterdir())
 
 
-class Demo(Place):
+class ExecutableDemoCluster(ExecutableSandbox):
     """A demo cluster that runs until `close` is called."""
 
     def __init__(self, folder: Path, program: Path = FILE) -> None:
@@ -123,7 +125,7 @@ class Demo(Place):
         quick = {"CLOUDGRPC_NODE_DISK_RESERVE_MB": "1", "CLOUDGRPC_CLUSTER_HEARTBEAT_S": "1"}
         return {**super().environment, **quick}
 
-    def started(self) -> Demo:
+    def launch(self) -> ExecutableDemoCluster:
         with self.log.open("wb") as log:
             self._process = subprocess.Popen(
                 [str(self.program), *self.words],
@@ -174,24 +176,24 @@ class Demo(Place):
             self._process.wait(PATIENCE_S)
 
 
-def family(process: psutil.Process) -> list[psutil.Process]:
+def process_tree(process: psutil.Process) -> list[psutil.Process]:
     return [process, *process.children(recursive=True)]
 
 
-def running(processes: list[psutil.Process]) -> list[psutil.Process]:
-    return [each for each in processes if each.is_running() and each.status() != psutil.STATUS_ZOMBIE]
+def still_running(processes: list[psutil.Process]) -> list[psutil.Process]:
+    return [process for process in processes if process.is_running() and process.status() != psutil.STATUS_ZOMBIE]
 
 
 def kill(processes: list[psutil.Process]) -> None:
     """Kill processes that a failed test left behind."""
-    for each in running(processes):
-        each.kill()
+    for process in still_running(processes):
+        process.kill()
 
 
-def maps(process: psutil.Process) -> str:
+def loaded_libraries(process: psutil.Process) -> str:
     """Return the list of libraries that a process has loaded. This works only on Linux."""
     return Path(f"/proc/{process.pid}/maps").read_text()
 
 
-def wait(predicate: Callable[[], object], what: str, told: Callable[[], str] = str) -> None:
-    wait_until(predicate, what, 2 * PATIENCE_S, told)
+def wait(predicate: Callable[[], object], what: str, describe: Callable[[], str] = str) -> None:
+    wait_until(predicate, what, 2 * PATIENCE_S, describe)

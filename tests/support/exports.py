@@ -6,22 +6,22 @@ import json
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import MIB, content, digest, prose
+from support.clients.file_transfers import MIB, compressible_content, content, digest
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 
-def export(cluster: Cluster, folder: Path, *words: object, exit_code: int = 0) -> Any:
+def export(cluster: LocalCluster, folder: Path, *words: object, exit_code: int = 0) -> Any:
     """Run an export using the secrets in the cluster's data folder, and return the JSON result."""
-    done = cluster.run(*export_words(cluster, folder), "--json", *map(str, words))
-    assert done.returncode == exit_code, done.stderr
-    return json.loads(done.stdout) if done.stdout else done.stderr
+    result = cluster.run(*export_args(cluster, folder), "--json", *map(str, words))
+    assert result.returncode == exit_code, result.stderr
+    return json.loads(result.stdout) if result.stdout else result.stderr
 
 
-def export_words(cluster: Cluster, folder: Path) -> list[str]:
+def export_args(cluster: LocalCluster, folder: Path) -> list[str]:
     return ["export", str(folder), "--data-dir", str(cluster.data), "--yes"]
 
 
@@ -30,27 +30,27 @@ def tree(folder: Path, pattern: str = "**/*") -> dict[str, bytes]:
     return {str(path.relative_to(folder)): path.read_bytes() for path in files}
 
 
-def exported(folder: Path) -> dict[str, str]:
+def exported_digests(folder: Path) -> dict[str, str]:
     """Return the digests of all accounts' files in an export."""
     return {path: digest(data) for path, data in tree(folder, "*@*/**/*").items()}
 
 
-def secrets(cluster: Cluster, *words: object) -> str:
-    done = cluster.run("secrets", "--data-dir", str(cluster.data), *map(str, words))
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+def run_secrets(cluster: LocalCluster, *words: object) -> str:
+    result = cluster.run("secrets", "--data-dir", str(cluster.data), *map(str, words))
+    assert result.returncode == 0, result.stderr
+    return result.stdout
 
 
-def replace_master_key(cluster: Cluster) -> None:
-    secrets(cluster, "add", "master")
-    (master,) = (secret for secret in json.loads(secrets(cluster, "list", "--json")) if secret["name"] == "master")
+def replace_master_key(cluster: LocalCluster) -> None:
+    run_secrets(cluster, "add", "master")
+    (master,) = (secret for secret in json.loads(run_secrets(cluster, "list", "--json")) if secret["name"] == "master")
     old, new = master["fingerprints"]
-    secrets(cluster, "use", "master", new)
+    run_secrets(cluster, "use", "master", new)
     cluster.wait(lambda: all(key.startswith(new) for (key,) in cluster.rows("SELECT wrapped_key FROM account") if key))
-    secrets(cluster, "remove", "master", old, "--yes")
+    run_secrets(cluster, "remove", "master", old, "--yes")
 
 
-def fill_family(cluster: Cluster) -> dict[str, str]:
+def add_family_files(cluster: LocalCluster) -> dict[str, str]:
     """Store a family's sample files, and return their digests by path.
 
     They include previous versions, a share, and compressed and deduplicated files. The master key is replaced partway
@@ -58,7 +58,7 @@ def fill_family(cluster: Cluster) -> dict[str, str]:
     """
     alice, bob, carol = (cluster.enroll(f"{name}@example.org") for name in ("alice", "bob", "carol"))
     film = content(9 * MIB)
-    book = prose(MIB)
+    book = compressible_content(MIB)
     folder = alice.mkdir("Noël")
     film_id = alice.upload("film.bin", film, folder=folder).file_id
     alice.upload("book.txt", b"a first draft")

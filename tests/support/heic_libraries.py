@@ -14,14 +14,14 @@ from support.program import run_to_end
 
 INSTALLED = Path(pillow_heif.__file__).parents[1]
 
-DECODE = """
+DECODE_SCRIPT = """
 import hashlib, pillow_heif
 print(hashlib.sha256(pillow_heif.open_heif("photo.heic").data).hexdigest())
 print(pillow_heif.libheif_info()["HEIF"])
 """
 
 
-class Decoded(NamedTuple):
+class DecodedHeic(NamedTuple):
     pixels_digest: str
     encoder_name: str
 
@@ -34,11 +34,11 @@ def copy_libraries(source: Path, folder: Path) -> Path:
     return folder
 
 
-def decode(folder: Path, photo: bytes) -> Decoded:
+def decode(folder: Path, photo: bytes) -> DecodedHeic:
     """Decode the photo in a new process that loads the libraries in this folder."""
     (folder / "photo.heic").write_bytes(photo)
     # LD_BIND_NOW makes a missing function fail at load time, rather than only when it's called.
     environment = {**os.environ, "PYTHONPATH": str(folder), "LD_BIND_NOW": "1"}
-    ran = run_to_end([sys.executable, "-c", DECODE], cwd=folder, env=environment, text=True)
-    assert ran.returncode == 0, ran.stderr
-    return Decoded(*ran.stdout.splitlines())
+    result = run_to_end([sys.executable, "-c", DECODE_SCRIPT], cwd=folder, env=environment, text=True)
+    assert result.returncode == 0, result.stderr
+    return DecodedHeic(*result.stdout.splitlines())

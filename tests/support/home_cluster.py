@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     import subprocess
     from pathlib import Path
 
-    from support.faults.namespaces import Host, Internet
-    from support.program import Program
+    from support.faults.namespaces import Internet, NetworkHost
+    from support.program import ClusterProcess
 
 
 class HomeCluster(TlsCluster):
@@ -32,13 +32,13 @@ class HomeCluster(TlsCluster):
         self.hosts = {"gateway": internet.host()}
         internet.forward(self.port, self.hosts["gateway"])
 
-    def add_node(self, node_id: str, host: Host, **how: Any) -> Program:
+    def add_node(self, node_id: str, host: NetworkHost, **options: Any) -> ClusterProcess:
         """Start a node on a host and join it to the cluster.
 
-        `how`: options for `start_node`. Use that method to restart the node later.
+        `options`: options for `start_node`. Use that method to restart the node later.
         """
         self.hosts[node_id] = host
-        return self.start_node(node_id, **how)
+        return self.start_node(node_id, **options)
 
     def invite(self, node_id: str) -> str:
         address = f"{self.hosts['gateway'].address}:{self.port}"
@@ -49,10 +49,10 @@ class HomeCluster(TlsCluster):
         command = [*self.hosts["gateway"].inside.prefix, sys.executable, "-m", "cloudgrpc", *words]
         return run_to_end(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
 
-    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> Program:
+    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> ClusterProcess:
         if "--gateway" in words:  # a node learns the gateway's address when it joins
-            at = words.index("--gateway")
-            words = words[:at] + words[at + 2 :]
+            index = words.index("--gateway")
+            words = words[:index] + words[index + 2 :]
         # Multiple gateways on one machine listen on its loopback addresses, except on the ports that nodes connect to.
         if name != "gateway" or self.settings.get("gateway_processes", 1) == 1:
             words[words.index(HOST)] = "0.0.0.0"  # a later --host overrides it

@@ -9,15 +9,15 @@ from typing import TYPE_CHECKING, Any
 from psycopg2.extras import execute_values
 
 from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import fields_of, new_id
+from cloudgrpc.meta.models import get_fields, new_id
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 FILE_BYTES = 10
 TABLES = {
@@ -28,7 +28,7 @@ TABLES = {
 }
 
 
-def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
+def fill(cluster: LocalCluster, user: GrpcUser, folder: str, count: int) -> None:
     """Insert database rows for `count` files, as if they had been uploaded. No node stores their chunks."""
     ids = [(new_id(), new_id(), new_id(), f"file{number:06}.jpg") for number in range(count)]
     rows: dict[str, list[tuple[Any, ...]]] = {
@@ -37,8 +37,8 @@ def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
         "chunk": [(c, FILE_BYTES, "", 1) for _, _, c, _ in ids],
         "extent": [(v, 0, c, FILE_BYTES) for _, v, c, _ in ids],
     }
-    place = cluster.data / "metadata.sqlite3"
-    writable = cluster._connect() if cluster.database else sqlite3.connect(place, timeout=60)
+    sqlite_path = cluster.data / "metadata.sqlite3"
+    writable = cluster._connect() if cluster.database else sqlite3.connect(sqlite_path, timeout=60)
     with closing(writable) as connection, connection, closing(connection.cursor()) as cursor:
         for table, columns in TABLES.items():
             into = f"INSERT INTO {table} ({', '.join(columns.split())}) VALUES"
@@ -80,7 +80,7 @@ def clone_statements(file_id: str, folder_ids: Sequence[str], count: int, name: 
     statements = []
     for model in (Entry, Version, Extent, Media):
         table = model._meta.table_name
-        columns = [field.column_name for field in fields_of(model) if field.column_name != "entry_number"]
+        columns = [field.column_name for field in get_fields(model) if field.column_name != "entry_number"]
         values = ", ".join(changed.get(column, f"original.{column}") for column in columns)
         is_original = f"entry_id = '{file_id}'" if model is Entry else f"version_id = {version_id}"
         statements.append(
@@ -103,7 +103,7 @@ def trash_each_statement(folder_id: str) -> str:
         WHERE parent_id = '{folder_id}'"""
 
 
-def execute(cluster: Cluster, statements: Sequence[str]) -> None:
+def execute(cluster: LocalCluster, statements: Sequence[str]) -> None:
     """Change a cluster's database in one transaction, and update the folder sizes as the gateway's commit would."""
     with cluster.transaction("rw") as cursor:
         for statement in statements:

@@ -22,23 +22,23 @@ PAGES = {str(path.relative_to(ROOT)): path.read_text(encoding="utf-8") for path 
 _FENCED = re.compile(r"^( *)```(\w*)\n(.*?)^\1```$", re.MULTILINE | re.DOTALL)
 
 
-def blocks(text: str) -> Iterator[tuple[str, str]]:
+def code_blocks(text: str) -> Iterator[tuple[str, str]]:
     """Yield the language and the text of each fenced code block."""
     for _, language, block in _FENCED.findall(text):
         yield language, dedent(block)
 
 
-def prose(text: str) -> str:
+def strip_code_blocks(text: str) -> str:
     """Return the page without its fenced code blocks."""
     return _FENCED.sub("", text)
 
 
-def spans(text: str) -> list[str]:
+def code_spans(text: str) -> list[str]:
     """Return all inline code spans (text between single backticks) outside code blocks."""
-    return [span.replace("\\|", "|") for span in re.findall(r"`([^`\n]+)`", prose(text))]
+    return [span.replace("\\|", "|") for span in re.findall(r"`([^`\n]+)`", strip_code_blocks(text))]
 
 
 def anchors(text: str) -> list[str]:
     """Return the anchors of a page's headings, as GitHub creates them for links."""
-    headings = re.findall(r"^#+ (.+)$", prose(text), flags=re.MULTILINE)
+    headings = re.findall(r"^#+ (.+)$", strip_code_blocks(text), flags=re.MULTILINE)
     return [re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-") for heading in headings]

@@ -11,7 +11,7 @@ import shlex
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from support.manual import blocks, prose, spans
+from support.manual import code_blocks, code_spans, strip_code_blocks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,11 +24,11 @@ DIAGRAM_ARROW = r"\w+->>\w+: "
 CRON_SCHEDULE = r"(?:[\d*,/-]+ ){5}"
 VARIABLE = r"[A-Z_]+=\S+ "
 PYTHON = r"(?:\S*/)?python[\d.]* "
-LEADERS = (PROMPT, DIAGRAM_ARROW, CRON_SCHEDULE, VARIABLE, PYTHON, "ExecStart=", "sudo ", r"runuser -u \w+ -- ")
-LEADER = re.compile(f"^(?:{'|'.join(LEADERS)})*")
+PREFIX_PATTERNS = (PROMPT, DIAGRAM_ARROW, CRON_SCHEDULE, VARIABLE, PYTHON, "ExecStart=", "sudo ", r"runuser -u \w+ -- ")
+COMMAND_PREFIX = re.compile(f"^(?:{'|'.join(PREFIX_PATTERNS)})*")
 OPERATORS = re.compile(r"[();&|]+")
 REDIRECTION = re.compile(r"[<>&]*[<>][<>&]*")
-OMISSIONS = ("…", "...")
+ELLIPSES = ("…", "...")
 
 # Sample values for placeholders that must be a number or have a particular format. Any other placeholder is already a
 # valid value.
@@ -46,7 +46,7 @@ SAMPLES = {
 
 # In running text, a command ends at a punctuation mark or at one of these words.
 SENTENCE_END = re.compile(r"[.,;:](?: |$)|[()|`]|<br>")
-SENTENCE_WORDS = frozenset(["To", "and", "at", "does", "here", "is", "lists", "on", "or", "shows", "there", "to"])
+STOP_WORDS = frozenset(["To", "and", "at", "does", "here", "is", "lists", "on", "or", "shows", "there", "to"])
 
 
 class CommandLine(NamedTuple):
@@ -65,15 +65,15 @@ class CommandLine(NamedTuple):
 
 
 def command_lines(text: str) -> Iterator[CommandLine]:
-    for line in [*_code_lines(text), *spans(text), *_table_variants(text)]:
-        yield from _in_shell_line(line)
-    yield from _in_running_text(text)
+    for line in [*_code_lines(text), *code_spans(text), *_table_variants(text)]:
+        yield from _find_in_shell_line(line)
+    yield from _find_in_running_text(text)
 
 
 def _code_lines(text: str) -> Iterator[str]:
     """Yield the lines of fenced and indented code blocks, joining lines that end in a backslash."""
-    fenced = [block for _, block in blocks(text)]
-    indented = re.findall(r"(?m)(?:^ {4}.*\n)+", prose(text))
+    fenced = [block for _, block in code_blocks(text)]
+    indented = re.findall(r"(?m)(?:^ {4}.*\n)+", strip_code_blocks(text))
     for block in [*fenced, *indented]:
         for line in block.replace("\\\n", " ").splitlines():
             yield line.strip()
@@ -83,16 +83,16 @@ def _table_variants(text: str) -> Iterator[str]:
     """Yield commands from tables whose first column is headed "`COMMAND` with" and lists arguments."""
     for command, rows in re.findall(r"(?m)^\| `([^`]+)` with \|.*\n((?:\|.*\n)+)", text):
         for first_cell in re.findall(r"(?m)^\|([^|]*)\|", rows):
-            for arguments in spans(first_cell):
+            for arguments in code_spans(first_cell):
                 yield f"{command} {arguments}"
 
 
-def _in_shell_line(line: str) -> Iterator[CommandLine]:
+def _find_in_shell_line(line: str) -> Iterator[CommandLine]:
     """Yield the commands in a line. Skip a program without arguments, since it may just be a file name."""
     # Other lines could be in any language, with quoting that a shell can't parse.
     if not re.search(r"(?:^|[ /(])cloudgrpc |scripts/\w+\.py", line):
         return
-    for words in _simple_commands(LEADER.sub("", line)):
+    for words in _split_commands(COMMAND_PREFIX.sub("", line)):
         program, *arguments = words[1:] if words[0] == "sudo" else words
         if not arguments:
             continue
@@ -102,7 +102,7 @@ def _in_shell_line(line: str) -> Iterator[CommandLine]:
             yield _with_samples(program, arguments)
 
 
-def _simple_commands(line: str) -> list[list[str]]:
+def _split_commands(line: str) -> list[list[str]]:
     """Split a shell line at its operators, and drop any redirections and comment."""
     lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
     lexer.whitespace_split = True
@@ -117,12 +117,12 @@ def _simple_commands(line: str) -> list[list[str]]:
     return [words for words in commands if words]
 
 
-def _in_running_text(text: str) -> Iterator[CommandLine]:
-    lines = [line for line in prose(text).splitlines() if not line.startswith("    ")]
+def _find_in_running_text(text: str) -> Iterator[CommandLine]:
+    lines = [line for line in strip_code_blocks(text).splitlines() if not line.startswith("    ")]
     without_code = re.sub(r"`[^`\n]+`", "`", "\n".join(lines))
-    for found in re.finditer(r"(?<![\w/.-])cloudgrpc (?=([a-z-].*))", without_code):
-        phrase = SENTENCE_END.split(found[1])[0]
-        words = takewhile(lambda word: word not in SENTENCE_WORDS, shlex.split(phrase.replace("'", "")))
+    for match in re.finditer(r"(?<![\w/.-])cloudgrpc (?=([a-z-].*))", without_code):
+        phrase = SENTENCE_END.split(match[1])[0]
+        words = takewhile(lambda word: word not in STOP_WORDS, shlex.split(phrase.replace("'", "")))
 
         # A placeholder attached to a word, as in "status{which}", stands for additional arguments.
         arguments = [re.sub(r"(?<=\w)\{\w+\}$", "", word) for word in words]
@@ -134,9 +134,9 @@ def _with_samples(program: str, arguments: list[str]) -> CommandLine:
     words = []
     for argument in arguments:
         word = argument if "=" in argument else argument.strip("[]")
-        for omission in OMISSIONS:
-            word = word.removesuffix(omission)
+        for ellipsis in ELLIPSES:
+            word = word.removesuffix(ellipsis)
         if word or not argument:
             words.append(SAMPLES.get(word, word))
-    has_omission = any(argument in OMISSIONS for argument in arguments)
-    return CommandLine(program, tuple(words), may_lack_arguments=has_omission)
+    has_ellipsis = any(argument in ELLIPSES for argument in arguments)
+    return CommandLine(program, tuple(words), may_lack_arguments=has_ellipsis)

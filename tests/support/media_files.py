@@ -12,11 +12,11 @@ from pathlib import Path
 import pillow_heif
 from PIL import ExifTags, Image, ImageChops, ImageDraw
 
-CAMERA = (4000, 3000)  # about 3 MB with `grain=CAMERA_GRAIN`
+CAMERA_SIZE = (4000, 3000)  # about 3 MB with `grain=CAMERA_GRAIN`
 CAMERA_GRAIN = 14
 DOUALA = (4.05, 9.7)
 # How a camera stores an upright scene for each value of EXIF's Orientation.
-STORED_AS = {
+ORIENTATION_TRANSFORMS = {
     2: Image.Transpose.FLIP_LEFT_RIGHT,
     3: Image.Transpose.ROTATE_180,
     4: Image.Transpose.FLIP_TOP_BOTTOM,
@@ -29,19 +29,17 @@ STORED_AS = {
 
 def scene(size: tuple[int, int] = (640, 480), seed: int = 0, grain: int = 0) -> Image.Image:
     """Return a landscape that differs by `seed`: blue sky, a yellow sun at the upper left, and hills."""
-    chance, (width, height) = random.Random(seed), size
-    picture = Image.new(
-        "RGB", size, (chance.randrange(30, 110), chance.randrange(110, 180), chance.randrange(220, 256))
-    )
+    rng, (width, height) = random.Random(seed), size
+    picture = Image.new("RGB", size, (rng.randrange(30, 110), rng.randrange(110, 180), rng.randrange(220, 256)))
     pen = ImageDraw.Draw(picture)
     pen.circle((width / 2 - min(size) / 4, height / 2 - min(size) / 4), min(size) / 8, (255, 220, 40))
     for _ in range(12):
-        x, top, reach = chance.uniform(0, width), chance.uniform(0.5, 0.9) * height, chance.uniform(0.2, 0.6) * width
-        colour = (chance.randrange(20, 200), chance.randrange(90, 190), chance.randrange(10, 80))
-        pen.ellipse((x - reach, top, x + reach, top + height), colour)
+        x, top, radius = rng.uniform(0, width), rng.uniform(0.5, 0.9) * height, rng.uniform(0.2, 0.6) * width
+        colour = (rng.randrange(20, 200), rng.randrange(90, 190), rng.randrange(10, 80))
+        pen.ellipse((x - radius, top, x + radius, top + height), colour)
     for step in (1, 6, 24) if grain else ():  # multi-scale detail survives downscaling, as in a real photo
         coarse = (width // step + 1, height // step + 1)
-        noise = Image.frombytes("L", coarse, chance.randbytes(coarse[0] * coarse[1]))
+        noise = Image.frombytes("L", coarse, rng.randbytes(coarse[0] * coarse[1]))
         noise = noise.point(lambda value: value * grain // 128).resize(size, Image.Resampling.BILINEAR)
         picture = ImageChops.add(picture, noise.convert("RGB"), offset=-grain)
     return picture
@@ -76,8 +74,10 @@ def jpeg(
     if position:
         north, east = ((float(int(degrees)), degrees % 1 * 60, 0.0) for degrees in position)
         exif.get_ifd(ExifTags.IFD.GPSInfo).update({1: "N", 2: north, 3: "E", 4: east})
-    stored = picture.transpose(STORED_AS[orientation]) if orientation in STORED_AS else picture
-    return encoded(stored, "JPEG", quality=90, exif=exif)
+    stored = (
+        picture.transpose(ORIENTATION_TRANSFORMS[orientation]) if orientation in ORIENTATION_TRANSFORMS else picture
+    )
+    return encode_image(stored, "JPEG", quality=90, exif=exif)
 
 
 def heic(taken: str | None = "2024:03:15 18:30:12", *, orientation: int = 1, **options: object) -> bytes:
@@ -89,7 +89,7 @@ def heic(taken: str | None = "2024:03:15 18:30:12", *, orientation: int = 1, **o
     return file.getvalue()
 
 
-def encoded(picture: Image.Image, kind: str, **options: object) -> bytes:
+def encode_image(picture: Image.Image, kind: str, **options: object) -> bytes:
     """Encode an image as "PNG", "WEBP", "GIF", "PDF" or any other format that Pillow supports."""
     file = io.BytesIO()
     picture.save(file, kind, **options)
@@ -116,8 +116,8 @@ def video(
     tags = [f"creation_time={taken}"] if taken else []
     tags += [f"location={position[0]:+08.4f}{position[1]:+09.4f}/"] if position else []
     with tempfile.TemporaryDirectory() as folder:
-        still, raw, film = (Path(folder, name) for name in ("still.png", f"raw.{ending}", f"film.{ending}"))
-        (picture.transpose(STORED_AS[6]) if is_turned else picture).save(still)
+        still, raw, rotated = (Path(folder, name) for name in ("still.png", f"raw.{ending}", f"film.{ending}"))
+        (picture.transpose(ORIENTATION_TRANSFORMS[6]) if is_turned else picture).save(still)
         codec = ["-c:v", "libvpx"] if ending == "webm" else ["-c:v", "libx264", "-preset", "ultrafast"]
         if transfer:  # HDR
             source = "format=gbrp,zscale=tin=bt709:pin=bt709:min=gbr:rin=pc:npl=203"
@@ -129,20 +129,20 @@ def video(
         if not is_turned:
             return raw.read_bytes()
         try:
-            _ffmpeg("-display_rotation", 270, "-i", raw, "-c", "copy", *metadata, film)
+            _ffmpeg("-display_rotation", 270, "-i", raw, "-c", "copy", *metadata, rotated)
         except subprocess.CalledProcessError:  # before ffmpeg 6
-            _ffmpeg("-i", raw, "-c", "copy", *metadata, "-metadata:s:v", "rotate=270", film)
-        return film.read_bytes()
+            _ffmpeg("-i", raw, "-c", "copy", *metadata, "-metadata:s:v", "rotate=270", rotated)
+        return rotated.read_bytes()
 
 
-def box(kind: bytes, *content: bytes) -> bytes:
+def mp4_box(kind: bytes, *content: bytes) -> bytes:
     return struct.pack(">I4s", 8 + sum(map(len, content)), kind) + b"".join(content)
 
 
-def bare_video(created_s: int, *boxes: bytes, seconds: int = 3) -> bytes:
+def empty_video(created_s: int, *boxes: bytes, seconds: int = 3) -> bytes:
     """Return an MP4 with no frames, whose creation time is the Unix timestamp `created_s`."""
-    header = box(b"mvhd", struct.pack(">5I", 0, created_s + 2_082_844_800, 0, 600, 600 * seconds), bytes(80))
-    return box(b"ftyp", b"mp42", bytes(4)) + box(b"mdat", bytes(99)) + box(b"moov", header, *boxes)
+    header = mp4_box(b"mvhd", struct.pack(">5I", 0, created_s + 2_082_844_800, 0, 600, 600 * seconds), bytes(80))
+    return mp4_box(b"ftyp", b"mp42", bytes(4)) + mp4_box(b"mdat", bytes(99)) + mp4_box(b"moov", header, *boxes)
 
 
 def live_video(taken: str = "2024-03-15T18:30:12+0100", film: bytes = b"") -> bytes:
@@ -150,11 +150,11 @@ def live_video(taken: str = "2024-03-15T18:30:12+0100", film: bytes = b"") -> by
 
     `film`: an MP4 with its index at the end. If it's omitted, the video has no frames.
     """
-    keys = box(b"keys", box(b"mdta", b"com.apple.quicktime.content.identifier"))
-    tags = box(b"free", keys, box(b"ilst", box(b"data", struct.pack(">II", 1, 0), taken.encode())))
-    film = film or bare_video(1_700_000_000)
+    keys = mp4_box(b"keys", mp4_box(b"mdta", b"com.apple.quicktime.content.identifier"))
+    tags = mp4_box(b"free", keys, mp4_box(b"ilst", mp4_box(b"data", struct.pack(">II", 1, 0), taken.encode())))
+    film = film or empty_video(1_700_000_000)
     at = film.rindex(b"moov")
-    return film[: at - 4] + box(b"moov", film[at + 4 :], tags)
+    return film[: at - 4] + mp4_box(b"moov", film[at + 4 :], tags)
 
 
 def _ffmpeg(*words: object) -> None:

@@ -32,7 +32,7 @@ database.close()
 """
 
 
-def place_in(data_folder: Path) -> None:
+def copy_into(data_folder: Path) -> None:
     """Copy a migrated database into a data folder that has none. It doesn't belong to a cluster yet."""
     file = data_folder / SQLITE_FILE
     if not file.exists():

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 FILE = "clock"
 MOVED = signal.SIGURG  # tells a process to recheck its timers; ignored during start-up
-PASSED, WRONG = range(2)
+ELAPSED, SKEW = range(2)
 
 
 class MovedClock(MachineClocks):
@@ -34,38 +34,38 @@ class MovedClock(MachineClocks):
 
     def advance(self, seconds: float) -> None:
         """Advance the clock. Sleeps and timeouts that become due fire as soon as their event loop runs."""
-        self._offsets_us[PASSED] += round(seconds * 1_000_000)
+        self._offsets_us[ELAPSED] += round(seconds * 1_000_000)
         for loop in list(self._loops):
             with contextlib.suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(lambda: None)
 
-    def set_wrong(self, ahead_s: float) -> None:
+    def set_skew(self, ahead_s: float) -> None:
         """Skew the wall clock without letting any time pass."""
-        self._offsets_us[WRONG] = round(ahead_s * 1_000_000)
+        self._offsets_us[SKEW] = round(ahead_s * 1_000_000)
 
     @property
-    def is_wrong(self) -> bool:
-        return bool(self._offsets_us[WRONG])
+    def is_skewed(self) -> bool:
+        return bool(self._offsets_us[SKEW])
 
     @property
     def ahead_us(self) -> int:
-        return self._offsets_us[PASSED] + self._offsets_us[WRONG]
+        return self._offsets_us[ELAPSED] + self._offsets_us[SKEW]
 
     def wall(self) -> int:
         return super().wall() + self.ahead_us
 
     def monotonic(self) -> int:
-        return super().monotonic() + self._offsets_us[PASSED]
+        return super().monotonic() + self._offsets_us[ELAPSED]
 
     def running_s(self) -> float:
-        return super().running_s() + self._offsets_us[PASSED] / 1_000_000
+        return super().running_s() + self._offsets_us[ELAPSED] / 1_000_000
 
     def synchronized(self) -> int | None:
         """Confirm the elapsed time, as a time server would.
 
         Otherwise, advancing by several days would be treated as a clock jump.
         """
-        return self.wall() if self._offsets_us[PASSED] and not self._offsets_us[WRONG] else None
+        return self.wall() if self._offsets_us[ELAPSED] and not self._offsets_us[SKEW] else None
 
     def new_loop(self) -> asyncio.AbstractEventLoop:
         self._loops.add(loop := _Loop())
@@ -77,7 +77,7 @@ class _Loop(asyncio.SelectorEventLoop):
         return clock.monotonic()
 
 
-def _move_uvloop() -> None:  # noqa: C901 - two small classes, which only servers need
+def _patch_uvloop() -> None:  # noqa: C901 - two small classes, which only servers need
     """Make uvloop's timers follow the test clock.
 
     uvloop tracks timer deadlines in C, so every timer is rescheduled after the clock moves.
@@ -128,5 +128,5 @@ def _move_uvloop() -> None:  # noqa: C901 - two small classes, which only server
 
 def install(folder: Path) -> None:
     """Make the server in this process use the clocks stored in this folder."""
-    clock.use(MovedClock(folder))
-    _move_uvloop()
+    clock.set_source(MovedClock(folder))
+    _patch_uvloop()

@@ -28,7 +28,7 @@ CURRENCIES = {
 
 
 @dataclass(frozen=True)
-class Sample:
+class SampleSms:
     """An SMS about a transaction of 1,500 on 28 December 2026 at 09:12, leaving a balance of 9,500."""
 
     network: str
@@ -55,7 +55,7 @@ class Sample:
 
 # Payment SMS messages that the seller receives, in known formats.
 RECEIPTS = (
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTABCQZXM",
@@ -63,7 +63,7 @@ RECEIPTS = (
         " balance is Ksh9,500.00. Earn interest daily on Ziidi MMF,Dial *334#",
         payer="0712***111",
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q202",
@@ -71,7 +71,7 @@ RECEIPTS = (
         "M-PESA balance is Ksh9,500.00.PIN YAKO SIRI YAKO",
         payer="254712000111",
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q203",
@@ -80,7 +80,7 @@ RECEIPTS = (
         payer="254712000111",
         fee=8,
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q204",
@@ -88,7 +88,7 @@ RECEIPTS = (
         "{note}\nNew Utility balance is Ksh9,500",
         payer="254712000111",
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q205",
@@ -96,7 +96,7 @@ RECEIPTS = (
         "balance is Ksh9,500.00.",
         payer="254712000111",
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Tanzania",
         "DLS1MV31S06",
@@ -104,7 +104,7 @@ RECEIPTS = (
         "Salio jipya la M-Pesa ni Tsh9,500.00.",
         payer="0754000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000307",
@@ -113,7 +113,7 @@ RECEIPTS = (
         "{id}.Prix Cassés chez MoMo ! 0 F sur tes transferts et -25% sur tes retraits.",
         payer="237670000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000308",
@@ -122,7 +122,7 @@ RECEIPTS = (
         "Id: {id}.",
         payer="237670000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000332",
@@ -130,7 +130,7 @@ RECEIPTS = (
         "{note}. Nouveau solde:9500 FCFA",
         payer="237670000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Benin",
         "17650000309",
@@ -138,7 +138,7 @@ RECEIPTS = (
         "{note}.\nNouveau solde: 9500 FCFA.\nID de la transaction :\n{id}.",
         payer="2290166000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Rwanda",
         "17650000310",
@@ -146,7 +146,7 @@ RECEIPTS = (
         "09:12:00. Message from sender: {note}. Your new balance:9500 RWF. Financial Transaction Id: {id}.",
         payer="*********111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Zambia",
         "17650000311",
@@ -154,7 +154,7 @@ RECEIPTS = (
         "Message from sender: {note}. Financial Transaction ID: {id}. Dial *115# to view balance.",
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Ghana",
         "17650000312",
@@ -162,7 +162,7 @@ RECEIPTS = (
         "9500.00. Reference: {note}. Transaction ID: {id}. TRANSACTION FEE: 0.00",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Uganda",
         "17650000313",
@@ -170,7 +170,7 @@ RECEIPTS = (
         "New balance: UGX 9500. ID: {id}. Download MoMo App to get 500MBs.",
         payer="256760000111",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Uganda",
         "17650000314",
@@ -179,7 +179,7 @@ RECEIPTS = (
         payer="256760000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "PP261228.0912.B40515",
@@ -188,7 +188,7 @@ RECEIPTS = (
         "9500.0 FCFA.",
         payer="690000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "PP261228.0912.B40516",
@@ -197,7 +197,7 @@ RECEIPTS = (
         "balance: 9500 FCFA.",
         payer="690000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "CI261228.0912.B40533",
@@ -206,14 +206,14 @@ RECEIPTS = (
         "Solde : 9500 FCFA.",
         payer="690000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Burkina Faso",
         "PP261228.0912.40500034",
         "Vous avez recu 1,500.00 FCFA du 70000111,{name}. Le solde de votre compte est de 9500.00 FCFA Trans ID: {id}.",
         payer="70000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Burkina Faso",
         "PP261228.0912.4050035",
@@ -221,14 +221,14 @@ RECEIPTS = (
         "9500.0 FCFA Trans ID: {id}. Flashez le QR CODE marchand",
         payer="70000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Senegal",
         "PP261228.0912.B40517",
         "Vous avez recu un transfert de 1500.00FCFA de 770000111 {name}. Ref:{id} .Votre solde 9500.00FCFA.Merci.OFMS",
         payer="770000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Madagascar",
         "PP261228.0912.B40518",
@@ -236,7 +236,7 @@ RECEIPTS = (
         "Orange Money vous remercie.",
         payer="0320000111",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Mali",
         "PP261228.0912.B40519",
@@ -245,7 +245,7 @@ RECEIPTS = (
         payer="79000111",
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003020",
@@ -253,7 +253,7 @@ RECEIPTS = (
         payer="750000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003021",
@@ -261,7 +261,7 @@ RECEIPTS = (
         payer="750000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003022",
@@ -269,7 +269,7 @@ RECEIPTS = (
         payer="256760000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH23",
@@ -278,7 +278,7 @@ RECEIPTS = (
         payer="254712000111",
         other_id="ULTAB7Q223",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "17650000324",
@@ -287,27 +287,27 @@ RECEIPTS = (
         payer="254712000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH25",
         "{id}. Ksh 1,500 received from {name} 0733000111 on 28/12/26 at 09:12 AM.Bal: Ksh 9500.0.",
         payer="0733000111",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH26",
         "{id}. You have received Ksh 1,500 from {name} on 28/12/26 09:12 AM. Bal: Ksh 9500.0.",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Tanzania",
         "MI261228.0912.Q03227",
         "Umepokea Tsh1,500.00, 780000111 {name}. Salio jipya ni Tsh9,500.00. Muamala No. {id}",
         payer="780000111",
     ),
-    Sample(
+    SampleSms(
         "Telecel Cash",
         "Ghana",
         "0000014400000328",
@@ -315,7 +315,7 @@ RECEIPTS = (
         "Your Telecel Cash balance is GHS9500.00.",
         payer="233200000111",
     ),
-    Sample(
+    SampleSms(
         "Telecel Cash",
         "Ghana",
         "0000014400000329",
@@ -324,14 +324,14 @@ RECEIPTS = (
         " Ref: {note}",
         payer="233240000111",
     ),
-    Sample(
+    SampleSms(
         "Wave",
         "Senegal",
         "TQ4KZB2MXW7RD5HJN",
         "Vous avez recu 1.500F\nDe {name} (770000111)\n28/12/2026 à 09h12\nNouveau solde: 9.500F\nAvec WDF\n{id}",
         payer="770000111",
     ),
-    Sample(
+    SampleSms(
         "Wave",
         "Senegal",
         "TQWKZBRMXWPRDSHJN",
@@ -343,7 +343,7 @@ RECEIPTS = (
 
 # Payment SMS messages that are truncated or in an unknown format, so they're parsed by their wording.
 OTHER_RECEIPTS = (
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "17650000340",
@@ -352,7 +352,7 @@ OTHER_RECEIPTS = (
         has_time=False,
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "PP261228.0912.B40541",
@@ -361,7 +361,7 @@ OTHER_RECEIPTS = (
         payer="690000111",
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "Telecel Cash",
         "Ghana",
         "0000014400000342",
@@ -369,7 +369,7 @@ OTHER_RECEIPTS = (
         has_time=False,
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000343",
@@ -377,7 +377,7 @@ OTHER_RECEIPTS = (
         payer="237670000111",
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Congo-Kinshasa",
         "PP261228.0912.B40544",
@@ -388,7 +388,7 @@ OTHER_RECEIPTS = (
 
 # Messages that the payer receives. `other_id` is the ID that a payee on another network sees.
 PAYMENTS = (
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTABCQZXP",
@@ -396,14 +396,14 @@ PAYMENTS = (
         "Ksh9,500.00. Transaction cost, Ksh23.00.Amount you can transact within the day is 498,500.00.",
         fee=23,
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q251",
         "{id} Confirmed. Ksh1,500.00 paid to {name}. on 28/12/26 at 9:12 AM.New M-PESA balance is Ksh9500.00. "
         "Transaction cost, Ksh0.00.",
     ),
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q252",
@@ -411,7 +411,7 @@ PAYMENTS = (
         "Ksh9,500.00. Transaction cost, Ksh29.00.",
         fee=29,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH7L",
@@ -419,7 +419,7 @@ PAYMENTS = (
         "Airtel Money Bal:Ksh 9500.0. Receiving TXN ID {other_id}.",
         other_id="ULTAB7Q2XM",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH54",
@@ -428,7 +428,7 @@ PAYMENTS = (
         fee=6,
         other_id="ULTABCQZXR",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Kenya",
         "X4HEY21MH55",
@@ -437,14 +437,14 @@ PAYMENTS = (
         fee=2,
         other_id="ULTAB7Q255",
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003056",
         "SENT.TID {id}. UGX 1,500 to {name}  0750000222. Fee UGX 100. Bal UGX 9,500. Date 28-December-2026 09:12.",
         fee=100,
     ),
-    Sample(
+    SampleSms(
         "Airtel Money",
         "Uganda",
         "176500003057",
@@ -452,7 +452,7 @@ PAYMENTS = (
         fee=100,
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Uganda",
         "17650000358",
@@ -461,14 +461,14 @@ PAYMENTS = (
         fee=100,
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Rwanda",
         "17650000359",
         "TxId: {id}. Your payment of 1,500 RWF to {name} 12845 has been completed at 2026-12-28 09:12:00. Your "
         "new balance: 9,500 RWF. Fee was 0 RWF.",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Ghana",
         "17650000360",
@@ -477,14 +477,14 @@ PAYMENTS = (
         fee=7,
         has_time=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000361",
         "Vous avez envoye 1500 FCFA a {name} (237670000222) le 2026-12-28 09:12:00. Message de l'expediteur: "
         "{note}. ID transaction {id}.Nouveau solde: 9500 FCFA",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000362",
@@ -492,7 +492,7 @@ PAYMENTS = (
         "succes a 2026-12-28 09:12:00. Votre nouveau solde : 9500 XAF. Identifiant de transaction financiere : "
         "{id}. ID de transaction externe : 3750000000000000001.Prix Cassés chez MoMo !",
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Cameroon",
         "17650000363",
@@ -501,7 +501,7 @@ PAYMENTS = (
         has_time=False,
         has_balance=False,
     ),
-    Sample(
+    SampleSms(
         "MTN MoMo",
         "Benin",
         "17650000364",
@@ -509,7 +509,7 @@ PAYMENTS = (
         "Nouveau solde: 9500 FCFA, Reference: {note}. ID de la transaction: {id}..",
         fee=100,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "PP261228.0912.B40565",
@@ -517,13 +517,13 @@ PAYMENTS = (
         "1500 FCFA, Frais: 7 FCFA, Commission: 0 FCFA, Montant Net: 1507 FCFA, Nouveau Solde: 9500 FCFA.",
         fee=7,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "MP261228.0912.B40566",
         "Paiement de BOUTIQUE reussi par 690000900 SHOP. ID transaction:{id}, Montant:1500 FCFA. Solde: 9500.00 FCFA.",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Cameroon",
         "CO261228.0912.B40567",
@@ -532,27 +532,27 @@ PAYMENTS = (
         "FCFA.",
         fee=54,
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Senegal",
         "PP261228.0912.B40568",
         "Votre transfert de 1500.00Fcfa vers 770000222 {name} a reussi. Frais d'envoi:0.00Fcfa. Solde: "
         "9500.00Fcfa.Ref:{id} . Merci.OFMS",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Senegal",
         "PP261228.0912.B40569",
         "Transfert de 1500FCFA vers 770000222 réussi. ID de la transaction : {id}. Nouveau solde : 9500FCFA.",
     ),
-    Sample(
+    SampleSms(
         "Orange Money",
         "Burkina Faso",
         "PP261228.0912.40500070",
         "Cher client, vous avez transfere 1,500.00 FCFA au numero 70000222,{name}. Votre solde est de 9500.0 FCFA. ID "
         "Trans: {id}.",
     ),
-    Sample(
+    SampleSms(
         "Wave",
         "Senegal",
         "TQWKZBRMXWPRDSHJP",
@@ -563,7 +563,7 @@ PAYMENTS = (
 
 # `other_id` is the ID of the reversed transaction.
 REVERSALS = (
-    Sample(
+    SampleSms(
         "M-Pesa",
         "Kenya",
         "ULTAB7Q280",

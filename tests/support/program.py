@@ -29,7 +29,7 @@ DISK = "/var/tmp"  # some systems keep /tmp in memory
 HOST = "127.0.0.1"
 
 
-class Program:
+class ClusterProcess:
     """One process in a test cluster. It can be restarted after it exits."""
 
     def __init__(self, name: str, words: list[str], environment: dict[str, str], logs: Path) -> None:
@@ -78,10 +78,10 @@ class Program:
 
     @property
     def pid(self) -> int:
-        return self._running().pid
+        return self._require_process().pid
 
     @property
-    def said(self) -> str:
+    def output(self) -> str:
         """The process's standard output since it was last started."""
         with self.out.open("rb") as out:
             out.seek(self._said_before)
@@ -89,11 +89,11 @@ class Program:
 
     def wait(self, seconds: float = PATIENCE_S) -> int:
         """Wait for the process to exit, and return its exit code, or -N if it was killed by signal N."""
-        return self._running().wait(seconds)
+        return self._require_process().wait(seconds)
 
     def stop(self, seconds: float = PATIENCE_S) -> int:
         """Stop the process with SIGTERM, and return its exit code."""
-        self._running().terminate()
+        self._require_process().terminate()
         return self.wait(seconds)
 
     def kill(self) -> None:
@@ -101,19 +101,19 @@ class Program:
         kill_all([self])
 
     def pause(self) -> None:
-        self._running().send_signal(signal.SIGSTOP)
+        self._require_process().send_signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        self._running().send_signal(signal.SIGCONT)
+        self._require_process().send_signal(signal.SIGCONT)
 
-    def notice_move(self) -> None:
-        self._running().send_signal(moved_clock.MOVED)
+    def notify_clock_moved(self) -> None:
+        self._require_process().send_signal(moved_clock.MOVED)
 
     def tail(self, lines: int = 60) -> str:
-        told = [f"--- {path.name}\n" + _last(path, lines) for path in (self.out, self.err) if path.exists()]
-        return "\n".join(told)
+        sections = [f"--- {path.name}\n" + _read_tail(path, lines) for path in (self.out, self.err) if path.exists()]
+        return "\n".join(sections)
 
-    def _running(self) -> forked.Process:
+    def _require_process(self) -> forked.Process:
         if self._process is None:
             raise RuntimeError(f"{self.name} was never started")
         return self._process
@@ -126,7 +126,7 @@ def run_to_end(command: list[str], timeout_s: float = 120, **options: Any) -> su
     )
 
 
-def kill_all(programs: Iterable[Program]) -> None:
+def kill_all(programs: Iterable[ClusterProcess]) -> None:
     """Kill all the processes before waiting for any of them, because each takes a moment to exit."""
     processes = [program._process for program in programs if program._process is not None]
     for process in processes:
@@ -145,7 +145,7 @@ def package_index_environment() -> dict[str, str]:
 
 # These ports are below the ephemeral range, so an outgoing connection can't take the port of a stopped node.
 PORTS = range(20_000, 32_000)
-_given_ports: set[int] = set()
+_allocated_ports: set[int] = set()
 
 
 def free_port() -> int:
@@ -159,13 +159,13 @@ def free_ports(count: int) -> int:
     """
     while True:
         first = random.choice(PORTS)
-        row = range(first, first + count)
-        if _given_ports.isdisjoint(row) and all(map(_is_ours, row)) and all(map(_is_free, row)):
-            _given_ports.update(row)
+        ports = range(first, first + count)
+        if _allocated_ports.isdisjoint(ports) and all(map(_try_reserve, ports)) and all(map(_is_free, ports)):
+            _allocated_ports.update(ports)
             return first
 
 
-def _is_ours(port: int) -> bool:
+def _try_reserve(port: int) -> bool:
     """Try to reserve a port for this process, and return whether that succeeded.
 
     Each port corresponds to one byte of a shared file, which only one process can lock.
@@ -191,9 +191,9 @@ def _is_free(port: int) -> bool:
     return False
 
 
-def answers(port: int) -> bool:
+def is_responding(port: int) -> bool:
     """Return whether a gRPC server responds on this port within 0.3 s."""
-    if not _is_heard(port):  # gRPC would notice too, but would wait 0.2 s before retrying
+    if not _is_listening(port):  # gRPC would notice too, but would wait 0.2 s before retrying
         return False
     with closing(grpc.insecure_channel(f"{HOST}:{port}", options=rpc.CHANNEL_OPTIONS)) as channel:
         try:
@@ -203,11 +203,11 @@ def answers(port: int) -> bool:
         return True
 
 
-def _is_heard(port: int) -> bool:
+def _is_listening(port: int) -> bool:
     with suppress(OSError), closing(socket.create_connection((HOST, port), timeout=1)):
         return True
     return False
 
 
-def _last(path: Path, lines: int) -> str:
+def _read_tail(path: Path, lines: int) -> str:
     return "\n".join(path.read_text(encoding="utf-8", errors="replace").splitlines()[-lines:])

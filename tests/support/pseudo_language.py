@@ -29,7 +29,7 @@ ACCENTS = str.maketrans(string.ascii_letters, ACCENTED + ACCENTED.upper())
 PLACEHOLDER_OR_TAG = re.compile(r"(\{[^{}]+\}|</?\w+>)")
 
 
-def pseudo(english: str) -> str:
+def pseudo_translate(english: str) -> str:
     pieces = PLACEHOLDER_OR_TAG.split(english)
     pieces[::2] = [re.sub("[aeiou]", r"\g<0>\g<0>", words).translate(ACCENTS) for words in pieces[::2]]
     return "".join(pieces)
@@ -65,8 +65,8 @@ def _translate(path: Path) -> None:
     assert catalog.num_plurals == len(FORM_MARKS)
     for message in catalog:
         if isinstance(message.id, str):
-            message.string = pseudo(message.id)
+            message.string = pseudo_translate(message.id)
         else:
-            message.string = tuple(pseudo(message.id[1]) + mark for mark in FORM_MARKS)
+            message.string = tuple(pseudo_translate(message.id[1]) + mark for mark in FORM_MARKS)
     with path.open("wb") as file:
         write_po(file, catalog)

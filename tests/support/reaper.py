@@ -25,8 +25,8 @@ with suppress(ImportError):
     import psutil
 
 MARK = "TEST_RUNS"  # environment variable listing the IDs of the runs that a process belongs to
-ENDED_WELL = "ended well"
-POSTGRES_S = 10  # time for PostgreSQL to remove its shared memory before it is killed
+CLEAN_EXIT = "ended well"
+POSTGRES_GRACE_S = 10  # time for PostgreSQL to remove its shared memory before it is killed
 
 
 class Reaper:
@@ -58,14 +58,14 @@ class Reaper:
         return folder
 
     def remove_if_killed(self, folder: Path) -> None:
-        self._tell(str(folder))
+        self._send(str(folder))
 
     def close(self) -> None:
         """Kill this run's remaining processes, and wait for them to exit."""
-        self._tell(ENDED_WELL)
+        self._send(CLEAN_EXIT)
         self._watcher.communicate()
 
-    def _tell(self, line: str) -> None:
+    def _send(self, line: str) -> None:
         assert self._watcher.stdin is not None
         self._watcher.stdin.write(f"{line}\n".encode())
         self._watcher.stdin.flush()
@@ -77,35 +77,35 @@ def mark() -> dict[str, str]:
 
 
 def watch(run: str) -> None:
-    told = sys.stdin.read().splitlines()
-    end_all(run)
-    if ENDED_WELL not in told:
-        for folder in told:
+    lines = sys.stdin.read().splitlines()
+    kill_all(run)
+    if CLEAN_EXIT not in lines:
+        for folder in lines:
             shutil.rmtree(folder, ignore_errors=True)
 
 
-def end_all(run: str) -> None:
+def kill_all(run: str) -> None:
     """Kill all of a run's processes.
 
     Repeat until none are left, because a process may have just started another.
     """
-    polite_until = time.monotonic() + POSTGRES_S
-    while processes := marked(run):
+    grace_deadline = time.monotonic() + POSTGRES_GRACE_S
+    while processes := find_processes(run):
         for process in processes:
             with suppress(psutil.Error):
                 # SIGKILL would leave PostgreSQL's shared memory behind. SIGQUIT makes it shut down immediately.
-                is_polite = process.name() == "postgres" and time.monotonic() < polite_until
-                process.send_signal(signal.SIGQUIT if is_polite else signal.SIGKILL)
+                is_graceful = process.name() == "postgres" and time.monotonic() < grace_deadline
+                process.send_signal(signal.SIGQUIT if is_graceful else signal.SIGKILL)
         psutil.wait_procs(processes, timeout=0.1)
 
 
-def marked(run: str) -> list[psutil.Process]:
-    found = []
+def find_processes(run: str) -> list[psutil.Process]:
+    processes = []
     for process in psutil.process_iter():
         with suppress(psutil.Error):  # the process has exited, or belongs to another user
             if run in process.environ().get(MARK, "").split():
-                found.append(process)
-    return found
+                processes.append(process)
+    return processes
 
 
 if __name__ == "__main__":

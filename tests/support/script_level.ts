@@ -2,9 +2,9 @@
 import { parse } from "acorn";
 
 // The web app polyfills these in lib/old_browsers.ts, but the worker bundles below run without the polyfills.
-const SUPPLIED = "at findLast findLastIndex hasOwn throwIfAborted timeout requestSubmit".split(" ");
-const WITHOUT_SUPPLY = /\/(sw|worker)\.js$/;
-const LACKING = [
+const POLYFILLED = "at findLast findLastIndex hasOwn throwIfAborted timeout requestSubmit".split(" ");
+const WITHOUT_POLYFILLS = /\/(sw|worker)\.js$/;
+const UNSUPPORTED = [
   ...["toSorted", "toReversed", "toSpliced", "groupBy", "fromAsync", "withResolvers", "structuredClone", "canParse"],
   ...["isWellFormed", "toWellFormed", "symmetricDifference", "isSubsetOf", "isDisjointFrom", "toBase64", "fromBase64"],
   ...["randomUUID", "showPopover", "showPicker", "checkVisibility", "requestIdleCallback"],
@@ -12,7 +12,7 @@ const LACKING = [
 ];
 
 // deno-lint-ignore no-explicit-any
-function faultOf(node: any, names: string[]): string | undefined {
+function findUnsupportedFeature(node: any, names: string[]): string | undefined {
   if (node.type === "StaticBlock") return "a static block";
   if (node.regex && /\(\?<[=!]/.test(node.regex.pattern)) return `a lookbehind in /${node.regex.pattern}/`;
   if (node.regex?.flags.includes("d")) return "the flag d";
@@ -23,13 +23,13 @@ function faultOf(node: any, names: string[]): string | undefined {
 }
 
 for (const path of Deno.args) {
-  const names = WITHOUT_SUPPLY.test(path) ? [...LACKING, ...SUPPLIED] : LACKING;
+  const names = WITHOUT_POLYFILLS.test(path) ? [...UNSUPPORTED, ...POLYFILLED] : UNSUPPORTED;
   const options = { ecmaVersion: 2022, sourceType: "module", allowAwaitOutsideFunction: false } as const;
   const open: unknown[] = [parse(Deno.readTextFileSync(path), options)];
   while (open.length) {
     const node = open.pop();
     if (!node || typeof node !== "object") continue;
-    const fault = faultOf(node, names);
+    const fault = findUnsupportedFeature(node, names);
     if (fault) console.log(`${path.split("/").pop()}: ${fault}`);
     for (const child of Object.values(node)) open.push(child);
   }

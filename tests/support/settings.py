@@ -72,7 +72,7 @@ UNHURRIED: dict[str, Any] = {"cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "u
 
 # For tests that don't need maintenance, or that trigger it themselves. With the `QUICK` intervals, an idle gateway uses
 # a tenth of a CPU core.
-CALM: dict[str, Any] = {
+IDLE: dict[str, Any] = {
     **LOGGED,
     "upkeep_round_s": 3600,
     "upkeep_inventory_s": 36000,

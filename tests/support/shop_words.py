@@ -3,12 +3,12 @@
 import re
 
 _ENGLISH = r"buy\w*|bought|pay|pay(ing|ments?)|paid|prices?|vouchers?|gifts?|renew\w*|receipts?|purchases?|sell\w*|sold"
-_ENGLISH_TRADE = r"sales?|bill|revenue|customers?"
+_ENGLISH_BUSINESS = r"sales?|bill|revenue|customers?"
 _FRENCH = r"ach[eè]t\w*|achats?|pay[eéa]\w*|paiements?|prix|bons|cadeaux?|renouvel\w*|votre reçu|reçus"
-_FRENCH_TRADE = r"vend(re|s|u|eur)?|ventes?|factur\w*"
+_FRENCH_BUSINESS = r"vend(re|s|u|eur)?|ventes?|factur\w*"
 _NAMES = r"MTN|Campay|Orange Money|XAF|FCFA"
-_WORDS = re.compile(rf"\b(?:{_ENGLISH}|{_ENGLISH_TRADE}|{_FRENCH}|{_FRENCH_TRADE}|{_NAMES})\b", re.IGNORECASE)
+_WORDS = re.compile(rf"\b(?:{_ENGLISH}|{_ENGLISH_BUSINESS}|{_FRENCH}|{_FRENCH_BUSINESS}|{_NAMES})\b", re.IGNORECASE)
 
 
-def shop_words(text: str) -> list[str]:
-    return [found[0] for found in _WORDS.finditer(text)]
+def find_shop_words(text: str) -> list[str]:
+    return [match[0] for match in _WORDS.finditer(text)]

@@ -9,15 +9,15 @@ import os
 from typing import TYPE_CHECKING, NamedTuple
 
 from support import media_files
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
 from support.clients.grpc_user import small_file
 from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 PHOTOS = 12
 SAVED_BYTES = 4000
@@ -27,12 +27,17 @@ SAVE = "a save of 4 kB"
 IDLE = "an idle second"
 
 
-class Counts(NamedTuple):
+class StatementCounts(NamedTuple):
     statements: float
     planned: float
 
 
-AIMS = {IDLE: Counts(30, 10), POLL: Counts(12, 2), SCREEN: Counts(28, 4), SAVE: Counts(60, 6)}
+TARGET_COUNTS = {
+    IDLE: StatementCounts(30, 10),
+    POLL: StatementCounts(12, 2),
+    SCREEN: StatementCounts(28, 4),
+    SAVE: StatementCounts(60, 6),
+}
 
 
 class CountingPostgres(Postgres):
@@ -46,32 +51,32 @@ class CountingPostgres(Postgres):
         super().start()
         self._sql("CREATE EXTENSION IF NOT EXISTS pg_stat_statements")
 
-    def counts_of(self, work: Callable[[], object]) -> Counts:
+    def count_statements(self, work: Callable[[], object]) -> StatementCounts:
         """Count the statements that the clusters on this PostgreSQL server run and plan during `work`."""
         self._sql("SELECT pg_stat_statements_reset()")
         work()
-        found = self.last_statements()
-        return Counts(sum(calls for calls, _, _ in found), sum(plans for _, plans, _ in found))
+        statements = self.last_statements()
+        return StatementCounts(sum(calls for calls, _, _ in statements), sum(plans for _, plans, _ in statements))
 
     def last_statements(self) -> list[tuple[int, int, str]]:
         """Return how many times each statement was run and planned since the counters were last reset."""
-        of_drives = "dbid <> (SELECT oid FROM pg_database WHERE datname = 'postgres')"
-        return self._sql(f"SELECT calls, plans, query FROM pg_stat_statements WHERE {of_drives} ORDER BY 1 DESC")
+        condition = "dbid <> (SELECT oid FROM pg_database WHERE datname = 'postgres')"
+        return self._sql(f"SELECT calls, plans, query FROM pg_stat_statements WHERE {condition} ORDER BY 1 DESC")
 
 
-def usual_requests(cluster: Cluster) -> dict[str, Callable[[], object]]:
+def prepare_typical_requests(cluster: LocalCluster) -> dict[str, Callable[[], object]]:
     """Create a customer with one screen of photos, and return their typical requests by name."""
     user = cluster.enroll("customer@example.org")
     photo = media_files.jpeg(size=(400, 300))
     user.upload_small(*(small_file(f"{number}.jpg", photo + os.urandom(16)) for number in range(PHOTOS)))
     cluster.wait(lambda: not cluster.rows("SELECT 1 FROM media WHERE state = 'waiting'"), what="the previews")
-    browser = Browser(user)
-    desktop = Dav(user, "/remote.php/webdav", for_device=True)
+    browser = CookieClient(user)
+    desktop = DavClient(user, "/remote.php/webdav", for_device=True)
 
     def show_screen() -> None:
         listed = browser.post("/api/FileService/ListPhotos", json={"pageSize": PHOTOS}).json()
-        names = ["{fileId}.{version}".format(**found["file"]) for found in listed["found"]]
-        assert sum(bool(one.content) for one in browser.thumbnails(*names).values()) == PHOTOS
+        names = ["{fileId}.{version}".format(**item["file"]) for item in listed["found"]]
+        assert sum(bool(part.content) for part in browser.thumbnails(*names).values()) == PHOTOS
 
     return {
         POLL: lambda: desktop.properties("/", "getetag"),

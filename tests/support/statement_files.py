@@ -12,14 +12,14 @@ from cryptography.hazmat.primitives.ciphers import Cipher
 RELATIONSHIPS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 
 # The password padding defined by PDF's standard security handler.
-PADDING = bytes.fromhex("28BF4E5E4E758A4164004E56FFFA01082E2E00B6D0683E802F0CA9FE6453697A")
+PASSWORD_PADDING = bytes.fromhex("28BF4E5E4E758A4164004E56FFFA01082E2E00B6D0683E802F0CA9FE6453697A")
 
 # The left edge of each column in an M-Pesa statement, in points.
-COLUMNS = (20, 80, 170, 350, 410, 470, 530)
+COLUMN_OFFSETS = (20, 80, 170, 350, 410, 470, 530)
 
 
-def sheet(rows: list[list[str | float]]) -> str:
-    """Convert rows to the worksheet XML that `workbook` expects."""
+def sheet_xml(rows: list[list[str | float]]) -> str:
+    """Convert rows to the worksheet XML that `build_workbook` expects."""
 
     def cell(value: str | float) -> str:
         return f'<c t="inlineStr"><is><t>{value}</t></is></c>' if isinstance(value, str) else f"<c><v>{value}</v></c>"
@@ -27,7 +27,7 @@ def sheet(rows: list[list[str | float]]) -> str:
     return "".join(f"<row>{''.join(map(cell, row))}</row>" for row in rows)
 
 
-def workbook(*sheets: str) -> bytes:
+def build_workbook(*sheets: str) -> bytes:
     content = io.BytesIO()
     names = ""
     links = ""
@@ -44,20 +44,20 @@ def workbook(*sheets: str) -> bytes:
     return content.getvalue()
 
 
-def pdf(rows: list[list[str]], password: str) -> bytes:
+def build_pdf(rows: list[list[str]], password: str) -> bytes:
     """Build a one-page PDF containing a table. A cell may have two lines.
 
     The file is encrypted with revision 2 of the standard security handler.
     """
     drawing = ""
     for number, row in enumerate(rows):
-        for left, cell in zip(COLUMNS, row, strict=True):
+        for left, cell in zip(COLUMN_OFFSETS, row, strict=True):
             lines = "".join(f"({line}) Tj 0 -9 Td " for line in cell.splitlines())
             drawing += f"BT /F 7 Tf {left} {800 - 24 * number} Td {lines}ET\n"
 
     owner = bytes(32)
     permissions = (-4).to_bytes(4, "little", signed=True)
-    key = _md5((password.encode() + PADDING)[:32] + owner + permissions + b"id")[:5]
+    key = _md5((password.encode() + PASSWORD_PADDING)[:32] + owner + permissions + b"id")[:5]
     # Each object is encrypted with its own key. The page content is object 4.
     stream = _rc4(_md5(key + (4).to_bytes(5, "little"))[:10], drawing.encode())
     font = b"/Resources<</Font<</F<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>"
@@ -66,7 +66,7 @@ def pdf(rows: list[list[str]], password: str) -> bytes:
         b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
         b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 595 842]/Contents 4 0 R%b>>" % font,
         b"<</Length %d>>stream\n%b\nendstream" % (len(stream), stream),
-        f"<</Filter/Standard/V 1/R 2/P -4/O<{owner.hex()}>/U<{_rc4(key, PADDING).hex()}> >>".encode(),
+        f"<</Filter/Standard/V 1/R 2/P -4/O<{owner.hex()}>/U<{_rc4(key, PASSWORD_PADDING).hex()}> >>".encode(),
     ]
     body = b"%PDF-1.4\n"
     table = b"xref\n0 6\n0000000000 65535 f \n"

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 
 
-class Level(Enum):
+class SuiteLevel(Enum):
     QUICK = auto()
     STORY = auto()
     CI = auto()
@@ -21,17 +21,17 @@ class Level(Enum):
 
 
 @dataclass(frozen=True)
-class Tier:
-    levels: set[Level]
+class SuiteTier:
+    levels: set[SuiteLevel]
     description: str
 
 
 # The model test, which is the longest single test in CI.
-MODEL = "tests/drive_model/"
+MODEL_TEST_PATH = "tests/drive_model/"
 
 # A bug in these areas can cost users their files, privacy or money, so CI runs their slow tests too.
 CRITICAL_PATHS = (
-    MODEL,
+    MODEL_TEST_PATH,
     # Access control
     "tests/access/",
     "tests/accounts/test_site.py",
@@ -45,8 +45,8 @@ CRITICAL_PATHS = (
     # Deletion
     "tests/trash/",
     "tests/accounts/test_accounts.py",
-    "tests/accounts/test_account_moves.py",
-    "tests/page/files/test_freeing.py",
+    "tests/accounts/test_email_change.py",
+    "tests/page/files/test_free_up_storage.py",
     "tests/page/phone_backup/test_safe_to_delete.py",
     "tests/replication/test_garbage_collection.py",
     "tests/servers/test_wrong_clock.py",
@@ -62,40 +62,40 @@ CRITICAL_PATHS = (
     "tests/upgrades/",
 )
 
-DEFAULT = {Level.QUICK, Level.STORY}
-FULL = {*DEFAULT, Level.CI}
-LONG = {Level.RELEASE, Level.SOAK}
+DEFAULT = {SuiteLevel.QUICK, SuiteLevel.STORY}
+FULL = {*DEFAULT, SuiteLevel.CI}
+LONG = {SuiteLevel.RELEASE, SuiteLevel.SOAK}
 # When a developer selects tests by path or keyword, slow tests run too.
-SELECTED_BY_WORD = {*FULL, Level.SLOW, Level.RELEASE}
-SELECTED_BY_PATH = {*SELECTED_BY_WORD, Level.EXECUTABLE}
+SELECTED_BY_KEYWORD = {*FULL, SuiteLevel.SLOW, SuiteLevel.RELEASE}
+SELECTED_BY_PATH = {*SELECTED_BY_KEYWORD, SuiteLevel.EXECUTABLE}
 
 TIERS = {
-    "quick": Tier({Level.QUICK}, "the checks, and the tests that need no cluster and no PostgreSQL"),
-    "full": Tier(FULL, "all the checks and tests that CI runs"),
-    "rest": Tier(FULL - DEFAULT, "what CI runs after the default run"),
-    "release": Tier(SELECTED_BY_PATH - FULL, "the tests that CI leaves out, which must pass before a release"),
-    "soak": Tier({*SELECTED_BY_WORD, Level.SOAK}, "the slow tests and the long runs too"),
+    "quick": SuiteTier({SuiteLevel.QUICK}, "the checks, and the tests that need no cluster and no PostgreSQL"),
+    "full": SuiteTier(FULL, "all the checks and tests that CI runs"),
+    "rest": SuiteTier(FULL - DEFAULT, "what CI runs after the default run"),
+    "release": SuiteTier(SELECTED_BY_PATH - FULL, "the tests that CI leaves out, which must pass before a release"),
+    "soak": SuiteTier({*SELECTED_BY_KEYWORD, SuiteLevel.SOAK}, "the slow tests and the long runs too"),
 }
 
 
-def level_of(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: bool) -> Level:
+def get_level(test_id: str, marks: set[str], *, needs_postgres: bool, is_sample: bool) -> SuiteLevel:
     """Return a test's level.
 
     `is_sample` is true for the first case of a test marked `sample`.
     """
     if "soak" in marks:
-        return Level.SOAK
+        return SuiteLevel.SOAK
     if "release" in marks:
-        return Level.RELEASE
+        return SuiteLevel.RELEASE
     if "executable" in marks:
-        return Level.EXECUTABLE
+        return SuiteLevel.EXECUTABLE
     if "story" in marks:
-        return Level.STORY
+        return SuiteLevel.STORY
     if "slow" in marks:
-        return Level.CI if is_sample or test_id.startswith(CRITICAL_PATHS) else Level.SLOW
+        return SuiteLevel.CI if is_sample or test_id.startswith(CRITICAL_PATHS) else SuiteLevel.SLOW
     if "quick" in marks and "lengthy" not in marks and not needs_postgres:
-        return Level.QUICK
-    return Level.CI
+        return SuiteLevel.QUICK
+    return SuiteLevel.CI
 
 
 def may_have_default_tests(source: str) -> bool:

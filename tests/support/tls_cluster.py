@@ -9,22 +9,22 @@ import grpc
 
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.trust.authority import Authority
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import HERE, certify
-from cloudgrpc.trust.identity import THE_GATEWAY, Identity, node_identity
+from cloudgrpc.trust.certificate_authority import CertificateAuthority
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.gateway_credentials import LOOPBACK_NAMES, certify
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY, CertificateIdentity, node_identity
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, free_ports
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.program import Program
+    from support.program import ClusterProcess
 
 
-class TlsCluster(Cluster):
+class TlsCluster(LocalCluster):
     """A cluster that uses TLS certificates.
 
     `days` is the certificate lifetime. All processes share one data folder, unless a node is given its own.
@@ -33,9 +33,9 @@ class TlsCluster(Cluster):
     def __init__(self, folder: Path, nodes: int = 3, days: float = 90, **settings: Any) -> None:
         super().__init__(folder, nodes, tls_certificate_days=days, **settings)
         self.port = free_ports(2)
-        self.certs = self.data / FOLDER
-        self.authority = Authority.create(self.certs, days)
-        certify(self.authority, Credentials(self.certs, THE_GATEWAY), HERE)
+        self.certs = self.data / CERTS_FOLDER
+        self.authority = CertificateAuthority.create(self.certs, days)
+        certify(self.authority, Credentials(self.certs, GATEWAY_IDENTITY), LOOPBACK_NAMES)
 
     @property
     def cluster_port(self) -> int:
@@ -50,7 +50,7 @@ class TlsCluster(Cluster):
         """The TLS settings for users, who trust the cluster's CA and have no client certificate."""
         return rpc.Tls(b"", b"", self.authority.bundle)
 
-    def tls_of(self, identity: Identity = THE_GATEWAY) -> rpc.Tls:
+    def get_tls(self, identity: CertificateIdentity = GATEWAY_IDENTITY) -> rpc.Tls:
         return Credentials(self.certs, identity).tls
 
     @property
@@ -64,18 +64,18 @@ class TlsCluster(Cluster):
         request = pb.InviteNodeRequest(admin_key=admin_key(self), node_id=node_id, address=self.address)
         return self.admin.InviteNode(request, timeout=CALL_S).code
 
-    def start_node(self, node_id: str, **how: Any) -> Program:
+    def start_node(self, node_id: str, **how: Any) -> ClusterProcess:
         if node_id not in self.programs and not how.get("data"):
             code = self.folder / f"{node_id}.code"
             code.write_text(self.invite(node_id))
             how["more_words"] = [*how.get("more_words", ()), "--join", str(code)]
         return super().start_node(node_id, **how)
 
-    def wait_ready(self, program: Program, port: int, seconds: float = 20) -> None:
-        expected = THE_GATEWAY if program.name == "gateway" else node_identity(program.name)
+    def wait_ready(self, program: ClusterProcess, port: int, seconds: float = 20) -> None:
+        expected = GATEWAY_IDENTITY if program.name == "gateway" else node_identity(program.name)
 
         def ready() -> bool:
-            with closing(tls_channel(port, self.tls_of(), expected)) as channel:
+            with closing(tls_channel(port, self.get_tls(), expected)) as channel:
                 try:
                     grpc.channel_ready_future(channel).result(timeout=0.3)
                 except grpc.FutureTimeoutError:
@@ -87,7 +87,7 @@ class TlsCluster(Cluster):
             raise AssertionError(f"{program.name} ended with exit code {program.wait()}\n{program.tail()}")
 
 
-def tls_channel(port: int, tls: rpc.Tls, expected: Identity | None = None) -> grpc.Channel:
+def tls_channel(port: int, tls: rpc.Tls, expected: CertificateIdentity | None = None) -> grpc.Channel:
     options: list[tuple[str, Any]] = [*rpc.CHANNEL_OPTIONS, ("grpc.use_local_subchannel_pool", 1)]
     if expected:
         options.append(rpc.as_named(expected.host))

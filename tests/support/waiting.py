@@ -22,25 +22,25 @@ def wait_until(
 
     After `seconds`, fail with a message containing `what` and the output of `describe`.
     """
-    pauses = _pauses(what, seconds, describe)
+    intervals = _poll_intervals(what, seconds, describe)
     while not (result := condition()):
-        time.sleep(next(pauses))
+        time.sleep(next(intervals))
     return result
 
 
-async def until(
+async def async_wait_until(
     condition: Callable[[], T], what: str = "", seconds: float = PATIENCE_S, describe: Callable[[], str] = str
 ) -> T:
     """Poll `condition` like `wait_until`, but without blocking the event loop."""
-    pauses = _pauses(what, seconds, describe)
+    intervals = _poll_intervals(what, seconds, describe)
     while not (result := condition()):
-        await asyncio.sleep(next(pauses))
+        await asyncio.sleep(next(intervals))
     return result
 
 
-def _pauses(what: str, seconds: float, describe: Callable[[], str]) -> Iterator[float]:
+def _poll_intervals(what: str, seconds: float, describe: Callable[[], str]) -> Iterator[float]:
     """Yield increasing poll intervals, so that short waits end promptly and long ones use little CPU."""
-    began = time.monotonic()
-    while (waited_s := time.monotonic() - began) < seconds:
+    start = time.monotonic()
+    while (waited_s := time.monotonic() - start) < seconds:
         yield min(0.05, 0.005 + waited_s / 20)
     raise AssertionError(f"not within {seconds:g} s: {what or 'what was waited for'}\n{describe()}")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.terminal.dates import end, period_end
+from cloudgrpc.terminal.dates import parse_expiry, parse_period_end
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -44,24 +44,24 @@ def _in_douala(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
         ("2026-12-31T18:00Z", "2026-12-31T18:00:00Z"),
     ],
 )
-def test_a_moment_is_meant_in_the_zone_of_this_computer(word: str, moment: str) -> None:
-    assert end(word, NOW) == moment
+def test_expiry_is_parsed_in_local_time_zone(word: str, moment: str) -> None:
+    assert parse_expiry(word, NOW) == moment
 
 
 @pytest.mark.parametrize(
     "word", ["", "soon", "7", "d", "-1d", "1y", "2026-13-01", "18:00", "99-1-1", "\u0667d", "999999w"]
 )
-def test_what_is_no_moment_is_refused_with_words_that_would_be(word: str) -> None:
+def test_invalid_expiry_is_rejected_with_example(word: str) -> None:
     with pytest.raises(UsageWrong, match=r"isn't a valid time.* 2026-12-31"):
-        end(word, NOW)
+        parse_expiry(word, NOW)
 
 
 @pytest.mark.parametrize(
     "word", ["2026-06-30", "2026-07-01 12:59", "2026-07-01T12:00Z", "0d", "0001-01-01", "1970-01-01"]
 )
-def test_a_moment_that_has_passed_is_refused(word: str) -> None:
+def test_expiry_in_the_past_is_rejected(word: str) -> None:
     with pytest.raises(UsageWrong):
-        end(word, NOW)
+        parse_expiry(word, NOW)
 
 
 @pytest.mark.parametrize(
@@ -78,17 +78,17 @@ def test_a_moment_that_has_passed_is_refused(word: str) -> None:
         "\u200e2026\u201112\u201131 ",
     ],
 )
-def test_a_day_ends_at_its_end_in_every_form(word: str) -> None:
-    assert end(word, NOW) == "2026-12-31T22:59:59Z"
-    assert period_end(word, NOW) == "2026-12-31T23:00:00Z"
-    assert end(f"{word.strip()} 18h30", NOW) == "2026-12-31T17:30:00Z"
+def test_date_means_end_of_day_in_every_format(word: str) -> None:
+    assert parse_expiry(word, NOW) == "2026-12-31T22:59:59Z"
+    assert parse_period_end(word, NOW) == "2026-12-31T23:00:00Z"
+    assert parse_expiry(f"{word.strip()} 18h30", NOW) == "2026-12-31T17:30:00Z"
 
 
-def test_tomorrow_follows_the_local_day() -> None:
-    assert end("Tomorrow", NOW.replace(hour=23, minute=30)) == "2026-07-03T22:59:59Z"
+def test_tomorrow_is_relative_to_local_date() -> None:
+    assert parse_expiry("Tomorrow", NOW.replace(hour=23, minute=30)) == "2026-07-03T22:59:59Z"
 
 
-def test_a_script_must_say_which_of_two_days_it_means() -> None:
+def test_ambiguous_date_is_rejected_in_scripts() -> None:
     with pytest.raises(UsageWrong, match="'1 February 2027' or '2 January 2027'"):
-        end("01/02/2027", NOW)
-    assert end("1 February 2027", NOW) == end("01.02.2027", NOW) < end("02/02/2027", NOW)
+        parse_expiry("01/02/2027", NOW)
+    assert parse_expiry("1 February 2027", NOW) == parse_expiry("01.02.2027", NOW) < parse_expiry("02/02/2027", NOW)

@@ -12,7 +12,7 @@ from cloudgrpc.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, 
 pytestmark = pytest.mark.quick
 
 
-def test_nothing_is_drawn_when_stderr_is_no_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_bar_is_hidden_when_stderr_is_not_a_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     stderr = io.StringIO()
     monkeypatch.setattr(sys, "stderr", stderr)
     with metered("a.txt", 100) as meter:
@@ -21,13 +21,13 @@ def test_nothing_is_drawn_when_stderr_is_no_terminal(monkeypatch: pytest.MonkeyP
     assert stderr.getvalue() == ""
 
 
-class Terminal(io.StringIO):
+class FakeProgressTerminal(io.StringIO):
     def isatty(self) -> bool:
         return True
 
 
-def test_a_bar_tells_name_share_and_size_on_stderr(monkeypatch: pytest.MonkeyPatch) -> None:
-    stderr = Terminal()
+def test_progress_bar_shows_name_percentage_and_size_on_stderr(monkeypatch: pytest.MonkeyPatch) -> None:
+    stderr = FakeProgressTerminal()
     monkeypatch.setattr(sys, "stderr", stderr)
     monkeypatch.setenv("COLUMNS", "100")
     monkeypatch.setenv("TERM", "xterm")
@@ -41,16 +41,16 @@ def test_a_bar_tells_name_share_and_size_on_stderr(monkeypatch: pytest.MonkeyPat
     assert "50%" in stderr.getvalue()
 
 
-def test_the_speed_counts_only_the_bytes_of_the_last_seconds() -> None:
-    pace = SpeedMeter()
-    assert pace.speed(0) is None
-    pace.moved(1000)
-    assert pace.speed(MIN_WINDOW_S / 2) is None, "a moment tells nothing"
-    pace.moved(9000)
-    assert pace.speed(1) == 10_000
+def test_speed_counts_only_recent_bytes() -> None:
+    meter = SpeedMeter()
+    assert meter.speed(0) is None
+    meter.moved(1000)
+    assert meter.speed(MIN_WINDOW_S / 2) is None, "a moment tells nothing"
+    meter.moved(9000)
+    assert meter.speed(1) == 10_000
     for second in range(2, 30):
-        pace.moved(100)
-        pace.speed(second)
-    pace.moved(100)
-    assert pace.speed(30) == 100
-    assert pace.speed(30 + WINDOW_S) is None, "nothing moved"
+        meter.moved(100)
+        meter.speed(second)
+    meter.moved(100)
+    assert meter.speed(30) == 100
+    assert meter.speed(30 + WINDOW_S) is None, "nothing moved"

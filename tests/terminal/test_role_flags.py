@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.command_tree import tree
+from cloudgrpc.about.command_tree import build_tree
 from cloudgrpc.terminal.flags import ALONE, VALUED, flags_among
 
 pytestmark = pytest.mark.quick
@@ -23,25 +23,25 @@ pytestmark = pytest.mark.quick
         ("pay tiers --gateway h:1", "pay --gateway h:1 tiers"),
     ],
 )
-def test_they_mean_the_same_as_before_them(behind: str, before: str) -> None:
+def test_role_flags_mean_the_same_before_and_after_subcommand(behind: str, before: str) -> None:
     assert vars(cli.parsed(behind.split())) == vars(cli.parsed(before.split()))
 
 
 @pytest.mark.parametrize("words", ["ls -- --tls", "-- ls --tls"])
-def test_behind_two_dashes_everything_is_a_name(words: str) -> None:
+def test_role_flags_after_double_dash_are_positional(words: str) -> None:
     args = cli.parsed(["shell", *words.split()])
     assert (args.words[-1], args.tls) == ("--tls", False)
 
 
 @pytest.mark.parametrize("words", ["list --gateway", "list --gateway --all", "list --tls=1"])
-def test_one_that_makes_no_sense_stays_for_the_subcommand_to_refuse(words: str) -> None:
+def test_malformed_role_flag_is_left_for_subcommand_to_reject(words: str) -> None:
     assert flags_among(words.split()) == ([], words.split())
 
 
-def test_no_subcommand_and_no_command_has_an_option_of_such_a_name() -> None:
+def test_role_flags_do_not_clash_with_subcommand_options() -> None:
     args = cli.parsed(["man"])
-    for role in tree(args.parser, args.further).words:
-        for word in role.all():
+    for role in build_tree(args.parser, args.further).words:
+        for word in role.walk():
             if word.path[1:] and word.path not in args.further:
                 names = {name for option in word.options for name in option.names}
                 assert not names & (VALUED | ALONE), word.path

@@ -36,12 +36,12 @@ SIZES = st.integers(0, 1 << 60)
         (-2048, "-2.0 KB"),
     ],
 )
-def test_a_size_is_told_in_the_unit_a_person_would_choose(size: int, words: str) -> None:
+def test_format_size_chooses_natural_unit(size: int, words: str) -> None:
     assert format_size(size) == words
 
 
 @pytest.mark.parametrize("case", SHARED_CASES, ids=lambda case: case["shown"])
-def test_sizes_are_rounded_as_in_the_web_app(case: dict) -> None:
+def test_format_size_rounds_like_web_app(case: dict) -> None:
     assert Locale("en").size(case["bytes"]).replace("\u00a0", " ") == case["shown"]
     assert format_size(case["bytes"]).replace(".0 ", " ") == case["shown"]
 
@@ -49,7 +49,7 @@ def test_sizes_are_rounded_as_in_the_web_app(case: dict) -> None:
 @given(SIZES)
 @example(1024**2 - 52)  # 1023.949 KB
 @example(1024**2 - 51)  # 1023.950 KB, which would be rounded to 1024.0
-def test_the_words_are_the_size_to_a_tenth_of_their_unit(size: int) -> None:
+def test_format_size_is_accurate_to_a_tenth_of_its_unit(size: int) -> None:
     number, unit = format_size(size).split()
     assert abs(float(number) * UNITS[unit] - size) <= 0.0501 * UNITS[unit]
     assert float(number) < 1024 or unit == SIZE_UNITS[-1]
@@ -57,21 +57,21 @@ def test_the_words_are_the_size_to_a_tenth_of_their_unit(size: int) -> None:
 
 
 @given(SIZES, SIZES)
-def test_a_bigger_size_is_never_told_as_less(one: int, other: int) -> None:
-    def told(size: int) -> float:
+def test_format_size_is_monotonic(one: int, other: int) -> None:
+    def displayed_bytes(size: int) -> float:
         number, unit = format_size(size).split()
         return float(number) * UNITS[unit]
 
-    assert told(min(one, other)) <= told(max(one, other))
+    assert displayed_bytes(min(one, other)) <= displayed_bytes(max(one, other))
 
 
 @given(SIZES)
-def test_a_negative_size_is_told_like_the_positive_with_a_sign(size: int) -> None:
+def test_format_size_prefixes_negative_size_with_minus(size: int) -> None:
     assert format_size(-size) == ("-" if size else "") + format_size(size)
 
 
 @given(st.integers(0, 4_000_000_000_000_000))
-def test_a_time_on_the_wire_is_the_stored_one_to_the_millisecond(micros: int) -> None:
+def test_rfc3339_is_accurate_to_the_millisecond(micros: int) -> None:
     text = rfc3339(micros)
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z", text)
     read_back = datetime.fromisoformat(text)
@@ -79,5 +79,5 @@ def test_a_time_on_the_wire_is_the_stored_one_to_the_millisecond(micros: int) ->
     assert timedelta(0) <= exact - read_back < timedelta(milliseconds=1)
 
 
-def test_a_missing_time_is_formatted_as_empty_text() -> None:
+def test_rfc3339_formats_none_as_empty_string() -> None:
     assert rfc3339(None) == ""

@@ -16,64 +16,64 @@ import pytest
 from cloudgrpc.network import rpc
 from support.clients.file_transfers import (
     CHUNK,
-    Halting,
-    Unfinished,
+    PartialUpload,
+    PausedUpload,
     arrived,
     content,
     data,
     digest,
+    gateway_proxy,
     metadata,
+    new_user,
     send,
-    someone,
-    wire_to,
 )
-from support.clients.grpc_user import CALL_S, User, refused, upload_messages
+from support.clients.grpc_user import CALL_S, GrpcUser, rejected, upload_messages
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 T = TypeVar("T")
 
 SILENCE_S = 1.0
-TRIES = 5
+MAX_RETRIES = 5
 TWO_CHUNKS = CHUNK + 1
 
 
 @pytest.fixture(scope="module")
-def patient(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def lenient_cluster(make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start a cluster that tolerates silent clients for the full request timeout."""
     settings = {"upkeep_inventory_s": 0.3}
     return make_shared_cluster(nodes=2, capacity_gb=200, drive_silence_s=CALL_S, **settings)
 
 
 @pytest.fixture(scope="module")
-def impatient(patient: Cluster) -> Cluster:
+def strict_cluster(lenient_cluster: LocalCluster) -> LocalCluster:
     """Restart the gateway with a short `silence_s`, so that it aborts stalled transfers.
 
     This also affects all later tests.
     """
-    patient.stop_gateway()
-    patient.start_gateway(drive_silence_s=SILENCE_S)
-    return patient
+    lenient_cluster.stop_gateway()
+    lenient_cluster.start_gateway(drive_silence_s=SILENCE_S)
+    return lenient_cluster
 
 
 @pytest.fixture(scope="module")
-def crowd(patient: Cluster) -> list[User]:
+def crowd(lenient_cluster: LocalCluster) -> list[GrpcUser]:
     """Create seven users for concurrent uploads."""
-    return [someone(patient) for _ in range(7)]
+    return [new_user(lenient_cluster) for _ in range(7)]
 
 
-def heard(action: Callable[[], T]) -> T:
+def retry_if_silent(action: Callable[[], T]) -> T:
     """Return the result of `action`, retrying if the gateway drops the client for being silent.
 
     This can happen on a busy machine.
     """
-    for _ in range(TRIES):
+    for _ in range(MAX_RETRIES):
         try:
             return action()
         except grpc.RpcError as failure:
@@ -82,49 +82,54 @@ def heard(action: Callable[[], T]) -> T:
     return action()
 
 
-def upload_in_parallel(users: list[User]) -> None:
+def upload_in_parallel(users: list[GrpcUser]) -> None:
     """Upload a two-chunk file for each user concurrently.
 
     This only succeeds if earlier transfers have released their share of the memory budget.
     """
     with ThreadPoolExecutor(len(users)) as pool:
-        uploads = pool.map(lambda user: heard(lambda: user.upload("together", content(TWO_CHUNKS))), users)
-        answers = list(uploads)
-    assert [answer.checksum for answer in answers] == [digest(content(TWO_CHUNKS))] * len(users)
+        uploads = pool.map(lambda user: retry_if_silent(lambda: user.upload("together", content(TWO_CHUNKS))), users)
+        results = list(uploads)
+    assert [result.checksum for result in results] == [digest(content(TWO_CHUNKS))] * len(users)
 
 
 # Interrupted transfers
 
 
-def test_an_upload_broken_off_at_any_message_leaves_nothing(patient: Cluster, crowd: list[User]) -> None:
+def test_upload_interrupted_at_any_message_leaves_nothing_behind(
+    lenient_cluster: LocalCluster, crowd: list[GrpcUser]
+) -> None:
     """Interrupt one upload by cancelling it, and another by cutting its connection."""
     alice, bob, *_ = crowd
-    count_of_all = len(list(upload_messages("", "film.mp4", content(TWO_CHUNKS))))
-    for count in range(count_of_all + 1):
-        with wire_to(patient) as line:
-            uploads = [Halting(alice, film(alice, count)), Halting(bob, film(bob, count), line.address)]
-            whole_chunks = 2 if count == count_of_all else max(0, count - 1) // 4
+    message_count = len(list(upload_messages("", "film.mp4", content(TWO_CHUNKS))))
+    for count in range(message_count + 1):
+        with gateway_proxy(lenient_cluster) as proxy:
+            uploads = [
+                PausedUpload(alice, film_messages(alice, count)),
+                PausedUpload(bob, film_messages(bob, count), proxy.address),
+            ]
+            whole_chunks = 2 if count == message_count else max(0, count - 1) // 4
             for user, upload in zip((alice, bob), uploads, strict=True):
                 assert upload.halted.wait(CALL_S)
                 expected = (TWO_CHUNKS if count else 0, 2 * whole_chunks)
-                patient.wait(lambda: arrived(user) == expected, what=f"{expected} to be there")  # noqa: B023
+                lenient_cluster.wait(lambda: arrived(user) == expected, what=f"{expected} to be there")  # noqa: B023
             uploads[0].call.cancel()
-            line.cut()
+            proxy.cut()
             for user, upload in zip((alice, bob), uploads, strict=True):
-                patient.wait(lambda: patient.used_bytes(user.email) == (0, 0), what="quota as before")  # noqa: B023
+                lenient_cluster.wait(lambda: lenient_cluster.used_bytes(user.email) == (0, 0), what="quota as before")  # noqa: B023
                 upload.end()
                 assert user.names() == [], f"broken off after {count} messages"
     upload_in_parallel(crowd)  # fails if an interrupted upload hasn't released its memory
-    patient.wait(lambda: not needless_long_since(patient), what="needless chunks to be collected")
-    assert not patient.rows("SELECT 1 FROM node WHERE NOT is_collecting")
+    lenient_cluster.wait(lambda: not expire_unused_chunks(lenient_cluster), what="needless chunks to be collected")
+    assert not lenient_cluster.rows("SELECT 1 FROM node WHERE NOT is_collecting")
 
 
-def film(user: User, count: int) -> Iterator[pb.UploadFileRequest]:
+def film_messages(user: GrpcUser, count: int) -> Iterator[pb.UploadFileRequest]:
     """Yield the first `count` messages of a two-chunk upload."""
     return itertools.islice(upload_messages(user.token, "film.mp4", content(TWO_CHUNKS)), count)
 
 
-def needless_long_since(cluster: Cluster) -> set[str]:
+def expire_unused_chunks(cluster: LocalCluster) -> set[str]:
     """Expire the grace period of all unused chunks, and return those still on the nodes' disks."""
     with closing(sqlite3.connect(cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
         connection.execute("UPDATE chunk SET unreferenced_at = 1 WHERE unreferenced_at IS NOT NULL")
@@ -136,57 +141,59 @@ def needless_long_since(cluster: Cluster) -> set[str]:
 # Slow transfers
 
 
-def test_slow_senders_make_way_for_others(patient: Cluster) -> None:
+def test_slow_uploads_do_not_block_other_uploads(lenient_cluster: LocalCluster) -> None:
     """The per-account limit is tested in test_transfers.py."""
-    mallory, moe, bob = (someone(patient) for _ in range(3))
-    over = threading.Event()
-    with ExitStack() as ending:
-        ending.callback(over.set)
+    mallory, moe, bob = (new_user(lenient_cluster) for _ in range(3))
+    stop = threading.Event()
+    with ExitStack() as stack:
+        stack.callback(stop.set)
         slow = [
-            patient.files.UploadFile.future(trickle(user, f"film{number}", over), timeout=2 * CALL_S)
+            lenient_cluster.files.UploadFile.future(trickle(user, f"film{number}", stop), timeout=2 * CALL_S)
             for user in (mallory, moe)
             for number in range(4)
         ]
         for call in slow:
-            ending.callback(call.cancel)
-        patient.wait(lambda: patient.used_bytes(moe.email)[1] == 4 * CHUNK, what="all to begin")
+            stack.callback(call.cancel)
+        lenient_cluster.wait(lambda: lenient_cluster.used_bytes(moe.email)[1] == 4 * CHUNK, what="all to begin")
         bob.upload("file", content(TWO_CHUNKS))
         assert not any(call.done() for call in slow), "they made way, and go on"
     for user in (mallory, moe):
-        patient.wait(lambda: patient.used_bytes(user.email) == (0, 0), what="their quota as before")  # noqa: B023
+        lenient_cluster.wait(lambda: lenient_cluster.used_bytes(user.email) == (0, 0), what="their quota as before")  # noqa: B023
 
 
-def trickle(user: User, name: str, over: threading.Event) -> Iterator[pb.UploadFileRequest]:
-    """Upload a chunk very slowly, until `over` is set."""
+def trickle(user: GrpcUser, name: str, stop: threading.Event) -> Iterator[pb.UploadFileRequest]:
+    """Upload a chunk very slowly, until `stop` is set."""
     yield metadata(user, name, CHUNK)
-    while not over.wait(0.2):
+    while not stop.wait(0.2):
         yield data(b"x" * 1000)
 
 
 # Silent clients
 
 
-def test_who_sends_nothing_is_dropped_and_gives_back_what_he_held(impatient: Cluster, crowd: list[User]) -> None:
+def test_stalled_upload_is_dropped_and_releases_its_resources(
+    strict_cluster: LocalCluster, crowd: list[GrpcUser]
+) -> None:
     """Start many stalled uploads, so that some are still stalled when the other uploads start."""
-    alice = someone(impatient)
+    alice = new_user(strict_cluster)
     messages = list(upload_messages(alice.token, "film.mp4", content(TWO_CHUNKS)))
     counts = [0, 1, 2, len(messages) - 1, len(messages), *[1] * 7]
-    silent = [Halting(alice, messages[:count]) for count in counts]
+    silent = [PausedUpload(alice, messages[:count]) for count in counts]
     upload_in_parallel(crowd)
     for upload in silent:
-        with refused("DEADLINE_EXCEEDED", "peer_silent"):
+        with rejected("DEADLINE_EXCEEDED", "peer_silent"):
             upload.call.result(timeout=CALL_S)
         upload.end()
     assert alice.names() == []
-    assert impatient.used_bytes(alice.email) == (0, 0)
+    assert strict_cluster.used_bytes(alice.email) == (0, 0)
 
 
-def test_who_falls_silent_in_an_upload_that_can_be_gone_on_with_keeps_its_whole_chunks(impatient: Cluster) -> None:
-    alice = someone(impatient)
-    upload = Unfinished(alice, "film.mp4", content(TWO_CHUNKS))
-    for _ in range(TRIES):
-        silent = Halting(alice, itertools.islice(upload.messages(0, 2), 5), resumable=True)
-        with refused("DEADLINE_EXCEEDED", "peer_silent"):
+def test_stalled_resumable_upload_keeps_complete_chunks(strict_cluster: LocalCluster) -> None:
+    alice = new_user(strict_cluster)
+    upload = PartialUpload(alice, "film.mp4", content(TWO_CHUNKS))
+    for _ in range(MAX_RETRIES):
+        silent = PausedUpload(alice, itertools.islice(upload.messages(0, 2), 5), resumable=True)
+        with rejected("DEADLINE_EXCEEDED", "peer_silent"):
             silent.call.result(timeout=CALL_S)
         silent.end()
         if upload.stored():  # retry if the machine stalled before the first chunk was complete
@@ -195,52 +202,54 @@ def test_who_falls_silent_in_an_upload_that_can_be_gone_on_with_keeps_its_whole_
     upload.cancel()
 
 
-def test_empty_messages_are_no_sign_of_life(impatient: Cluster) -> None:
-    alice = someone(impatient)
-    over = threading.Event()
+def test_empty_messages_do_not_keep_upload_alive(strict_cluster: LocalCluster) -> None:
+    alice = new_user(strict_cluster)
+    stop = threading.Event()
 
-    def babble() -> Iterator[pb.UploadFileRequest]:
+    def empty_messages() -> Iterator[pb.UploadFileRequest]:
         yield metadata(alice, size=10)
-        while not over.wait(0.01):
+        while not stop.wait(0.01):
             yield data(b"")
 
-    with refused("DEADLINE_EXCEEDED", "peer_silent"):
-        send(alice, babble())
-    over.set()
+    with rejected("DEADLINE_EXCEEDED", "peer_silent"):
+        send(alice, empty_messages())
+    stop.set()
 
 
-def test_readers_that_stop_reading_are_dropped_and_the_others_are_served(impatient: Cluster, crowd: list[User]) -> None:
-    alice = someone(impatient)
-    film_id = heard(lambda: alice.upload("film.mp4", content(3 * CHUNK))).file_id
-    told = impatient.gateway.err.stat().st_size
+def test_stalled_downloads_are_dropped_and_others_are_served(
+    strict_cluster: LocalCluster, crowd: list[GrpcUser]
+) -> None:
+    alice = new_user(strict_cluster)
+    film_id = retry_if_silent(lambda: alice.upload("film.mp4", content(3 * CHUNK))).file_id
+    log_offset = strict_cluster.gateway.err.stat().st_size
     stalled = [alice.pieces(film_id) for _ in range(9)]  # more than the budget allows
     for reader in stalled:
         assert next(reader).file_info.file_size == 3 * CHUNK
-    tries: list[str] = []
+    attempts: list[str] = []
 
-    def look() -> bytes:
-        tries.append(film_id)
+    def download() -> bytes:
+        attempts.append(film_id)
         return alice.download(film_id)
 
-    def dropped() -> int:
-        return impatient.gateway.err.read_bytes()[told:].count(b"DownloadFile: peer_silent")
+    def count_dropped() -> int:
+        return strict_cluster.gateway.err.read_bytes()[log_offset:].count(b"DownloadFile: peer_silent")
 
-    assert heard(look) == content(3 * CHUNK)
-    impatient.wait(lambda: dropped() == len(stalled) + len(tries) - 1, what="all readers dropped")
+    assert retry_if_silent(download) == content(3 * CHUNK)
+    strict_cluster.wait(lambda: count_dropped() == len(stalled) + len(attempts) - 1, what="all readers dropped")
     for reader in stalled:
-        with refused("DEADLINE_EXCEEDED", "peer_silent"):
+        with rejected("DEADLINE_EXCEEDED", "peer_silent"):
             for _ in reader:
                 pass
     upload_in_parallel(crowd)
 
 
-def test_a_slow_reader_is_not_a_silent_one(impatient: Cluster) -> None:
-    alice = someone(impatient)
-    film_id = heard(lambda: alice.upload("film.mp4", content(CHUNK))).file_id
+def test_slow_download_is_not_dropped_as_stalled(strict_cluster: LocalCluster) -> None:
+    alice = new_user(strict_cluster)
+    film_id = retry_if_silent(lambda: alice.upload("film.mp4", content(CHUNK))).file_id
 
-    def slowly() -> Iterator[bytes]:
+    def read_slowly() -> Iterator[bytes]:
         for piece in alice.pieces(film_id):
             time.sleep(1.2 * SILENCE_S * len(piece.chunk_data) / CHUNK)  # adds up to more than SILENCE_S
             yield piece.chunk_data
 
-    assert heard(lambda: b"".join(slowly())) == content(CHUNK)
+    assert retry_if_silent(lambda: b"".join(read_slowly())) == content(CHUNK)

@@ -11,33 +11,33 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.transfers.budget import SPOOLED_OF_ONE, Budget
+from cloudgrpc.actions.transfers.budget import MAX_SPOOLED_PER_SENDER, MemoryBudget
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import TooManySlow
-from cloudgrpc.meta.db import READS_OF_ONE
+from cloudgrpc.meta.db import MAX_READS_PER_ACCOUNT
+from cloudgrpc.system.fair_semaphore import ACCOUNT, FairSemaphore
 from cloudgrpc.system.memory import usable_bytes
-from cloudgrpc.system.turns import ACCOUNT, Turns
 from support.metadata.transfers import (
     FILM,
     Gateway,
-    cut,
     downloaded,
-    hanging_up,
     reader,
+    split_into_pieces,
+    stalling_reader,
     three_nodes,
     upload_request,
 )
-from support.waiting import until, wait_until
+from support.waiting import async_wait_until, wait_until
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.uploads import UploadResult
     from support.metadata.meta_database import Meta
 
 pytestmark = pytest.mark.quick
-HANGING_S = 60
+TIMEOUT_S = 60
 
 
 @pytest.fixture
@@ -45,26 +45,28 @@ def gateway(database: Meta, alice: Caller) -> Gateway:
     return Gateway(database, three_nodes(database))
 
 
-def stalling(gateway: Gateway, person: Caller, name: str, sent: bytes) -> asyncio.Task[Answer]:
-    read = hanging_up(cut(sent), asyncio.Event())
+def start_stalled_upload(gateway: Gateway, person: Caller, name: str, sent: bytes) -> asyncio.Task[UploadResult]:
+    read = stalling_reader(split_into_pieces(sent), asyncio.Event())
     return asyncio.create_task(gateway.uploads.upload(upload_request(person, name, CHUNK_BYTES), read))
 
 
-async def stored(gateway: Gateway, person: Caller, content: bytes) -> bytes:
-    async with asyncio.timeout(HANGING_S):
-        answer = await gateway.uploads.upload(upload_request(person, "mine", len(content)), reader(cut(content)))
-        return await downloaded(gateway, person, answer.file_id)
+async def upload_and_download(gateway: Gateway, person: Caller, content: bytes) -> bytes:
+    async with asyncio.timeout(TIMEOUT_S):
+        result = await gateway.uploads.upload(
+            upload_request(person, "mine", len(content)), reader(split_into_pieces(content))
+        )
+        return await downloaded(gateway, person, result.file_id)
 
 
-async def ended(tasks: list[asyncio.Task[Answer]]) -> Counter[type]:
+async def cancel_and_count_outcomes(tasks: list[asyncio.Task[UploadResult]]) -> Counter[type]:
     for task in tasks:
         task.cancel()
     return Counter(map(type, await asyncio.gather(*tasks, return_exceptions=True)))
 
 
-def test_accounts_alternate_however_much_one_has_queued() -> None:
+def test_turns_alternate_between_accounts_regardless_of_queue_length() -> None:
     async def work() -> str:
-        turns, order = Turns(1, 1), []
+        turns, order = FairSemaphore(1, 1), []
 
         async def use(account: str) -> None:
             with await turns.take(1, account):
@@ -78,11 +80,11 @@ def test_accounts_alternate_however_much_one_has_queued() -> None:
 
 
 @given(st.lists(st.tuples(st.sampled_from("abc"), st.integers(1, 6), st.integers(0, 9), st.booleans()), max_size=30))
-def test_turns_keep_their_limits_and_serve_everybody_whoever_is_cancelled(
+def test_turns_respect_limits_and_serve_everyone_despite_cancellations(
     jobs: list[tuple[str, int, int, bool]],
 ) -> None:
     async def work() -> None:
-        turns, held = Turns(10, 6), Counter[str]()
+        turns, held = FairSemaphore(10, 6), Counter[str]()
 
         async def use(account: str, amount: int, steps: int) -> None:
             with await turns.take(amount, account):
@@ -100,7 +102,7 @@ def test_turns_keep_their_limits_and_serve_everybody_whoever_is_cancelled(
             await asyncio.sleep(0)
             if is_cancelled:
                 task.cancel()
-        async with asyncio.timeout(HANGING_S):
+        async with asyncio.timeout(TIMEOUT_S):
             await asyncio.gather(*(task for task, is_cancelled in tasks.items() if not is_cancelled))
             await asyncio.gather(*tasks, return_exceptions=True)
         assert (turns.taken, turns.waiting) == (0, 0)
@@ -109,7 +111,7 @@ def test_turns_keep_their_limits_and_serve_everybody_whoever_is_cancelled(
 
 
 @pytest.mark.parametrize("database", ["sqlite"], indirect=True)
-def test_the_reads_of_a_hundred_accounts_end_within_one_long_round_of_the_event_loop(database: Meta) -> None:
+def test_reads_of_100_accounts_finish_while_event_loop_is_blocked(database: Meta) -> None:
     done = list[int]()
 
     async def read(number: int) -> None:
@@ -125,79 +127,84 @@ def test_the_reads_of_a_hundred_accounts_end_within_one_long_round_of_the_event_
     asyncio.run(work())
 
 
-def test_twelve_long_reads_of_one_account_delay_no_read_of_another(database: Meta) -> None:
+def test_long_reads_of_one_account_do_not_delay_another_account(database: Meta) -> None:
     async def work() -> None:
-        go_on = threading.Event()
+        release = threading.Event()
         ACCOUNT.set("searcher")
-        searches = [asyncio.create_task(database.database.read(go_on.wait, HANGING_S)) for _ in range(12)]
-        await until(lambda: database.database.reads.waiting == 12 - READS_OF_ONE)
+        searches = [asyncio.create_task(database.database.read(release.wait, TIMEOUT_S)) for _ in range(12)]
+        await async_wait_until(lambda: database.database.reads.waiting == 12 - MAX_READS_PER_ACCOUNT)
         ACCOUNT.set("bystander")
         await database.database.read(lambda: None)
         assert not any(search.done() for search in searches)
-        go_on.set()
+        release.set()
         assert all(await asyncio.gather(*searches))
 
     asyncio.run(work())
 
 
-def test_a_download_on_sqlite_is_not_delayed_by_long_reads_of_its_own_account(
+def test_sqlite_download_is_not_delayed_by_own_accounts_long_reads(
     database: Meta, gateway: Gateway, alice: Caller
 ) -> None:
     if database.is_postgres:
         pytest.skip("every query of PostgreSQL takes its turn")
 
     async def work() -> None:
-        file = await gateway.uploads.upload(upload_request(alice, "film", len(FILM)), reader(cut(FILM)))
-        go_on = threading.Event()
+        file = await gateway.uploads.upload(upload_request(alice, "film", len(FILM)), reader(split_into_pieces(FILM)))
+        release = threading.Event()
         ACCOUNT.set(alice.account_id)
-        searches = [asyncio.create_task(database.database.read(go_on.wait, HANGING_S)) for _ in range(READS_OF_ONE + 1)]
-        await until(lambda: database.database.reads.waiting == 1)
+        searches = [
+            asyncio.create_task(database.database.read(release.wait, TIMEOUT_S))
+            for _ in range(MAX_READS_PER_ACCOUNT + 1)
+        ]
+        await async_wait_until(lambda: database.database.reads.waiting == 1)
         # The node list is only cached for a second, so a download may need to query that too.
-        gateway.nodes.forget_view()
+        gateway.nodes.invalidate_view()
         assert await downloaded(gateway, alice, file.file_id) == FILM
         assert not any(search.done() for search in searches)
-        go_on.set()
+        release.set()
         assert all(await asyncio.gather(*searches))
 
     asyncio.run(work())
 
 
-def test_uploads_that_have_only_begun_hold_the_bytes_that_arrived_and_delay_nobody(
-    gateway: Gateway, alice: Caller
-) -> None:
+def test_stalled_uploads_reserve_only_received_bytes_and_delay_no_others(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
-        phones = [stalling(gateway, alice, f"photo{number}", b"x" * 1000) for number in range(20)]
-        await until(lambda: gateway.budget.arriving.taken == 20_000)
-        assert await stored(gateway, alice, FILM) == FILM
+        phones = [start_stalled_upload(gateway, alice, f"photo{number}", b"x" * 1000) for number in range(20)]
+        await async_wait_until(lambda: gateway.budget.arriving.taken == 20_000)
+        assert await upload_and_download(gateway, alice, FILM) == FILM
         assert gateway.budget.to_nodes.waits == 0
-        assert await ended(phones) == {asyncio.CancelledError: 20}
-        await gateway.whole_budget()
+        assert await cancel_and_count_outcomes(phones) == {asyncio.CancelledError: 20}
+        await gateway.wait_for_free_budget()
 
     asyncio.run(work())
 
 
-def test_a_small_file_passes_while_all_memory_for_chunks_is_taken(gateway: Gateway, alice: Caller) -> None:
+def test_small_file_transfers_when_chunk_memory_is_exhausted(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         for pool in gateway.budget.pools.values():
             if pool is not gateway.budget.small:
                 await pool.take(pool.capacity, "others")
-        assert await stored(gateway, alice, FILM[:4000]) == FILM[:4000]
+        assert await upload_and_download(gateway, alice, FILM[:4000]) == FILM[:4000]
 
     asyncio.run(work())
 
 
-def test_chunks_beyond_the_memory_wait_on_the_disk_and_one_account_cannot_have_too_many(
-    gateway: Gateway, alice: Caller
-) -> None:
+def test_chunks_spool_to_disk_when_memory_is_full_up_to_account_limit(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         budget = gateway.budget
         with await budget.arriving.take(budget.arriving.capacity - CHUNK_BYTES // 2, "others"):
-            assert await stored(gateway, alice, FILM) == FILM
+            assert await upload_and_download(gateway, alice, FILM) == FILM
             with await budget.arriving.take(CHUNK_BYTES // 2, "more others"):
-                slow = [stalling(gateway, alice, f"film{number}", b"x") for number in range(SPOOLED_OF_ONE + 3)]
-                await until(lambda: sum(task.done() for task in slow) == 3)
-                assert await ended(slow) == {TooManySlow: 3, asyncio.CancelledError: SPOOLED_OF_ONE}
-        await gateway.whole_budget()
+                slow = [
+                    start_stalled_upload(gateway, alice, f"film{number}", b"x")
+                    for number in range(MAX_SPOOLED_PER_SENDER + 3)
+                ]
+                await async_wait_until(lambda: sum(task.done() for task in slow) == 3)
+                assert await cancel_and_count_outcomes(slow) == {
+                    TooManySlow: 3,
+                    asyncio.CancelledError: MAX_SPOOLED_PER_SENDER,
+                }
+        await gateway.wait_for_free_budget()
 
     asyncio.run(work())
 
@@ -210,13 +217,16 @@ def test_chunks_beyond_the_memory_wait_on_the_disk_and_one_account_cannot_have_t
         ("4:memory:/docker/1f", {"memory/memory.limit_in_bytes": "300000000"}),
     ],
 )
-def test_the_limit_of_a_control_group_bounds_the_memory(tmp_path: Path, line: str, limits: dict[str, str]) -> None:
+def test_usable_memory_respects_cgroup_limit(tmp_path: Path, line: str, limits: dict[str, str]) -> None:
     assert usable_bytes(tmp_path) > 300_000_000
-    for name, text in {"proc/self/cgroup": line, **{f"sys/fs/cgroup/{at}": one for at, one in limits.items()}}.items():
+    for name, text in {
+        "proc/self/cgroup": line,
+        **{f"sys/fs/cgroup/{at}": limit for at, limit in limits.items()},
+    }.items():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(f"{text}\n")
     assert usable_bytes(tmp_path) == 300_000_000
 
 
-def test_the_budget_grows_with_the_memory() -> None:
-    assert Budget(5 << 30).to_nodes.capacity == 4 * Budget(5 << 28).to_nodes.capacity
+def test_budget_scales_with_memory() -> None:
+    assert MemoryBudget(5 << 30).to_nodes.capacity == 4 * MemoryBudget(5 << 28).to_nodes.capacity

@@ -11,14 +11,23 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.transfers.downloads import Chunks
-from cloudgrpc.chunks.base import Chunk
-from cloudgrpc.chunks.cache import MIN_COUNTED_BYTES, ChunkCache, Priority
+from cloudgrpc.actions.transfers.downloads import FileChunks
+from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.chunks.cache import MIN_COUNTED_BYTES, CachePriority, ChunkCache
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import DataLost
 from cloudgrpc.meta.files import chunk_lists
-from cloudgrpc.system.turns import ACCOUNT
-from support.metadata.transfers import FILM, Gateway, cut, downloaded, reader, three_nodes, until, upload_request
+from cloudgrpc.system.fair_semaphore import ACCOUNT
+from support.metadata.transfers import (
+    FILM,
+    Gateway,
+    async_wait_until,
+    downloaded,
+    reader,
+    split_into_pieces,
+    three_nodes,
+    upload_request,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -28,106 +37,111 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.quick
 
-ROOMY = 64 << 20
-SHORT = FILM[: CHUNK_BYTES + 500_000]  # two chunks
+LARGE_CACHE_BYTES = 64 << 20
+SHORT_FILM = FILM[: CHUNK_BYTES + 500_000]  # two chunks
 
 
-def cached_gateway(database: Meta, folder: Path, max_bytes: int = ROOMY) -> Gateway:
+def cached_gateway(database: Meta, folder: Path, max_bytes: int = LARGE_CACHE_BYTES) -> Gateway:
     return Gateway(database, three_nodes(database), cache=ChunkCache(folder, max_bytes, 0))
 
 
-async def stored(gateway: Gateway, person: Caller, name: str = "film", content: bytes = FILM) -> str:
-    return (await gateway.uploads.upload(upload_request(person, name, len(content)), reader(cut(content)))).file_id
+async def upload_file(gateway: Gateway, person: Caller, name: str = "film", content: bytes = FILM) -> str:
+    return (
+        await gateway.uploads.upload(upload_request(person, name, len(content)), reader(split_into_pieces(content)))
+    ).file_id
 
 
-async def written(cache: ChunkCache) -> None:
+async def wait_for_writes(cache: ChunkCache) -> None:
     """Wait for the cache's pending writes to reach the disk."""
     await cache.load()
 
 
-def chunk(number: int) -> Chunk:
-    return Chunk(f"{number:032x}", bytes(MIN_COUNTED_BYTES), "")
+def make_chunk(number: int) -> ChunkData:
+    return ChunkData(f"{number:032x}", bytes(MIN_COUNTED_BYTES), "")
 
 
-def numbers_in(folder: Path) -> list[int]:
+def cached_numbers(folder: Path) -> list[int]:
     return sorted(int(path.stem, 16) for path in folder.iterdir())
 
 
-def memory_held(gateway: Gateway) -> int:
+def reserved_memory(gateway: Gateway) -> int:
     return sum(pool.taken for pool in gateway.budget.pools.values())
 
 
-def test_a_full_cache_evicts_content_first_and_thumbnails_last_but_leaves_content_a_share(tmp_path: Path) -> None:
+def test_cache_evicts_content_first_and_thumbnails_last_but_keeps_some_content(tmp_path: Path) -> None:
     async def work() -> None:
         cache = ChunkCache(tmp_path, 10 * MIN_COUNTED_BYTES, 0)
         for number in range(10):
-            cache.put(chunk(number), Priority.THUMBNAIL if number < 5 else Priority.PREVIEW)
-        await written(cache)
-        assert await cache.get(chunk(5).chunk_id) == chunk(5).data
+            cache.put(make_chunk(number), CachePriority.THUMBNAIL if number < 5 else CachePriority.PREVIEW)
+        await wait_for_writes(cache)
+        assert await cache.get(make_chunk(5).chunk_id) == make_chunk(5).data
         for number in range(100, 150):
-            cache.put(chunk(number), Priority.CONTENT)
-        await written(cache)
-        assert numbers_in(tmp_path) == [0, 1, 2, 3, 4, 5, 8, 9, 148, 149]
+            cache.put(make_chunk(number), CachePriority.CONTENT)
+        await wait_for_writes(cache)
+        assert cached_numbers(tmp_path) == [0, 1, 2, 3, 4, 5, 8, 9, 148, 149]
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize("flooding", ["bob", ""], ids=["scrolled", "made by the backlog"])
-def test_a_flood_of_thumbnails_leaves_those_that_others_have_seen(tmp_path: Path, flooding: str) -> None:
+def test_thumbnail_flood_does_not_evict_thumbnails_viewed_by_others(tmp_path: Path, flooding: str) -> None:
     async def work() -> None:
         cache = ChunkCache(tmp_path, 10 * MIN_COUNTED_BYTES, 0)
         for number in range(4):
-            cache.put(chunk(number), Priority.THUMBNAIL)
+            cache.put(make_chunk(number), CachePriority.THUMBNAIL)
         ACCOUNT.set("alice")
-        assert all([await cache.get(chunk(number).chunk_id) for number in range(4)])
+        assert all([await cache.get(make_chunk(number).chunk_id) for number in range(4)])
         ACCOUNT.set(flooding)
         for number in range(100, 150):
-            cache.put(chunk(number), Priority.THUMBNAIL)
-        await written(cache)
-        assert numbers_in(tmp_path) == [0, 1, 2, 3, *range(144, 150)]
+            cache.put(make_chunk(number), CachePriority.THUMBNAIL)
+        await wait_for_writes(cache)
+        assert cached_numbers(tmp_path) == [0, 1, 2, 3, *range(144, 150)]
 
     asyncio.run(work())
 
 
-def test_a_restarted_cache_keeps_its_chunks_within_a_smaller_size(tmp_path: Path) -> None:
+def test_cache_restarted_with_smaller_limit_keeps_chunks_that_fit(tmp_path: Path) -> None:
     async def work() -> None:
-        before, after = ChunkCache(tmp_path, ROOMY, 0), ChunkCache(tmp_path, 5 * MIN_COUNTED_BYTES, 0)
+        before, after = ChunkCache(tmp_path, LARGE_CACHE_BYTES, 0), ChunkCache(tmp_path, 5 * MIN_COUNTED_BYTES, 0)
         for number in range(20):
-            before.put(chunk(number), Priority.THUMBNAIL if number < 4 else Priority.CONTENT)
-        await written(before)
+            before.put(make_chunk(number), CachePriority.THUMBNAIL if number < 4 else CachePriority.CONTENT)
+        await wait_for_writes(before)
         await after.load()
         after.trim()
-        await written(after)
-        assert (numbers_in(tmp_path)[:4], len(numbers_in(tmp_path))) == ([0, 1, 2, 3], 5)
-        assert await after.get(chunk(0).chunk_id) == chunk(0).data
+        await wait_for_writes(after)
+        assert (cached_numbers(tmp_path)[:4], len(cached_numbers(tmp_path))) == ([0, 1, 2, 3], 5)
+        assert await after.get(make_chunk(0).chunk_id) == make_chunk(0).data
 
     asyncio.run(work())
 
 
-def test_a_cache_on_a_disk_without_its_reserve_empties_itself_and_keeps_nothing(tmp_path: Path) -> None:
+def test_cache_empties_itself_when_free_disk_space_is_below_reserve(tmp_path: Path) -> None:
     async def work() -> None:
-        before, after = ChunkCache(tmp_path, ROOMY, 0), ChunkCache(tmp_path, ROOMY, shutil.disk_usage(tmp_path).total)
-        before.put(chunk(1), Priority.THUMBNAIL)
-        await written(before)
+        before, after = (
+            ChunkCache(tmp_path, LARGE_CACHE_BYTES, 0),
+            ChunkCache(tmp_path, LARGE_CACHE_BYTES, shutil.disk_usage(tmp_path).total),
+        )
+        before.put(make_chunk(1), CachePriority.THUMBNAIL)
+        await wait_for_writes(before)
         await after.load()
-        after.put(chunk(2), Priority.THUMBNAIL)
-        await written(after)
-        assert numbers_in(tmp_path) == []
+        after.put(make_chunk(2), CachePriority.THUMBNAIL)
+        await wait_for_writes(after)
+        assert cached_numbers(tmp_path) == []
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize("harm", ["deleted", "cut short", "emptied", "flipped", "swapped", "a file in its place"])
-def test_a_harmed_cache_costs_one_fetch_and_no_wrong_byte(
+def test_damaged_cache_causes_refetch_and_never_returns_wrong_bytes(
     database: Meta, alice: Caller, tmp_path: Path, harm: str
 ) -> None:
     folder = tmp_path / "cache"
     gateway = cached_gateway(database, folder)
 
     async def work() -> None:
-        file_id = await stored(gateway, alice, "film.mp4", SHORT)
-        await written(gateway.cache)
-        assert (await downloaded(gateway, alice, file_id), gateway.reads) == (SHORT, 0)
+        file_id = await upload_file(gateway, alice, "film.mp4", SHORT_FILM)
+        await wait_for_writes(gateway.cache)
+        assert (await downloaded(gateway, alice, file_id), gateway.reads) == (SHORT_FILM, 0)
         contents = {path: path.read_bytes() for path in folder.iterdir()}
         for (path, data), other in zip(contents.items(), reversed(contents.values()), strict=True):
             flipped = bytes([data[0] ^ 1]) + data[1:]
@@ -136,16 +150,16 @@ def test_a_harmed_cache_costs_one_fetch_and_no_wrong_byte(
             shutil.rmtree(folder)
         if harm == "a file in its place":
             folder.touch()
-        assert (await downloaded(gateway, alice, file_id), gateway.reads) == (SHORT, 2)
-        await written(gateway.cache)
-        assert await downloaded(gateway, alice, file_id) == SHORT
+        assert (await downloaded(gateway, alice, file_id), gateway.reads) == (SHORT_FILM, 2)
+        await wait_for_writes(gateway.cache)
+        assert await downloaded(gateway, alice, file_id) == SHORT_FILM
         assert gateway.reads == (4 if harm == "a file in its place" else 2)
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize("is_sealed", [True, False])
-def test_the_cache_holds_no_plain_bytes(
+def test_cache_stores_no_plaintext(
     request: pytest.FixtureRequest, is_sealed: bool, database: Meta, alice: Caller, tmp_path: Path
 ) -> None:
     if not is_sealed:
@@ -153,54 +167,52 @@ def test_the_cache_holds_no_plain_bytes(
     gateway = cached_gateway(database, tmp_path / "cache")
 
     async def work() -> None:
-        assert await downloaded(gateway, alice, await stored(gateway, alice, "film.mp4", SHORT)) == SHORT
-        await written(gateway.cache)
+        assert await downloaded(gateway, alice, await upload_file(gateway, alice, "film.mp4", SHORT_FILM)) == SHORT_FILM
+        await wait_for_writes(gateway.cache)
 
     asyncio.run(work())
     kept = [path.read_bytes() for path in tmp_path.glob("cache/*")]
     assert len(kept) == (2 if is_sealed else 0)
-    assert not any(SHORT[start : start + 32] in data for data in kept for start in (0, CHUNK_BYTES))
+    assert not any(SHORT_FILM[start : start + 32] in data for data in kept for start in (0, CHUNK_BYTES))
 
 
-def test_an_ordinary_file_up_and_down_writes_nothing_to_the_cache(
-    database: Meta, alice: Caller, tmp_path: Path
-) -> None:
+def test_ordinary_file_transfer_is_not_cached(database: Meta, alice: Caller, tmp_path: Path) -> None:
     gateway = cached_gateway(database, tmp_path / "cache")
 
     async def work() -> None:
-        assert await downloaded(gateway, alice, await stored(gateway, alice)) == FILM
+        assert await downloaded(gateway, alice, await upload_file(gateway, alice)) == FILM
 
     asyncio.run(work())
     assert gateway.cache.chunk_ids() == []
 
 
-def test_a_read_back_notices_a_lost_chunk_that_the_cache_and_a_running_download_still_have(
+def test_read_back_detects_lost_chunk_despite_cache_and_running_download(
     database: Meta, alice: Caller, tmp_path: Path
 ) -> None:
     gateway = cached_gateway(database, tmp_path / "cache")
 
     async def work() -> None:
-        opened = await gateway.downloads.open(alice, await stored(gateway, alice, "film.mp4", SHORT))
+        opened = await gateway.downloads.open(alice, await upload_file(gateway, alice, "film.mp4", SHORT_FILM))
         for store in gateway.stores.values():
             store.chunks.clear()
-        chunks = Chunks("film.mp4", 2, functools.partial(chunk_lists.pieces, opened.file.version_id))
-        got = bytearray()
+        chunks = FileChunks("film.mp4", 2, functools.partial(chunk_lists.list_chunks, opened.file.version_id))
+        received = bytearray()
 
         async def write(piece: memoryview) -> None:
-            if not got:
+            if not received:
                 with pytest.raises(DataLost):
                     await anext(gateway.downloads.read(chunks, 0))
-            got.extend(piece)
+            received.extend(piece)
 
         await gateway.downloads.send(opened, write)
-        assert got == SHORT
+        assert received == SHORT_FILM
         await gateway.nodes.close()
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize("is_sealed", [True, False])
-def test_a_download_that_stalls_in_every_chunk_holds_no_memory_and_fetches_each_once_without_a_cache(
+def test_stalled_uncached_download_releases_memory_and_fetches_chunks_once(
     request: pytest.FixtureRequest, is_sealed: bool, database: Meta, alice: Caller
 ) -> None:
     if not is_sealed:
@@ -208,78 +220,77 @@ def test_a_download_that_stalls_in_every_chunk_holds_no_memory_and_fetches_each_
     gateway = Gateway(database, three_nodes(database))
 
     async def work() -> None:
-        opened = await gateway.downloads.open(alice, await stored(gateway, alice), offset=7)
-        got, stalled_in = bytearray(), []
+        opened = await gateway.downloads.open(alice, await upload_file(gateway, alice), offset=7)
+        received, stalled_in = bytearray(), []
 
         async def write(piece: memoryview) -> None:
-            if (position := (7 + len(got)) // CHUNK_BYTES) not in stalled_in:
-                await until(lambda: not memory_held(gateway))
+            if (position := (7 + len(received)) // CHUNK_BYTES) not in stalled_in:
+                await async_wait_until(lambda: not reserved_memory(gateway))
                 stalled_in.append(position)
-            got.extend(piece)
+            received.extend(piece)
 
         await gateway.downloads.send(opened, write)
-        assert got == FILM[7:]
+        assert received == FILM[7:]
         assert (stalled_in, gateway.reads) == ([0, 1, 2, 3], 4)
 
     asyncio.run(work())
 
 
-def test_a_stalled_download_ends_whole_although_the_disk_refuses_its_chunks(
-    database: Meta, alice: Caller, tmp_path: Path
-) -> None:
+def test_stalled_download_completes_when_spooling_to_disk_fails(database: Meta, alice: Caller, tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     gateway = Gateway(database, three_nodes(database), spool_folder=tmp_path / "file" / "spool")
 
     async def work() -> None:
-        opened, got = await gateway.downloads.open(alice, await stored(gateway, alice, content=SHORT)), bytearray()
+        opened, received = (
+            await gateway.downloads.open(alice, await upload_file(gateway, alice, content=SHORT_FILM)),
+            bytearray(),
+        )
 
         async def write(piece: memoryview) -> None:
-            if not got:
-                await until(lambda: not gateway.budget.from_nodes.taken)
-            got.extend(piece)
+            if not received:
+                await async_wait_until(lambda: not gateway.budget.from_nodes.taken)
+            received.extend(piece)
 
         await gateway.downloads.send(opened, write)
-        assert (got, gateway.reads) == (SHORT, 2)
-        got.clear()
+        assert (received, gateway.reads) == (SHORT_FILM, 2)
+        received.clear()
         with await gateway.budget.from_slow_nodes.take(gateway.budget.from_slow_nodes.capacity):  # no spare memory
             await gateway.downloads.send(opened, write)
-        assert (got, memory_held(gateway)) == (SHORT, 0)
+        assert (received, reserved_memory(gateway)) == (SHORT_FILM, 0)
         assert gateway.reads > 4
 
     asyncio.run(work())
 
 
-def test_a_hundred_downloads_share_one_fetch_without_a_cache_although_the_first_leaves(
-    database: Meta, alice: Caller
-) -> None:
+def test_concurrent_uncached_downloads_share_fetch_even_if_first_is_cancelled(database: Meta, alice: Caller) -> None:
     gateway = Gateway(database, three_nodes(database))
 
     async def work() -> None:
-        opened = await gateway.downloads.open(alice, await stored(gateway, alice, content=SHORT[:300_000]))
-        (piece,) = await database.database.read(chunk_lists.pieces, opened.file.version_id, -1, 1)
-        held = asyncio.Event()
+        opened = await gateway.downloads.open(alice, await upload_file(gateway, alice, content=SHORT_FILM[:300_000]))
+        (piece,) = await database.database.read(chunk_lists.list_chunks, opened.file.version_id, -1, 1)
+        release = asyncio.Event()
         for store in gateway.stores.values():
-            store.held_reads = {piece.chunk_id: held}
+            store.held_reads = {piece.chunk_id: release}
         await gateway.nodes.view()
-        first, *others = [asyncio.create_task(gateway.downloads.piece("film", piece)) for _ in range(100)]
-        await until(lambda: memory_held(gateway))
+        first, *others = [asyncio.create_task(gateway.downloads.read_chunk("film", piece)) for _ in range(100)]
+        await async_wait_until(lambda: reserved_memory(gateway))
         first.cancel()
-        held.set()
-        assert set(await asyncio.gather(*others)) == {SHORT[:300_000]}
-        assert (gateway.reads, memory_held(gateway)) == (1, 0)
+        release.set()
+        assert set(await asyncio.gather(*others)) == {SHORT_FILM[:300_000]}
+        assert (gateway.reads, reserved_memory(gateway)) == (1, 0)
 
     asyncio.run(work())
 
 
-def test_joined_downloads_of_a_lost_chunk_each_hear_only_their_own_name(database: Meta, alice: Caller) -> None:
+def test_shared_fetch_error_shows_each_download_only_its_own_file_name(database: Meta, alice: Caller) -> None:
     gateway = Gateway(database, three_nodes(database))
 
     async def work() -> None:
-        opened = await gateway.downloads.open(alice, await stored(gateway, alice, content=b"lost"))
-        (piece,) = await database.database.read(chunk_lists.pieces, opened.file.version_id, -1, 1)
+        opened = await gateway.downloads.open(alice, await upload_file(gateway, alice, content=b"lost"))
+        (piece,) = await database.database.read(chunk_lists.list_chunks, opened.file.version_id, -1, 1)
         for store in gateway.stores.values():
             store.chunks.clear()
-        reads = (gateway.downloads.piece(name, piece) for name in ("secret name", "copy"))
+        reads = (gateway.downloads.read_chunk(name, piece) for name in ("secret name", "copy"))
         errors = await asyncio.gather(*reads, return_exceptions=True)
         assert [str(error) for error in errors] == [str(DataLost(name=name)) for name in ("secret name", "copy")]
         await gateway.nodes.close()
@@ -287,17 +298,17 @@ def test_joined_downloads_of_a_lost_chunk_each_hear_only_their_own_name(database
     asyncio.run(work())
 
 
-def test_a_fetch_from_a_node_that_turns_out_slow_leaves_its_memory_to_fast_ones(database: Meta, alice: Caller) -> None:
+def test_slow_fetch_releases_memory_reserved_for_fast_nodes(database: Meta, alice: Caller) -> None:
     gateway = Gateway(database, three_nodes(database))
 
     async def work() -> None:
-        file_id, held = await stored(gateway, alice, content=FILM[:CHUNK_BYTES]), asyncio.Event()
+        file_id, release = await upload_file(gateway, alice, content=FILM[:CHUNK_BYTES]), asyncio.Event()
         for store in gateway.stores.values():
-            store.held_reads = dict.fromkeys(store.chunks, held)
+            store.held_reads = dict.fromkeys(store.chunks, release)
         download = asyncio.create_task(downloaded(gateway, alice, file_id))
-        await until(lambda: gateway.budget.from_slow_nodes.taken)
+        await async_wait_until(lambda: gateway.budget.from_slow_nodes.taken)
         assert not gateway.budget.from_nodes.taken
-        held.set()
-        assert (await download, memory_held(gateway)) == (FILM[:CHUNK_BYTES], 0)
+        release.set()
+        assert (await download, reserved_memory(gateway)) == (FILM[:CHUNK_BYTES], 0)
 
     asyncio.run(work())

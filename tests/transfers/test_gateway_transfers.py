@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.actions.accounts.own_account import OwnAccount
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
-from cloudgrpc.actions.nodes.nodes import Nodes
-from cloudgrpc.actions.transfers import intake
-from cloudgrpc.actions.transfers.budget import CHUNKS_OF_ONE
-from cloudgrpc.actions.transfers.intake import IDS_AHEAD
-from cloudgrpc.actions.transfers.recheck import RECHECK_BYTES
+from cloudgrpc.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.actions.nodes.node_stats import NodeStats
+from cloudgrpc.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.actions.transfers import upload_receiver
+from cloudgrpc.actions.transfers.access_recheck import RECHECK_BYTES
+from cloudgrpc.actions.transfers.budget import MAX_CHUNKS_PER_ACCOUNT
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.actions.transfers.upload_receiver import IDS_AHEAD
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
@@ -36,27 +36,27 @@ from cloudgrpc.meta.accounts import account_admin, sessions
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.transfers import beginning, uploads
-from cloudgrpc.meta.transfers.upload_sessions import Span
-from cloudgrpc.meta.transfers.uploads import Answer
+from cloudgrpc.meta.transfers import upload_start, uploads
+from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
+from cloudgrpc.meta.transfers.uploads import UploadResult
 from cloudgrpc.system.shielding import shielded
-from support.metadata.meta_database import GB, Meta, introduction, upload_request, visitor
+from support.metadata.meta_database import GB, Meta, node_registration, upload_request, visitor
 from support.metadata.transfers import (
     DIGEST,
     FILM,
-    PIECE,
+    PIECE_BYTES,
     FakeNode,
     Gateway,
     begin,
     cluster_id,
-    cut,
     downloaded,
-    hanging_up,
     reader,
+    split_into_pieces,
+    stalling_reader,
     stored_film,
     three_nodes,
 )
-from support.waiting import until
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -91,27 +91,27 @@ def move_copies(database: Meta, stores: dict[str, FakeNode]) -> None:
             del holder.chunks[chunk_id]
 
 
-def test_a_download_finds_the_copies_that_were_moved_under_it(
+def test_download_finds_copies_that_moved_after_it_started(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> bytes:
         opened = await gateway.downloads.open(alice, (await stored_film(gateway, alice)).file_id)
-        got: list[bytes] = []
+        received: list[bytes] = []
 
         async def write(piece: memoryview) -> None:
-            if not got:  # the chunk locations have already been read
+            if not received:  # the chunk locations have already been read
                 await asyncio.to_thread(move_copies, database, stores)
-            got.append(bytes(piece))
+            received.append(bytes(piece))
 
-        await gateway.budget.to_send(gateway.budget.from_nodes.capacity - CHUNK_BYTES)  # prevents read-ahead
+        await gateway.budget.reserve_download(gateway.budget.from_nodes.capacity - CHUNK_BYTES)  # prevents read-ahead
         await gateway.downloads.send(opened, write)
-        return b"".join(got)
+        return b"".join(received)
 
     assert asyncio.run(work()) == FILM
 
 
 @pytest.mark.parametrize("is_sealed", [True, False])
-def test_of_bytes_that_were_damaged_on_their_way_from_a_node_none_is_sent(
+def test_download_never_sends_bytes_corrupted_in_transit_from_node(
     request: pytest.FixtureRequest, is_sealed: bool, database: Meta, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     if not is_sealed:
@@ -126,69 +126,69 @@ def test_of_bytes_that_were_damaged_on_their_way_from_a_node_none_is_sent(
             store.chunks[chunk_id] = replace(chunk, data=bytes(flipped))
 
     async def work() -> None:
-        answer = await stored_film(gateway, alice)
-        one, *others = stores.values()
-        damage(one)
-        assert await downloaded(gateway, alice, answer.file_id) == FILM
+        result = await stored_film(gateway, alice)
+        first, *others = stores.values()
+        damage(first)
+        assert await downloaded(gateway, alice, result.file_id) == FILM
         for store in others:
             damage(store)
-        got: list[bytes] = []
+        received: list[bytes] = []
 
         async def write(piece: memoryview) -> None:
-            got.append(bytes(piece))
+            received.append(bytes(piece))
 
-        opened = await gateway.downloads.open(alice, answer.file_id)
+        opened = await gateway.downloads.open(alice, result.file_id)
         with pytest.raises(DataLost):
             await gateway.downloads.send(opened, write)
-        assert got == []
+        assert received == []
         await gateway.nodes.close()
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize(("way", "error"), [("gone", DataLost), ("away", CopiesUnreachable)])
-def test_a_download_without_any_copy_says_whether_there_is_hope(
+def test_download_error_distinguishes_lost_from_unreachable_copies(
     gateway: Gateway, stores: dict[str, FakeNode], alice: Caller, way: str, error: type[Exception]
 ) -> None:
     async def work() -> None:
-        answer = await stored_film(gateway, alice)
+        result = await stored_film(gateway, alice)
         for store in stores.values():
             if way == "gone":
                 store.chunks.clear()
             store.is_away = way == "away"
         with pytest.raises(error):
-            await downloaded(gateway, alice, answer.file_id)
+            await downloaded(gateway, alice, result.file_id)
         await gateway.nodes.close()
 
     asyncio.run(work())
 
 
-def test_a_download_of_what_was_purged_and_is_half_swept_ends_and_leaves_nothing_out(
+def test_download_of_partly_purged_file_fails_without_skipping_data(
     database: Meta, gateway: Gateway, alice: Caller
 ) -> None:
     async def work() -> bytes:
         opened = await gateway.downloads.open(alice, (await stored_film(gateway, alice)).file_id)
         await asyncio.to_thread(database.run, changes.purge, alice, opened.file.file_id)
         await asyncio.to_thread(database.sql, "DELETE FROM extent WHERE position = 1")
-        got: list[bytes] = []
+        received: list[bytes] = []
 
         async def write(piece: memoryview) -> None:
-            got.append(bytes(piece))
+            received.append(bytes(piece))
 
         with pytest.raises(Missing):
             await gateway.downloads.send(opened, write)
-        return b"".join(got)
+        return b"".join(received)
 
     assert FILM.startswith(asyncio.run(work()))
 
 
-def test_an_export_ends_with_its_session(database: Meta, alice: Caller) -> None:
+def test_export_stops_when_session_is_signed_out(database: Meta, alice: Caller) -> None:
     database.mkdir(alice, "private")
 
     async def work() -> None:
-        pieces = OwnAccount(database.database, 1).export(alice)
+        pieces = AccountSelfService(database.database, 1).export(alice)
         await anext(pieces)
-        await database.database.run(sessions.end, alice, alice.session_id, visitor())
+        await database.database.run(sessions.revoke, alice, alice.session_id, visitor())
         async for piece in pieces:
             assert "private" not in piece
 
@@ -196,26 +196,26 @@ def test_an_export_ends_with_its_session(database: Meta, alice: Caller) -> None:
         asyncio.run(work())
 
 
-def test_a_download_ends_soon_after_its_readers_account_was_disabled(
-    database: Meta, gateway: Gateway, alice: Caller
-) -> None:
+def test_download_stops_soon_after_account_is_disabled(database: Meta, gateway: Gateway, alice: Caller) -> None:
     size = RECHECK_BYTES + 2 * CHUNK_BYTES
 
     async def work() -> int:
-        answer = await gateway.uploads.upload(upload_request(alice, "long", size), reader(cut(bytes(size))))
-        opened = await gateway.downloads.open(alice, answer.file_id)
-        got = 0
+        result = await gateway.uploads.upload(
+            upload_request(alice, "long", size), reader(split_into_pieces(bytes(size)))
+        )
+        opened = await gateway.downloads.open(alice, result.file_id)
+        received = 0
 
         async def write(piece: memoryview) -> None:
-            nonlocal got
-            if not got:
+            nonlocal received
+            if not received:
                 disable = partial(account_admin.disable, alice.email, "a test", "a key", visitor())
                 await asyncio.to_thread(database.run, disable)
-            got += len(piece)
+            received += len(piece)
 
         with pytest.raises(AccountDisabled, match="a test"):
             await gateway.downloads.send(opened, write)
-        return got
+        return received
 
     assert asyncio.run(work()) < RECHECK_BYTES
 
@@ -224,18 +224,18 @@ def test_a_download_ends_soon_after_its_readers_account_was_disabled(
 
 
 @pytest.mark.parametrize("name", ["version", "offset", "length"])
-def test_a_range_is_not_negative(gateway: Gateway, alice: Caller, name: str) -> None:
+def test_download_rejects_negative_version_offset_or_length(gateway: Gateway, alice: Caller, name: str) -> None:
     async def work() -> None:
-        answer = await stored_film(gateway, alice)
+        result = await stored_film(gateway, alice)
         with pytest.raises(InvalidField, match=f"{name}:"):
-            await gateway.downloads.open(alice, answer.file_id, **{name: -1})
+            await gateway.downloads.open(alice, result.file_id, **{name: -1})
 
     asyncio.run(work())
 
 
-def test_only_the_chunks_of_the_range_are_read(gateway: Gateway, alice: Caller) -> None:
+def test_range_download_reads_only_needed_chunks(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
-        answer = await stored_film(gateway, alice)
+        result = await stored_film(gateway, alice)
         for offset, length, chunks in (
             (0, 1, 1),
             (CHUNK_BYTES, CHUNK_BYTES, 1),
@@ -244,22 +244,24 @@ def test_only_the_chunks_of_the_range_are_read(gateway: Gateway, alice: Caller) 
             (len(FILM), None, 0),
             (5, 0, 0),
         ):
-            opened = await gateway.downloads.open(alice, answer.file_id, 0, offset, length)
-            before, got = gateway.reads, bytearray()
+            opened = await gateway.downloads.open(alice, result.file_id, 0, offset, length)
+            before, received = gateway.reads, bytearray()
 
-            async def write(piece: memoryview, got: bytearray = got) -> None:
-                got.extend(piece)
+            async def write(piece: memoryview, received: bytearray = received) -> None:
+                received.extend(piece)
 
             await gateway.downloads.send(opened, write)
-            assert got == FILM[offset : None if length is None else offset + length]
+            assert received == FILM[offset : None if length is None else offset + length]
             assert gateway.reads - before == chunks, (offset, length)
 
     asyncio.run(work())
 
 
 @pytest.mark.parametrize("is_sealed", [True, False])
-@pytest.mark.parametrize(("offset", "length"), [(0, None), (PIECE - 1, None), (5, CHUNK_BYTES), (CHUNK_BYTES + 7, 100)])
-def test_every_message_is_one_of_a_piece_s_bytes_and_no_longer(
+@pytest.mark.parametrize(
+    ("offset", "length"), [(0, None), (PIECE_BYTES - 1, None), (5, CHUNK_BYTES), (CHUNK_BYTES + 7, 100)]
+)
+def test_download_messages_do_not_exceed_piece_size(
     request: pytest.FixtureRequest,
     is_sealed: bool,
     database: Meta,
@@ -273,8 +275,8 @@ def test_every_message_is_one_of_a_piece_s_bytes_and_no_longer(
     gateway = Gateway(database, stores)
 
     async def work() -> list[bytes]:
-        answer = await stored_film(gateway, alice)
-        opened = await gateway.downloads.open(alice, answer.file_id, 0, offset, length)
+        result = await stored_film(gateway, alice)
+        opened = await gateway.downloads.open(alice, result.file_id, 0, offset, length)
         sent: list[bytes] = []
 
         async def write(piece: memoryview) -> None:
@@ -285,26 +287,24 @@ def test_every_message_is_one_of_a_piece_s_bytes_and_no_longer(
 
     sent = asyncio.run(work())
     assert b"".join(sent) == FILM[offset : None if length is None else offset + length]
-    assert max(map(len, sent)) <= PIECE
+    assert max(map(len, sent)) <= PIECE_BYTES
 
 
 # Interrupted streams
 
 
-def test_whole_chunks_stay_when_a_stream_breaks_off_and_the_digest_goes_on_from_there(
-    gateway: Gateway, alice: Caller
-) -> None:
+def test_interrupted_stream_keeps_complete_chunks_and_resumes_digest(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
         hung_up = asyncio.Event()
-        read = hanging_up(cut(FILM[: 2 * CHUNK_BYTES + PIECE]), hung_up)
-        putting = asyncio.create_task(gateway.sessions.put(alice, session.upload_id, 0, 4, read))
+        read = stalling_reader(split_into_pieces(FILM[: 2 * CHUNK_BYTES + PIECE_BYTES]), hung_up)
+        put_task = asyncio.create_task(gateway.sessions.put(alice, session.upload_id, 0, 4, read))
         await hung_up.wait()
-        putting.cancel()
+        put_task.cancel()
         with suppress(asyncio.CancelledError):
-            await putting
-        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (Span(0, 2),)
-        await gateway.whole_budget()
+            await put_task
+        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (ChunkSpan(0, 2),)
+        await gateway.wait_for_free_budget()
         await gateway.put(alice, session, 2, 2)
         assert (await gateway.sessions.finish(alice, session.upload_id, "")).digest == DIGEST
         assert gateway.reads == 0
@@ -312,33 +312,35 @@ def test_whole_chunks_stay_when_a_stream_breaks_off_and_the_digest_goes_on_from_
     asyncio.run(work())
 
 
-def test_chunks_on_their_way_to_the_nodes_arrive_there_though_the_sender_left(
+def test_in_flight_chunks_are_stored_after_client_disconnects(
     gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
-        hung_up, held = asyncio.Event(), asyncio.Event()
+        hung_up, release = asyncio.Event(), asyncio.Event()
         for store in stores.values():
-            store.held_puts = held
-        read = hanging_up(cut(FILM[: 2 * CHUNK_BYTES]), hung_up)
-        putting = asyncio.create_task(gateway.sessions.put(alice, session.upload_id, 0, 4, read))
+            store.held_puts = release
+        read = stalling_reader(split_into_pieces(FILM[: 2 * CHUNK_BYTES]), hung_up)
+        put_task = asyncio.create_task(gateway.sessions.put(alice, session.upload_id, 0, 4, read))
         await hung_up.wait()
-        putting.cancel()
+        put_task.cancel()
         for _ in range(20):
             await asyncio.sleep(0)
-        assert not putting.done()
-        held.set()
+        assert not put_task.done()
+        release.set()
         with suppress(asyncio.CancelledError):
-            await putting
-        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (Span(0, 2),)
-        await gateway.whole_budget()
+            await put_task
+        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (ChunkSpan(0, 2),)
+        await gateway.wait_for_free_budget()
 
     asyncio.run(work())
 
 
-@pytest.mark.parametrize(("sent", "stored"), [(FILM[: CHUNK_BYTES + 1], Span(0, 1)), (FILM + b"x", Span(0, 4))])
-def test_whole_chunks_stay_when_their_number_was_told_wrongly(
-    gateway: Gateway, alice: Caller, sent: bytes, stored: Span
+@pytest.mark.parametrize(
+    ("sent", "stored"), [(FILM[: CHUNK_BYTES + 1], ChunkSpan(0, 1)), (FILM + b"x", ChunkSpan(0, 4))]
+)
+def test_stream_of_wrong_size_keeps_complete_chunks(
+    gateway: Gateway, alice: Caller, sent: bytes, stored: ChunkSpan
 ) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
@@ -349,18 +351,18 @@ def test_whole_chunks_stay_when_their_number_was_told_wrongly(
     asyncio.run(work())
 
 
-def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gateway: Gateway, alice: Caller) -> None:
+def test_chunk_aborted_before_sending_releases_its_memory(gateway: Gateway, alice: Caller) -> None:
     """An invalid message follows a complete chunk, and arrives before that chunk is sent to the nodes."""
 
     async def work() -> None:
         def messages() -> Iterator[memoryview]:
-            yield from cut(FILM[:CHUNK_BYTES])
+            yield from split_into_pieces(FILM[:CHUNK_BYTES])
             raise InvalidField(field="metadata", reason="must be sent only once")
 
-        for _ in range(CHUNKS_OF_ONE + 1):
+        for _ in range(MAX_CHUNKS_PER_ACCOUNT + 1):
             with pytest.raises(InvalidField):
                 await gateway.uploads.upload(upload_request(alice, "film", len(FILM)), reader(messages()))
-        await gateway.whole_budget()
+        await gateway.wait_for_free_budget()
 
     asyncio.run(work())
 
@@ -368,7 +370,7 @@ def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gat
 # Node usage
 
 
-def test_what_befalls_a_node_counts_for_the_next_chunk_already(gateway: Gateway) -> None:
+def test_node_failure_or_full_disk_affects_next_placement_immediately(gateway: Gateway) -> None:
     """The gateway doesn't wait for its next refresh of the node list."""
 
     async def names() -> list[list[str]]:
@@ -377,32 +379,32 @@ def test_what_befalls_a_node_counts_for_the_next_chunk_already(gateway: Gateway)
     async def work() -> None:
         assert {order[-1] for order in await names()} == {"node1", "node2", "node3"}
         gateway.nodes.report("node1", "0" * 32, NodeUnavailable(node_id="node1", reason="it is away"))
-        gateway.nodes.note_placed("node2", 1 << 60, gateway.nodes.heard_at("node2"))
+        gateway.nodes.record_placement("node2", 1 << 60, gateway.nodes.last_heartbeat_at("node2"))
         assert {tuple(order) for order in await names()} == {("node3", "node1")}
 
     asyncio.run(work())
 
 
-def test_a_node_that_moves_is_found_though_the_nodes_were_being_read(
+def test_node_address_change_is_seen_despite_concurrent_node_list_read(
     database: Meta, stores: dict[str, FakeNode]
 ) -> None:
-    late = AnswersLate(database.database)
-    watch, settings = NodeWatch(), config.Cluster()
-    own = Nodes(late, settings, database.run(cluster_id), watch, lambda node: stores[node.node_id])  # type: ignore[arg-type]
-    moved = replace(introduction("node1", "folder of node1", GB), port=9999)
+    late = SlowNodeListDatabase(database.database)
+    watch, settings = NodeStats(), config.Cluster()
+    node_registry = NodeRegistry(late, settings, database.run(cluster_id), watch, lambda node: stores[node.node_id])  # type: ignore[arg-type]
+    moved = replace(node_registration("node1", "folder of node1", GB), port=9999)
 
     async def work() -> None:
-        asked_before = asyncio.create_task(own.view())
+        earlier_read = asyncio.create_task(node_registry.view())
         await late.has_read.wait()
-        await own.register(moved, "")
+        await node_registry.register(moved, "")
         late.go_on.set()
-        await asked_before
-        assert (await own.view())["node1"].port == 9999
+        await earlier_read
+        assert (await node_registry.view())["node1"].port == 9999
 
     asyncio.run(work())
 
 
-class AnswersLate:
+class SlowNodeListDatabase:
     """A database that delays the result of the first node list query until `go_on` is set."""
 
     def __init__(self, database: Database) -> None:
@@ -411,20 +413,20 @@ class AnswersLate:
         self.has_read, self.go_on = asyncio.Event(), asyncio.Event()
 
     async def read(self, function: Callable[..., Any], *args: Any) -> Any:
-        answer = await self._database.read(function, *args)
+        result = await self._database.read(function, *args)
         if function is nodes.all_nodes and not self.has_read.is_set():
             self.has_read.set()
             await self.go_on.wait()
-        return answer
+        return result
 
 
-def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
+def test_acknowledgements_of_long_stream_are_written_in_batches(
     database: Meta, stores: dict[str, FakeNode], alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The stream has more chunks than the number of IDs allocated at the start."""
-    monkeypatch.setattr(intake, "RECEIPTS_EVERY_S", 3600)  # so the number of writes doesn't depend on timing
+    monkeypatch.setattr(upload_receiver, "RECEIPTS_EVERY_S", 3600)  # so the number of writes doesn't depend on timing
     chunks = IDS_AHEAD + 4
-    counted = Counting(database.database)
+    counted = CountingDatabase(database.database)
     gateway = Gateway(database, stores, counted)  # type: ignore[arg-type]
 
     async def work() -> None:
@@ -432,61 +434,63 @@ def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
         pieces = itertools.repeat(memoryview(bytes(CHUNK_BYTES)), chunks)
         await gateway.sessions.put(alice, session.upload_id, 0, chunks, reader(pieces))
         assert counted.receipts <= 4 < chunks
-        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (Span(0, chunks),)
+        assert (await gateway.sessions.find(alice, session.upload_id)).stored == (ChunkSpan(0, chunks),)
 
     asyncio.run(work())
 
 
-class Counting:
+class CountingDatabase:
     """A database that counts how many times acknowledgements are written."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self.read, self.look = database.read, database.look
+        self.read, self.look = database.read, database.quick_read
         self.receipts = 0
 
     async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
-        self.receipts += function is uploads.receive
+        self.receipts += function is uploads.record_progress
         return await self._database.run(function, *args, **kwargs)
 
 
-def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_says_how_full_it_is(
+def test_node_free_space_counts_each_chunk_once_regardless_of_heartbeats(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
-    def size(name: str, on_the_way: int = 0) -> int:
-        return sum(len(chunk.data) for chunk in stores[name].chunks.values()) + on_the_way
+    def size(name: str, in_flight: int = 0) -> int:
+        return sum(len(chunk.data) for chunk in stores[name].chunks.values()) + in_flight
 
-    def beat(on_the_way: int = 0) -> None:
+    def send_heartbeats(on_the_way: int = 0) -> None:
         """Simulate every node reporting its used bytes to a different gateway."""
         for name in stores:
-            database.run(nodes.heartbeat, name, f"folder of {name}", size(name, on_the_way), 1, is_read_only=False)
-        gateway.nodes.forget_view()
+            database.run(
+                nodes.record_heartbeat, name, f"folder of {name}", size(name, on_the_way), 1, is_read_only=False
+            )
+        gateway.nodes.invalidate_view()
 
     async def free() -> dict[str, int]:
         return {name: gateway.nodes.candidate(node).free_bytes for name, node in (await gateway.nodes.view()).items()}
 
     async def work() -> None:
-        await gateway.uploads.upload(upload_request(alice, "zero", 100), reader(cut(b"0" * 100)))
+        await gateway.uploads.upload(upload_request(alice, "zero", 100), reader(split_into_pieces(b"0" * 100)))
         assert await free() == {name: GB - size(name) for name in stores}
-        beat()
+        send_heartbeats()
         assert await free() == {name: GB - size(name) for name in stores}
-        held = asyncio.Event()
+        release = asyncio.Event()
         for store in stores.values():
-            store.held_puts, store.puts_begun = held, 0
+            store.held_puts, store.puts_begun = release, 0
         uploading = asyncio.create_task(
-            gateway.uploads.upload(upload_request(alice, "one", 1000), reader(cut(b"1" * 1000)))
+            gateway.uploads.upload(upload_request(alice, "one", 1000), reader(split_into_pieces(b"1" * 1000)))
         )
-        await until(lambda: sum(store.puts_begun for store in stores.values()) == 2)
-        beat(on_the_way=1000)
+        await async_wait_until(lambda: sum(store.puts_begun for store in stores.values()) == 2)
+        send_heartbeats(on_the_way=1000)
         await gateway.nodes.view()
-        held.set()
+        release.set()
         await uploading
         assert min((await free()).values()) >= GB - (100 + TAG_BYTES) - (1000 + TAG_BYTES)
-        beat()
+        send_heartbeats()
         assert await free() == {name: GB - size(name) for name in stores}
-        await gateway.uploads.upload(upload_request(alice, "two", 500), reader(cut(b"2" * 500)))
+        await gateway.uploads.upload(upload_request(alice, "two", 500), reader(split_into_pieces(b"2" * 500)))
         assert await free() == {name: GB - size(name) for name in stores}
-        beat()
+        send_heartbeats()
         assert await free() == {name: GB - size(name) for name in stores}
 
     asyncio.run(work())
@@ -495,18 +499,18 @@ def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_s
 # Upload retries
 
 
-class SlowToTakeUp:
+class SlowBeginDatabase:
     """A database that delays the first call to `begin` until `go_on` is set.
 
     The real database uses multiple threads, so a later call can overtake an earlier one.
     """
 
-    def __init__(self, database: Database, begin: Callable[..., Any] = beginning.begin) -> None:
+    def __init__(self, database: Database, begin: Callable[..., Any] = upload_start.begin) -> None:
         self._begin = begin
         self.go_on = asyncio.Event()
         self.holds = asyncio.Event()
         self._db = database
-        self.look = database.look
+        self.look = database.quick_read
 
     async def read(self, function: Callable[..., Any], *words: Any) -> Any:
         return await self._db.read(function, *words)
@@ -515,11 +519,11 @@ class SlowToTakeUp:
         if function is not self._begin or self.holds.is_set():
             return await self._db.run(function, *words, **options)
         self.holds.set()
-        handed_over = asyncio.create_task(self._run_late(function, *words))
+        task = asyncio.create_task(self._run_late(function, *words))
         try:
-            return await shielded(handed_over)
+            return await shielded(task)
         except asyncio.CancelledError:
-            await handed_over  # the real database also finishes the call if the caller is cancelled
+            await task  # the real database also finishes the call if the caller is cancelled
             raise
 
     async def _run_late(self, function: Callable[..., Any], *words: Any) -> Any:
@@ -527,14 +531,12 @@ class SlowToTakeUp:
         return await self._db.run(function, *words)
 
 
-def test_a_try_whose_client_has_left_never_ends_its_retry(
-    database: Meta, stores: dict[str, FakeNode], alice: Caller
-) -> None:
+def test_cancelled_upload_does_not_abort_its_retry(database: Meta, stores: dict[str, FakeNode], alice: Caller) -> None:
     async def work() -> None:
-        slow = SlowToTakeUp(database.database)
+        slow = SlowBeginDatabase(database.database)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         request = upload_request(alice, "film", len(FILM), request_id="once")
-        first = asyncio.create_task(gateway.uploads.upload(request, reader(cut(FILM))))
+        first = asyncio.create_task(gateway.uploads.upload(request, reader(split_into_pieces(FILM))))
         await slow.holds.wait()
         first.cancel()
         sent = asyncio.Event()
@@ -543,7 +545,7 @@ def test_a_try_whose_client_has_left_never_ends_its_retry(
             sent.set()
             return await rest()
 
-        rest = reader(cut(FILM))
+        rest = reader(split_into_pieces(FILM))
         second = asyncio.create_task(gateway.uploads.upload(request, read))
         with suppress(TimeoutError):  # the retry may wait for the first attempt, which must not run after it
             await asyncio.wait_for(sent.wait(), 0.2)
@@ -555,11 +557,9 @@ def test_a_try_whose_client_has_left_never_ends_its_retry(
     asyncio.run(work())
 
 
-def test_a_batch_whose_client_has_left_never_ends_its_retry(
-    database: Meta, stores: dict[str, FakeNode], alice: Caller
-) -> None:
+def test_cancelled_batch_does_not_abort_its_retry(database: Meta, stores: dict[str, FakeNode], alice: Caller) -> None:
     async def work() -> None:
-        slow = SlowToTakeUp(database.database, beginning.begin_all)
+        slow = SlowBeginDatabase(database.database, upload_start.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         files = [SmallFile(upload_request(alice, name, 5, request_id=name), b"12345") for name in ("a", "b", "c")]
         first = asyncio.create_task(gateway.small_uploads.upload(alice.account_id, files))
@@ -570,25 +570,27 @@ def test_a_batch_whose_client_has_left_never_ends_its_retry(
         slow.go_on.set()
         await asyncio.wait([first])
         assert first.cancelled()
-        assert [type(outcome) for outcome in await second] == [Answer] * 3
+        assert [type(outcome) for outcome in await second] == [UploadResult] * 3
         assert database.used(alice.account_id) == (15, 0)
 
     asyncio.run(work())
 
 
-def test_batches_that_wait_for_their_drive_take_no_space_from_others(
+def test_batches_waiting_for_their_drive_use_no_memory_budget(
     database: Meta, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
-        slow = SlowToTakeUp(database.database, beginning.begin_all)
+        slow = SlowBeginDatabase(database.database, upload_start.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         batches = [
             asyncio.create_task(gateway.small_uploads.upload(alice.account_id, [SmallFile(request, b"12345")]))
-            for request in (upload_request(alice, f"file{number}", 5) for number in range(CHUNKS_OF_ONE))
+            for request in (upload_request(alice, f"file{number}", 5) for number in range(MAX_CHUNKS_PER_ACCOUNT))
         ]
         await slow.holds.wait()
-        await gateway.whole_budget()
+        await gateway.wait_for_free_budget()
         slow.go_on.set()
-        assert [type(outcome) for (outcome,) in await asyncio.gather(*batches)] == [Answer] * CHUNKS_OF_ONE
+        assert [type(outcome) for (outcome,) in await asyncio.gather(*batches)] == [
+            UploadResult
+        ] * MAX_CHUNKS_PER_ACCOUNT
 
     asyncio.run(work())

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 import old_terms
-from messages import CUSTOMERS, Source
+from messages import CUSTOMERS, MessageOccurrence
 
 pytestmark = pytest.mark.quick
 
 
 def faults(english, plural=""):
-    return list(old_terms.find_faults([Source(english, "a.py", CUSTOMERS, plural=plural)]))
+    return list(old_terms.find_faults([MessageOccurrence(english, "a.py", CUSTOMERS, plural=plural)]))
 
 
 @pytest.mark.parametrize(

@@ -11,14 +11,14 @@ import pytest
 import messages
 import page_messages
 from cloudgrpc.languages.translations import Translations
-from messages import CUSTOMERS, OPERATORS, Source
-from po_files import Language
+from messages import ADMINS, CUSTOMERS, MessageOccurrence
+from po_files import LanguageCatalogue
 
 pytestmark = pytest.mark.quick
 
-HELLO = Source("Hello {name}", "a.py", CUSTOMERS)
-FILES = Source("{n} file", "a.py", CUSTOMERS, plural="{n} files")
-RECEIPT = Source("[No. {number}][{number:unless}Test]", "a.py", CUSTOMERS)
+HELLO = MessageOccurrence("Hello {name}", "a.py", CUSTOMERS)
+FILES = MessageOccurrence("{n} file", "a.py", CUSTOMERS, plural="{n} files")
+RECEIPT = MessageOccurrence("[No. {number}][{number:unless}Test]", "a.py", CUSTOMERS)
 POLISH_HELLO = 'msgid "Hello {name}"\nmsgstr "Witaj {name}"\n'
 POLISH_FILES = (
     'msgid "{n} file"\nmsgid_plural "{n} files"\nmsgstr[0] "plik"\nmsgstr[1] "{n} pliki"\nmsgstr[2] "{n} plików"\n'
@@ -35,7 +35,7 @@ def folder(tmp_path):
 
 
 def update(folder, *sources):
-    for path, text in Language(folder, sources).files().items():
+    for path, text in LanguageCatalogue(folder, sources).files().items():
         path.write_text(text, encoding="utf-8")
 
 
@@ -44,19 +44,19 @@ def translate(folder, text):
         file.write(f"\n{text}")
 
 
-def loaded(folder):
+def load_translations(folder):
     return Translations(folder.glob("*.po"))
 
 
-def faults(folder, *sources, must_be_complete=True):
-    return "\n".join(Language(folder, sources).faults(must_be_complete=must_be_complete))
+def find_problems(folder, *sources, must_be_complete=True):
+    return "\n".join(LanguageCatalogue(folder, sources).find_problems(must_be_complete=must_be_complete))
 
 
-def test_a_count_selects_among_three_plural_forms(folder):
+def test_count_selects_among_three_plural_forms(folder):
     translate(folder, POLISH_FILES)
-    forms = [loaded(folder).plural("{n} file", "{n} files", count) for count in (1, 22, 12)]
+    forms = [load_translations(folder).plural("{n} file", "{n} files", count) for count in (1, 22, 12)]
     assert forms == ["plik", "{n} pliki", "{n} plików"]
-    assert not faults(folder, FILES)
+    assert not find_problems(folder, FILES)
 
 
 @pytest.mark.parametrize(
@@ -70,34 +70,36 @@ def test_a_count_selects_among_three_plural_forms(folder):
         ("Witaj {name}\x1b[2J", "control character"),
     ],
 )
-def test_a_broken_translation_gives_english_and_fails_the_check(folder, translation, fault):
+def test_broken_translation_falls_back_to_english_and_fails_check(folder, translation, fault):
     translate(folder, f'msgid "Hello {{name}}"\nmsgstr "{translation}"\n')
-    assert loaded(folder).text(HELLO.english) == HELLO.english
-    assert fault in faults(folder, HELLO)
+    assert load_translations(folder).text(HELLO.english) == HELLO.english
+    assert fault in find_problems(folder, HELLO)
 
 
 @pytest.mark.parametrize(
     "translation",
     ["[Nr {number}]{number:unless}Próba", "Nr {number}[{number:unless}Próba]", "[Nr {number}][Próba]"],
 )
-def test_an_optional_part_that_would_always_appear_gives_english_and_fails_the_check(folder, translation):
+def test_unconditional_optional_part_falls_back_to_english_and_fails_check(folder, translation):
     translate(folder, f'msgid "{RECEIPT.english}"\nmsgstr "{translation}"\n')
-    assert not loaded(folder).forms(RECEIPT.english)
-    assert "square brackets" in faults(folder, RECEIPT)
+    assert not load_translations(folder).forms(RECEIPT.english)
+    assert "square brackets" in find_problems(folder, RECEIPT)
 
 
-def test_a_file_that_an_editor_on_windows_has_saved_is_read(folder):
+def test_po_file_with_bom_and_crlf_is_read(folder):
     translate(folder, POLISH_FILES)
     path = folder / "customers.po"
     path.write_text(path.read_text("utf-8"), encoding="utf-8-sig", newline="\r\n")
-    assert loaded(folder).plural("{n} file", "{n} files", 12) == "{n} plików"
+    assert load_translations(folder).plural("{n} file", "{n} files", 12) == "{n} plików"
 
 
 @pytest.mark.skipif(not shutil.which("msgcat"), reason="needs gettext's msgcat")
 @pytest.mark.parametrize("wrapping", ["--width=40", "--width=77"])
 def test_file_rewrapped_by_gettext_is_not_stale(folder, wrapping):
-    long = Source("A sentence that needs several lines. " * 5, "a.py", CUSTOMERS, comment="A long note. " * 9)
-    sources = [long, FILES, HELLO, Source(HELLO.english, "b.py", CUSTOMERS)]
+    long = MessageOccurrence(
+        "A sentence that needs several lines. " * 5, "a.py", CUSTOMERS, comment="A long note. " * 9
+    )
+    sources = [long, FILES, HELLO, MessageOccurrence(HELLO.english, "b.py", CUSTOMERS)]
     translate(folder, POLISH_FILES)
     update(folder, *sources)
     path = folder / "customers.po"
@@ -106,7 +108,7 @@ def test_file_rewrapped_by_gettext_is_not_stale(folder, wrapping):
     path.write_text(with_weblate_header, encoding="utf-8")
     subprocess.run(["msgcat", wrapping, "--output-file", path, path], check=True)
     assert path.read_text("utf-8") != with_weblate_header
-    assert not list(Language(folder, sources).stale_files())
+    assert not list(LanguageCatalogue(folder, sources).stale_files())
 
 
 @pytest.mark.parametrize(
@@ -121,65 +123,65 @@ def test_file_rewrapped_by_gettext_is_not_stale(folder, wrapping):
 )
 def test_file_is_stale_after_the_source_changes(folder, sources):
     update(folder, HELLO)
-    assert list(Language(folder, sources).stale_files()) == [folder / "customers.po"]
+    assert list(LanguageCatalogue(folder, sources).stale_files()) == [folder / "customers.po"]
 
 
-def test_a_lost_placeholder_fails_the_check(folder):
+def test_missing_placeholder_fails_check(folder):
     translate(folder, 'msgid "Hello {name}"\nmsgstr "Witaj"\n')
-    assert "lacks the placeholder {name}" in faults(folder, HELLO, must_be_complete=False)
+    assert "lacks the placeholder {name}" in find_problems(folder, HELLO, must_be_complete=False)
 
 
-def test_a_lost_link_fails_the_check(folder):
+def test_missing_link_tag_fails_check(folder):
     translate(folder, 'msgid "<link>Go</link>"\nmsgstr "<link>Dalej"\n')
-    assert "other tags" in faults(folder, Source("<link>Go</link>", "a.tsx", CUSTOMERS))
+    assert "other tags" in find_problems(folder, MessageOccurrence("<link>Go</link>", "a.tsx", CUSTOMERS))
 
 
-def test_a_fuzzy_message_gives_english_and_fails_only_a_complete_language(folder):
+def test_fuzzy_message_falls_back_to_english_and_fails_only_complete_language(folder):
     translate(folder, f"#, fuzzy\n{POLISH_HELLO}")
     update(folder, HELLO, FILES)
-    assert loaded(folder).text(HELLO.english) == HELLO.english
-    assert "fuzzy" in faults(folder, HELLO)
-    assert not faults(folder, HELLO, FILES, must_be_complete=False)
+    assert load_translations(folder).text(HELLO.english) == HELLO.english
+    assert "fuzzy" in find_problems(folder, HELLO)
+    assert not find_problems(folder, HELLO, FILES, must_be_complete=False)
 
 
 @pytest.mark.parametrize(
     "content", [b"no catalogue", b"\xff\xfe", b'msgid ""\nmsgstr "Plural-Forms: nplurals=2; plural=many(n);\\n"\n']
 )
-def test_an_unreadable_file_is_reported_and_leaves_the_other_in_use(folder, caplog, content):
+def test_unreadable_po_file_is_reported_and_other_file_is_still_used(folder, caplog, content):
     translate(folder, POLISH_HELLO)
     (folder / "operators.po").write_bytes(content)
-    assert loaded(folder).text(HELLO.english) == "Witaj {name}"
+    assert load_translations(folder).text(HELLO.english) == "Witaj {name}"
     assert "operators.po" in caplog.text
     with pytest.raises(ValueError, match=r"operators\.po"):
         update(folder, HELLO)
 
 
-def test_a_translation_returns_with_its_english(folder):
+def test_translation_is_restored_when_its_source_message_returns(folder):
     translate(folder, POLISH_FILES)
     update(folder, FILES)
     before = (folder / "customers.po").read_bytes()
     update(folder)
-    assert not loaded(folder).forms(FILES.english)
+    assert not load_translations(folder).forms(FILES.english)
     update(folder, FILES)
     assert (folder / "customers.po").read_bytes() == before
 
 
-def test_a_message_for_both_audiences_is_only_in_the_customers_file(folder):
-    update(folder, Source(HELLO.english, "0.py", OPERATORS), HELLO)
+def test_message_for_both_audiences_is_only_in_customers_file(folder):
+    update(folder, MessageOccurrence(HELLO.english, "0.py", ADMINS), HELLO)
     assert [path.name for path in folder.iterdir() if "Hello" in path.read_text("utf-8")] == ["customers.po"]
 
 
 def test_extraction_finds_context_plural_and_comment():
     code = '# Translators: A button.\ntr("Open", context="verb")\nlocale.trn("a", "b", 2)\ntr(name)\n'
-    found = messages.in_python(code, messages.PACKAGE / "setup" / "a.py")
-    assert list(found) == [
-        Source("Open", "cloudgrpc/setup/a.py", OPERATORS, context="verb", comment="A button."),
-        Source("a", "cloudgrpc/setup/a.py", OPERATORS, plural="b"),
+    extracted = messages.extract_from_python(code, messages.PACKAGE / "setup" / "a.py")
+    assert list(extracted) == [
+        MessageOccurrence("Open", "cloudgrpc/setup/a.py", ADMINS, context="verb", comment="A button."),
+        MessageOccurrence("a", "cloudgrpc/setup/a.py", ADMINS, plural="b"),
     ]
 
 
-def test_a_translator_gets_the_screens_first_with_notes_on_meaning_and_syntax(folder):
+def test_po_file_lists_web_app_messages_first_with_translator_notes(folder):
     code = '{/* Translators: Not the month. */}\n<b>{t("May")}</b>'
-    update(folder, RECEIPT, *page_messages.in_typescript(code, "cloudgrpc/web/src/a.tsx", CUSTOMERS))
+    update(folder, RECEIPT, *page_messages.extract_from_typescript(code, "cloudgrpc/web/src/a.tsx", CUSTOMERS))
     text = (folder / "customers.po").read_text("utf-8")
     assert text.index("#. Not the month.\n") < text.index("#. {number:unless} is invisible.")

@@ -11,13 +11,13 @@ import pytest
 from cloudgrpc import config
 from cloudgrpc.actions.files.rewinds import Rewinds
 from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.files.versions import Versions
+from cloudgrpc.actions.files.versions import FileVersions
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.errors import PreconditionFailed, UserUnknown
 from cloudgrpc.meta.accounts import account_admin, users
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, losses, rewinding, trash, tree, versions
-from cloudgrpc.meta.files.changes import Removal
+from cloudgrpc.meta.files.changes import DeleteConditions
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.links import albums, links
 from support.metadata.meta_database import LIMITS, Meta, visitor
@@ -31,7 +31,7 @@ BACK = RestoreTarget(None)
 
 
 def listed_token(database: Meta, person: Caller) -> str:
-    (trashed,), _ = database.read(trash.page, person, None, 10)
+    (trashed,), _ = database.read(trash.list_page, person, None, 10)
     return trashed.change_token
 
 
@@ -61,7 +61,7 @@ def test_preview_counts_contents_and_skips_unreachable_entries(database: Meta, a
 def test_purge_rejects_folder_restored_since_listing(database: Meta, alice: Caller, is_trashed_again: bool) -> None:
     folder_id = database.mkdir(alice, "work")
     database.run(changes.trash, alice, folder_id)
-    stale = Removal(if_match=listed_token(database, alice))
+    stale = DeleteConditions(if_match=listed_token(database, alice))
     database.run(trash.restore, alice, folder_id, BACK, LIMITS)
     file_id = database.put(alice, "a day's work", 10, parent_id=folder_id)
     if is_trashed_again:
@@ -69,15 +69,17 @@ def test_purge_rejects_folder_restored_since_listing(database: Meta, alice: Call
 
     with pytest.raises(PreconditionFailed):
         database.run(changes.purge, alice, folder_id, stale)
-    assert database.read(tree.is_kept, file_id)
-    assert database.run(changes.purge, alice, folder_id, Removal(if_match=previewed_token(database, alice, folder_id)))
+    assert database.read(tree.is_retained, file_id)
+    assert database.run(
+        changes.purge, alice, folder_id, DeleteConditions(if_match=previewed_token(database, alice, folder_id))
+    )
 
 
 def test_purge_rejects_file_restored_with_its_folder(database: Meta, alice: Caller) -> None:
     folder_id = database.mkdir(alice, "work")
     file_id = database.put(alice, "a", 10, parent_id=folder_id)
     database.run(changes.trash, alice, folder_id)
-    stale = Removal(if_match=previewed_token(database, alice, file_id))
+    stale = DeleteConditions(if_match=previewed_token(database, alice, file_id))
     database.run(trash.restore, alice, folder_id, BACK, LIMITS)
     with pytest.raises(PreconditionFailed):
         database.run(changes.purge, alice, file_id, stale)
@@ -86,12 +88,12 @@ def test_purge_rejects_file_restored_with_its_folder(database: Meta, alice: Call
 def test_purge_of_live_folder_rejects_only_changes_inside_it(database: Meta, alice: Caller) -> None:
     folder_id = database.mkdir(alice, "work")
     inner_id = database.mkdir(alice, "inner", folder_id)
-    stale = Removal(if_match=previewed_token(database, alice, folder_id))
+    stale = DeleteConditions(if_match=previewed_token(database, alice, folder_id))
     database.put(alice, "deep", 10, parent_id=inner_id)
     with pytest.raises(PreconditionFailed):
         database.run(changes.purge, alice, folder_id, stale)
 
-    current = Removal(if_match=previewed_token(database, alice, folder_id))
+    current = DeleteConditions(if_match=previewed_token(database, alice, folder_id))
     database.put(alice, "elsewhere", 1)
     assert database.run(changes.purge, alice, folder_id, current) == 10
 
@@ -100,7 +102,7 @@ def test_concurrent_restore_and_purge_never_both_succeed(database: Meta, alice: 
     for number in range(5):
         file_id = database.put(alice, f"file {number}", 1)
         database.run(changes.trash, alice, file_id)
-        purge = partial(changes.purge, alice, file_id, Removal(if_match=listed_token(database, alice)))
+        purge = partial(changes.purge, alice, file_id, DeleteConditions(if_match=listed_token(database, alice)))
         results = database.race([partial(trash.restore, alice, file_id, BACK, LIMITS), purge])
         assert sum(isinstance(result, Exception) for result in results) == 1
 
@@ -121,7 +123,7 @@ def test_empty_trash_rejects_items_trashed_since_preview(database: Meta, alice: 
 def test_empty_trash_spares_item_trashed_again_after_check(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 1)
     database.run(changes.trash, alice, file_id)
-    until = database.read(trash.last_trashed_at, alice, database.read(losses.preview_trash, alice).change_token)
+    until = database.read(trash.get_last_trashed_at, alice, database.read(losses.preview_trash, alice).change_token)
     database.run(trash.restore, alice, file_id, BACK, LIMITS)
     database.run(changes.trash, alice, file_id)
     assert database.run(trash.empty, alice, until, 10).entries == 0
@@ -129,7 +131,7 @@ def test_empty_trash_spares_item_trashed_again_after_check(database: Meta, alice
 
 def test_delete_version_rejects_file_overwritten_since_listing(database: Meta, alice: Caller) -> None:
     def token_of_first() -> str:
-        return database.read(versions.page, alice, file_id, None, 10)[0][-1].change_token
+        return database.read(versions.list_page, alice, file_id, None, 10)[0][-1].change_token
 
     file_id = database.put(alice, "plan", 10)
     database.put(alice, "plan", 20)
@@ -143,7 +145,7 @@ def test_delete_version_rejects_file_overwritten_since_listing(database: Meta, a
 
 @pytest.mark.parametrize("change", ["overwrite", "restore"])
 def test_delete_previous_versions_rejects_unseen_versions(database: Meta, alice: Caller, change: str) -> None:
-    actions = Versions(database.database, config.Drive())
+    actions = FileVersions(database.database, config.Drive())
     database.put(alice, "trashed", 1)
     trashed_id = database.put(alice, "trashed", 2)
     database.run(changes.trash, alice, trashed_id)
@@ -155,20 +157,20 @@ def test_delete_previous_versions_rejects_unseen_versions(database: Meta, alice:
     else:
         database.run(trash.restore, alice, trashed_id, BACK, LIMITS)
     with pytest.raises(PreconditionFailed):
-        asyncio.run(actions.delete_older(alice, "", stale.change_token))
+        asyncio.run(actions.delete_previous(alice, "", stale.change_token))
 
     current = database.read(losses.preview_previous_versions, alice, "")
     database.put(alice, "new file", 1)
-    deleted = asyncio.run(actions.delete_older(alice, "", current.change_token))
+    deleted = asyncio.run(actions.delete_previous(alice, "", current.change_token))
     assert (deleted.versions, deleted.freed_bytes) == (2, current.size_bytes)
 
 
 def test_delete_previous_versions_spares_file_overwritten_after_check(database: Meta, alice: Caller) -> None:
     for name in ("busy", "busy", "idle", "idle"):
         database.put(alice, name, 10)
-    files = database.read(versions.files_with_older, alice, "")
+    files = database.read(versions.find_files_with_previous, alice, "")
     database.put(alice, "busy", 1)
-    assert database.run(versions.delete_older, alice, "", files) == versions.Deleted(1, 10)
+    assert database.run(versions.delete_previous, alice, "", files) == versions.VersionDeletionResult(1, 10)
 
 
 @pytest.mark.parametrize("name", ["reverted", "trashed", "unseen"])
@@ -183,7 +185,7 @@ def test_rewind_rejects_file_written_since_preview(database: Meta, alice: Caller
     database.put(alice, name, 2, parent_id=folder_id)
     with pytest.raises(PreconditionFailed):
         asyncio.run(rewinds.rewind(alice, folder_id, moment, if_match=stale.change_token))
-    assert database.read(rewinding.last_began_at, alice) == 0
+    assert database.read(rewinding.get_last_start_time, alice) == 0
 
     current = asyncio.run(rewinds.preview(alice, folder_id, moment))
     database.put(alice, "elsewhere", 1)
@@ -198,7 +200,7 @@ def test_interrupted_rewind_continues_with_its_first_token(database: Meta, alice
     database.put(alice, "b", 1)
     preview = asyncio.run(rewinds.preview(alice, "", moment))
     plan = database.read(rewinding.plan, preview.job)
-    database.run(rewinding.take, plan, plan.steps[:1], LIMITS)
+    database.run(rewinding.apply_steps, plan, plan.steps[:1], LIMITS)
     assert asyncio.run(rewinds.rewind(alice, "", moment, if_match=preview.change_token)).is_finished
     assert database.read(losses.preview_trash, alice).file_count == 2
 
@@ -209,13 +211,13 @@ def test_album_deletion_rejects_album_changed_since_view(database: Meta, alice: 
     with pytest.raises(PreconditionFailed):
         database.run(links.delete_album, alice, stale.album_id, stale.change_token)
     database.run(links.delete_album, alice, stale.album_id, current.change_token)
-    assert database.read(albums.page, alice, None, 10) == ([], None)
+    assert database.read(albums.list_page, alice, None, 10) == ([], None)
 
 
 @pytest.mark.parametrize("change", ["folder", "quota"])
 def test_account_removal_rejects_account_changed_since_view(database: Meta, alice: Caller, change: str) -> None:
     remove = partial(database.run, account_admin.remove, alice.email, alice.email, "boss", visitor())
-    stale = database.read(users.user_of, alice.account_id)
+    stale = database.read(users.get_user, alice.account_id)
     if change == "folder":
         database.mkdir(alice, "work")
     else:
@@ -223,7 +225,7 @@ def test_account_removal_rejects_account_changed_since_view(database: Meta, alic
     with pytest.raises(PreconditionFailed):
         remove(stale.change_token)
 
-    remove(database.read(users.user_of, alice.account_id).change_token)
+    remove(database.read(users.get_user, alice.account_id).change_token)
     with pytest.raises(UserUnknown):
         database.read(users.find, alice.email)
 
@@ -234,9 +236,11 @@ def test_deletion_notices_change_earlier_in_same_commit(database: Meta, alice: C
         pytest.skip("only SQLite commits several requests together")
     folder_id = database.mkdir(alice, "work")
     if target == "folder":
-        delete = partial(changes.purge, alice, folder_id, Removal(if_match=previewed_token(database, alice, folder_id)))
+        delete = partial(
+            changes.purge, alice, folder_id, DeleteConditions(if_match=previewed_token(database, alice, folder_id))
+        )
     else:
-        token = database.read(users.user_of, alice.account_id).change_token
+        token = database.read(users.get_user, alice.account_id).change_token
         delete = partial(account_admin.remove, alice.email, alice.email, "boss", visitor(), token)
 
     def change_and_delete() -> None:

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.meta.files import changes, copying, folder_lists, purging, versions
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.replication.models import Chunk
-from cloudgrpc.meta.transfers import committing
+from cloudgrpc.meta.transfers import upload_commit
 from support.metadata.meta_database import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.quick
 TABLES = [Entry, Version, Extent]
 
 
-def rows_of(database: Meta) -> list[int]:
+def count_rows(database: Meta) -> list[int]:
     return [database.run(table.select().count) for table in TABLES]
 
 
@@ -31,16 +31,16 @@ def sweep_in_steps(database: Meta, limit: int) -> int:
 
     Each step may delete `limit` rows per table, plus the same number again for a folder's contents.
     """
-    steps, before = 0, rows_of(database)
+    steps, before = 0, count_rows(database)
     while database.run(purging.sweep, limit):
-        after = rows_of(database)
-        assert all(was - now <= 2 * limit for was, now in zip(before, after, strict=True)), (before, after)
+        after = count_rows(database)
+        assert all(old - new <= 2 * limit for old, new in zip(before, after, strict=True)), (before, after)
         steps, before = steps + 1, after
     return steps
 
 
 @pytest.mark.parametrize("limit", [1, 3, 100])
-def test_a_tree_of_any_shape_goes_in_small_steps_to_its_last_row(database: Meta, alice: Caller, limit: int) -> None:
+def test_sweep_deletes_whole_tree_in_small_steps(database: Meta, alice: Caller, limit: int) -> None:
     kept = database.put(alice, "kept", 1)
     top = database.mkdir(alice, "top")
     parent = top
@@ -50,45 +50,45 @@ def test_a_tree_of_any_shape_goes_in_small_steps_to_its_last_row(database: Meta,
             database.put(alice, name, 1, 1, parent_id=parent)
     database.put(alice, "two", 1, parent_id=parent)
     database.run(changes.purge, alice, top)
-    before = rows_of(database)
+    before = count_rows(database)
     assert before == [2 + 1 + 4 + 8, 1 + 9, 1 + 17], "a purge itself deletes nothing"
     assert sweep_in_steps(database, limit) >= before[0] // (3 * limit)
-    assert rows_of(database) == [2, 1, 1]
-    database.check_books(alice)
+    assert count_rows(database) == [2, 1, 1]
+    database.check_consistency(alice)
     (chunk_id,) = database.chunks_of(kept)
     assert database.unreferenced_at(chunk_id) is None
     assert database.run(purging.sweep, limit) == 0
 
 
-def test_a_large_file_and_a_file_of_many_versions_go_in_small_steps_too(database: Meta, alice: Caller) -> None:
+def test_sweep_deletes_large_file_and_many_versions_in_small_steps(database: Meta, alice: Caller) -> None:
     large = database.put(alice, "large", *[1] * 10)
     for _ in range(KEEP):
         many = database.put(alice, "many", 1)
     for file_id in (large, many):
         database.run(changes.purge, alice, file_id)
     assert sweep_in_steps(database, 2) >= 10
-    assert rows_of(database) == [1, 0, 0]
-    database.check_books(alice)
+    assert count_rows(database) == [1, 0, 0]
+    database.check_consistency(alice)
 
 
-def test_old_versions_go_from_the_file_at_once_and_their_rows_later(database: Meta, alice: Caller) -> None:
+def test_pruned_versions_disappear_immediately_and_rows_are_swept_later(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "file", 5)
     upload_id = database.begin(alice, "file", 0)
-    database.run(committing.commit, upload_id, [], "blake3:01", 1, 1)
-    assert [one.version for one in database.read(versions.page, alice, file_id, None, 9)[0]] == [2]
-    assert database.used(alice.account_id) == (0, 0) == database.counted(alice.account_id)
-    assert rows_of(database) == [3, 2, 1]
+    database.run(upload_commit.commit, upload_id, [], "blake3:01", 1, 1)
+    assert [item.version for item in database.read(versions.list_page, alice, file_id, None, 9)[0]] == [2]
+    assert database.used(alice.account_id) == (0, 0) == database.recount_usage(alice.account_id)
+    assert count_rows(database) == [3, 2, 1]
     database.sweep()
-    assert rows_of(database) == [2, 1, 0]
-    database.check_books(alice)
+    assert count_rows(database) == [2, 1, 0]
+    database.check_consistency(alice)
 
 
-def test_a_chunk_that_several_share_ages_from_when_the_last_of_them_went(database: Meta, alice: Caller) -> None:
+def test_shared_chunk_becomes_unreferenced_when_last_file_is_purged(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "file", 5)
     (chunk_id,) = database.chunks_of(file_id)
     folder = database.mkdir(alice, "folder")
     for name in ("one", "two"):
-        database.run(copying.copy, alice, file_id, CopyTo(folder, name), LIMITS, KEEP)
+        database.run(copying.copy, alice, file_id, CopyTarget(folder, name), LIMITS, KEEP)
     database.run(changes.purge, alice, file_id)
     database.sweep()
     assert database.unreferenced_at(chunk_id) is None
@@ -97,41 +97,43 @@ def test_a_chunk_that_several_share_ages_from_when_the_last_of_them_went(databas
     assert database.unreferenced_at(chunk_id) is None, "the other is still there"
     database.sweep()
     assert database.unreferenced_at(chunk_id) is not None
-    database.check_books(alice)
+    database.check_consistency(alice)
 
 
-def test_sweeps_at_once_let_go_of_every_chunk_and_of_each_once(database: Meta, alice: Caller) -> None:
+def test_concurrent_sweeps_release_each_chunk_exactly_once(database: Meta, alice: Caller) -> None:
     for number in range(4):
         file_id = database.put(alice, "file", 5, 5)
         for name in ("one", "two", "three"):
-            database.run(copying.copy, alice, file_id, CopyTo("", name), LIMITS, KEEP)
-        for file in database.read(folder_lists.page, alice, "", with_trash=False, after=None, limit=99).files:
+            database.run(copying.copy, alice, file_id, CopyTarget("", name), LIMITS, KEEP)
+        for file in database.read(folder_lists.list_page, alice, "", with_trash=False, after=None, limit=99).files:
             database.run(changes.purge, alice, file.file_id)
-        answers = database.race([partial(purging.sweep, limit) for limit in (1, 2, 3, 100)])
-        assert all(isinstance(answer, int) for answer in answers), answers
-        database.check_books(alice)
+        results = database.race([partial(purging.sweep, limit) for limit in (1, 2, 3, 100)])
+        assert all(isinstance(result, int) for result in results), results
+        database.check_consistency(alice)
         assert database.run(Chunk.select().where(Chunk.unreferenced_at.is_null(False)).count) == 2 * (number + 1)
 
 
-def test_two_who_let_go_of_a_chunk_at_once_do_not_each_leave_it_to_the_other(database: Meta, alice: Caller) -> None:
+def test_concurrent_release_of_last_two_references_marks_chunk_unreferenced(database: Meta, alice: Caller) -> None:
     for number in range(6):
         file_id = database.put(alice, f"file{number}", 5, 5)
-        copied = database.run(copying.copy, alice, file_id, CopyTo("", f"copy{number}"), LIMITS, KEEP)
-        held = [
-            [(extent.version_id, extent.position, extent.chunk_id, alice.account_id) for extent in found]
-            for found in (database.run(_extents_of, one) for one in (file_id, copied.entry_id))
+        copied = database.run(copying.copy, alice, file_id, CopyTarget("", f"copy{number}"), LIMITS, KEEP)
+        extent_lists = [
+            [(extent.version_id, extent.position, extent.chunk_id, alice.account_id) for extent in rows]
+            for rows in (database.run(_get_extents, entry_id) for entry_id in (file_id, copied.entry_id))
         ]
-        works = [partial(purging._let_go, extents, partial(purging._delete_each, extents)) for extents in held]
-        database.race(works)
-        for _, _, chunk_id, _ in held[0]:
+        tasks = [
+            partial(purging._let_go, extents, partial(purging._delete_extents, extents)) for extents in extent_lists
+        ]
+        database.race(tasks)
+        for _, _, chunk_id, _ in extent_lists[0]:
             assert database.unreferenced_at(chunk_id) is not None
 
 
-def _extents_of(file_id: str) -> list[Extent]:
+def _get_extents(file_id: str) -> list[Extent]:
     return list(Extent.select().join(Version).where(Version.entry == file_id))
 
 
-def test_releasing_previews_spares_the_content_and_other_files(database: Meta, alice: Caller) -> None:
+def test_releasing_previews_keeps_content_and_other_files(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "photo", 1, 1)
     database.put(alice, "other", 1, 1)
     # A negative position marks a chunk as a preview.

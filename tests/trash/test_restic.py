@@ -15,34 +15,34 @@ import pytest
 import requests
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import limit_quota, someone
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import limit_quota, new_user
 from support.clients.grpc_user import CALL_S
-from trash.test_retention import auto_free, trash
+from trash.test_retention import set_auto_free, trash_paths
 from webdav.test_clients import run
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 RECORDING = Path(__file__).with_name("restic_nights.txt")
-SET_BYTES = 200_000  # all the data changes every night, and two nights are kept
+DATA_SET_BYTES = 200_000  # all the data changes every night, and two nights are kept
 QUOTA_BYTES = 1_000_000
 NIGHTS = 7
 
 
 @pytest.fixture
-def ada(calm: Cluster) -> User:
-    user = someone(calm)
+def ada(idle_cluster: LocalCluster) -> GrpcUser:
+    user = new_user(idle_cluster)
     limit_quota(user, QUOTA_BYTES)
     return user
 
 
-def play(dav: Dav, on_full: Callable[[], None] | None = None) -> requests.Response | None:
+def replay(dav: DavClient, on_full: Callable[[], None] | None = None) -> requests.Response | None:
     """Replay the recorded requests, and return the first error response, or None.
 
     If the drive is full and `on_full` is given, call it and retry the request once.
@@ -50,12 +50,12 @@ def play(dav: Dav, on_full: Callable[[], None] | None = None) -> requests.Respon
     with requests.Session() as session:
         session.trust_env, session.auth = False, ("", dav.key)
         for verb, path, size in map(str.split, RECORDING.read_text().splitlines()):
-            answer = session.request(verb, dav.address + path, data=bytes(int(size)), timeout=CALL_S)
-            if answer.status_code == 507 and on_full:
+            response = session.request(verb, dav.address + path, data=bytes(int(size)), timeout=CALL_S)
+            if response.status_code == 507 and on_full:
                 on_full()
-                answer = session.request(verb, dav.address + path, data=bytes(int(size)), timeout=CALL_S)
-            if not answer.ok and (verb, answer.status_code) != ("MKCOL", 405):
-                return answer
+                response = session.request(verb, dav.address + path, data=bytes(int(size)), timeout=CALL_S)
+            if not response.ok and (verb, response.status_code) != ("MKCOL", 405):
+                return response
     return None
 
 
@@ -68,43 +68,43 @@ def record(log: str) -> None:
         lines.append(f"{verb} {re.sub(r'(?<=[0-9a-f]{8})[0-9a-f]{56}', '', path)} {size[1] if size else 0}\n")
     # Drop unneeded MKCOLs: rclone recreates the parent folders of every file, and restic starts by creating 256
     # folders.
-    RECORDING.write_text("".join(line for place, line in enumerate(lines) if _is_needed(line, lines, place)))
+    RECORDING.write_text("".join(line for index, line in enumerate(lines) if _is_needed(line, lines, index)))
 
 
-def _is_needed(line: str, lines: list[str], place: int) -> bool:
+def _is_needed(line: str, lines: list[str], index: int) -> bool:
     verb, path, _ = line.split()
-    return verb != "MKCOL" or (line not in lines[:place] and any(one.startswith(f"PUT {path}") for one in lines))
+    return verb != "MKCOL" or (line not in lines[:index] and any(other.startswith(f"PUT {path}") for other in lines))
 
 
-def test_with_an_ordinary_key_the_refusal_names_the_trash(ada: User) -> None:
-    refusal = play(Dav(ada, folder="/restic"))
-    assert refusal is not None
-    assert refusal.status_code == 507
-    assert re.search(r"The trash is using \d{3}(\.\d)? KB", refusal.text)
+def test_restic_with_ordinary_key_gets_quota_error_mentioning_trash(ada: GrpcUser) -> None:
+    response = replay(DavClient(ada, folder="/restic"))
+    assert response is not None
+    assert response.status_code == 507
+    assert re.search(r"The trash is using \d{3}(\.\d)? KB", response.text)
 
 
-def test_with_a_key_for_backups_every_night_fits(ada: User) -> None:
-    assert play(Dav(ada, folder="/restic", for_backups=True)) is None
-    assert trash(ada) == []
+def test_restic_with_backup_key_stays_within_quota(ada: GrpcUser) -> None:
+    assert replay(DavClient(ada, folder="/restic", for_backups=True)) is None
+    assert trash_paths(ada) == []
 
 
-def test_with_auto_free_every_night_fits_once_the_owner_has_confirmed_the_deletions(ada: User) -> None:
-    auto_free(ada)
-    dav, confirmed = Dav(ada, folder="/restic"), []
+def test_restic_with_auto_free_stays_within_quota_after_owner_confirms_deletions(ada: GrpcUser) -> None:
+    set_auto_free(ada)
+    dav, confirmed = DavClient(ada, folder="/restic"), []
 
     def confirm() -> None:
         [(key_id,)] = ada.cluster.rows(f"SELECT key_id FROM access_key WHERE account_id = '{ada.user_id}'")
         request = pb.DismissMassChangeRequest(session_token=ada.token, key_id=key_id)
         confirmed.append(ada.cluster.history.DismissMassChange(request, timeout=CALL_S))
 
-    assert play(dav, on_full=confirm) is None
+    assert replay(dav, on_full=confirm) is None
     assert len(confirmed) == 1
-    assert QUOTA_BYTES - 1.1 * SET_BYTES < ada.storage().used_bytes <= QUOTA_BYTES
+    assert QUOTA_BYTES - 1.1 * DATA_SET_BYTES < ada.storage().used_bytes <= QUOTA_BYTES
 
 
 @pytest.mark.release
-def test_restic_backs_up_every_night_and_restores_the_last(ada: User, tmp_path: Path) -> None:
-    dav, log = Dav(ada, folder="/restic", for_backups=True), tmp_path / "rclone.log"
+def test_restic_backs_up_nightly_and_restores_latest_snapshot(ada: GrpcUser, tmp_path: Path) -> None:
+    dav, log = DavClient(ada, folder="/restic", for_backups=True), tmp_path / "rclone.log"
     remote = {"TYPE": "webdav", "URL": dav.address, "VENDOR": "owncloud", "BEARER_TOKEN": dav.key}
     settings = {f"RCLONE_CONFIG_DRIVE_{name}": value for name, value in remote.items()}
     settings |= {"RESTIC_REPOSITORY": "rclone:drive:", "RESTIC_PASSWORD": "secret"}
@@ -112,12 +112,12 @@ def test_restic_backs_up_every_night_and_restores_the_last(ada: User, tmp_path: 
         settings |= {"RCLONE_DUMP": "headers", "RCLONE_LOG_FILE": str(log)}
     run(tmp_path, "restic", "init", **settings)
     for night in range(NIGHTS):
-        (tmp_path / "data").write_bytes(random.Random(night).randbytes(SET_BYTES))
+        (tmp_path / "data").write_bytes(random.Random(night).randbytes(DATA_SET_BYTES))
         run(tmp_path, "restic", "backup", "data", **settings)
         run(tmp_path, "restic", "forget", "--keep-last=2", "--prune", **settings)
     run(tmp_path, "restic", "check", "--read-data", **settings)
     run(tmp_path, "restic", "restore", "latest", "--target=back", **settings)
     assert (tmp_path / "back/data").read_bytes() == (tmp_path / "data").read_bytes()
-    assert ada.storage().used_bytes < 2.1 * SET_BYTES
+    assert ada.storage().used_bytes < 2.1 * DATA_SET_BYTES
     if is_recording:
         record(log.read_text())

@@ -8,7 +8,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cloudgrpc.core.files.retention import DAY_US, KEPT_DAYS, KEPT_WEEKS, MONDAY_US, StoredVersion, first_since, thin
+from cloudgrpc.core.files.retention import (
+    DAY_US,
+    KEPT_DAYS,
+    KEPT_WEEKS,
+    MONDAY_US,
+    StoredVersion,
+    first_current_since,
+    plan_pruning,
+)
 
 pytestmark = pytest.mark.quick
 
@@ -16,7 +24,7 @@ KEEP = 3
 MONDAY = MONDAY_US + 2900 * 7 * DAY_US
 
 
-def saved(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None) -> dict[int, bool]:
+def simulate_saves(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None) -> dict[int, bool]:
     """Simulate saving a file on the given days, counted from a Monday.
 
     Return a mapping from the index of each kept save to whether it's an extra version.
@@ -25,41 +33,41 @@ def saved(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None)
     for number, day in enumerate(days):
         is_own = by_owner is None or number in by_owner
         kept.insert(0, StoredVersion(str(number), 1, MONDAY + int(day * DAY_US), is_own, is_extra=False))
-        extra, deleted = thin(kept, keep)
-        kept = [replace(one, is_extra=True) if one in extra else one for one in kept if one not in deleted]
-    return {int(one.version_id): one.is_extra for one in kept}
+        extra, deleted = plan_pruning(kept, keep)
+        kept = [replace(item, is_extra=True) if item in extra else item for item in kept if item not in deleted]
+    return {int(item.version_id): item.is_extra for item in kept}
 
 
-def test_a_burst_keeps_the_last_version_of_yesterday() -> None:
-    assert saved([0.1, 0.9, *[1.5] * 20]) == {21: False, 20: False, 19: False, 1: True}
+def test_burst_of_saves_keeps_yesterdays_last_version() -> None:
+    assert simulate_saves([0.1, 0.9, *[1.5] * 20]) == {21: False, 20: False, 19: False, 1: True}
 
 
-def test_daily_saves_leave_seven_days_and_four_weeks() -> None:
-    assert sorted(saved(list(range(60)))) == [41, 48, *range(53, 60)]  # 41, 48 and 55 are Sundays
+def test_daily_saves_are_thinned_to_seven_days_and_four_weeks() -> None:
+    assert sorted(simulate_saves(list(range(60)))) == [41, 48, *range(53, 60)]  # 41, 48 and 55 are Sundays
 
 
-def test_a_limit_of_one_keeps_no_history() -> None:
-    assert saved([0, 1, 2], keep=1) == {2: False}
-    assert saved([0, 1, 2], keep=2) == {2: False, 1: False, 0: True}
+def test_version_limit_of_one_keeps_no_history() -> None:
+    assert simulate_saves([0, 1, 2], keep=1) == {2: False}
+    assert simulate_saves([0, 1, 2], keep=2) == {2: False, 1: False, 0: True}
 
 
 @pytest.mark.parametrize(("moment", "first_number"), [(10, 1), (20, 3), (40, 4)])
-def test_a_version_before_a_deleted_one_is_not_known_to_have_been_the_newest(moment: int, first_number: int) -> None:
-    assert first_since([(1, 10), (2, 20), (4, 40)], moment) == first_number
+def test_first_since_does_not_assume_version_before_gap_was_current(moment: int, first_number: int) -> None:
+    assert first_current_since([(1, 10), (2, 20), (4, 40)], moment) == first_number
 
 
-def test_the_owners_newest_version_stays_and_counts() -> None:
-    assert saved([0, 0, *[1] * 9], by_owner={0}) == {10: False, 9: False, 8: False, 1: True, 0: False}
+def test_owners_newest_version_is_kept_and_not_marked_extra() -> None:
+    assert simulate_saves([0, 0, *[1] * 9], by_owner={0}) == {10: False, 9: False, 8: False, 1: True, 0: False}
 
 
-def test_a_burst_under_a_wrong_clock_costs_one_day() -> None:
+def test_burst_of_saves_with_wrong_clock_displaces_only_one_day() -> None:
     for wrong in (-9000, 9000):
-        assert {0, 1, 2, 3, 4} < saved([0, 1, 2, 3, 4, *[wrong] * 20, *[5] * 20]).keys()
+        assert {0, 1, 2, 3, 4} < simulate_saves([0, 1, 2, 3, 4, *[wrong] * 20, *[5] * 20]).keys()
 
 
 @settings(max_examples=100)
 @given(st.lists(st.floats(-40, 40), min_size=1, max_size=60), st.integers(1, 5))
-def test_whatever_the_clock_says_the_newest_count_and_the_others_are_few(days: list[float], keep: int) -> None:
-    kept = saved(days, keep)
+def test_newest_versions_are_kept_and_extras_are_bounded_for_any_clock(days: list[float], keep: int) -> None:
+    kept = simulate_saves(days, keep)
     assert sorted(number for number, is_extra in kept.items() if not is_extra) == list(range(len(days)))[-keep:]
     assert sum(kept.values()) <= KEPT_DAYS + KEPT_WEEKS - 2

@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.core.accounts.access_keys import KeyTerms
-from cloudgrpc.meta.accounts import access_keys, key_holders
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
+from cloudgrpc.meta.accounts import access_key_auth, access_keys
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, files, saves, storage_use, tree
 from support.metadata.meta_database import LIMITS, Meta
-from trash.test_rewind_meta import rewind, tree_of
+from trash.test_rewind_meta import read_tree, rewind
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -39,18 +39,18 @@ class Editor:
         return self.database.put(self.person, name, NEW_BYTES)
 
     def rename(self, file_id: str, name: str) -> None:
-        self.database.run(saves.move, self.person, file_id, changes.Move(None, name), LIMITS)
+        self.database.run(saves.move, self.person, file_id, changes.MoveTarget(None, name), LIMITS)
 
     def delete(self, file_id: str) -> None:
-        self.database.run(saves.delete, self.person, file_id, changes.ANY, LIMITS)
+        self.database.run(saves.delete, self.person, file_id, changes.NO_CONDITIONS, LIMITS)
 
     def move_over(self, source_id: str, target_id: str) -> None:
-        source = self.database.read(tree.reach, self.person, source_id)
-        target = self.database.read(tree.reach, self.person, target_id)
+        source = self.database.read(tree.resolve_entry, self.person, source_id)
+        target = self.database.read(tree.resolve_entry, self.person, target_id)
         self.database.run(saves.overwrite, self.person, source, target, LIMITS, is_move=True)
 
     def find(self, name: str) -> str:
-        return self.database.read(tree.live_child, self.person.root_id, name).entry_id
+        return self.database.read(tree.find_live_child, self.person.root_id, name).entry_id
 
 
 def move_temporary_file_over_document(editor: Editor, document_id: str) -> None:
@@ -82,8 +82,8 @@ def swap_in_temporary_file_then_delete_backup(editor: Editor, document_id: str) 
 
 @pytest.fixture
 def editor(database: Meta, alice: Caller) -> Editor:
-    database.run(access_keys.create, alice.account_id, KeyTerms("mount"), "digest", LIMITS)
-    return Editor(database, database.read(key_holders.find, "digest"))
+    database.run(access_keys.create, alice.account_id, AccessKeyOptions("mount"), "digest", LIMITS)
+    return Editor(database, database.read(access_key_auth.find, "digest"))
 
 
 @pytest.mark.parametrize(
@@ -100,20 +100,20 @@ def test_rewind_reverts_editor_save_and_undo_brings_it_back(
     database: Meta, alice: Caller, editor: Editor, save: Callable[[Editor, str], None]
 ) -> None:
     document_id = database.put(alice, NAME, OLD_BYTES)
-    before = tree_of(database, alice.root_id)
+    before = read_tree(database, alice.root_id)
     restore_point = database.run(now)
     save(editor, document_id)
-    after = tree_of(database, alice.root_id)
+    after = read_tree(database, alice.root_id)
     assert editor.find(NAME) == document_id
     assert database.read(files.find_file, alice, document_id).size_bytes == NEW_BYTES
 
     assert rewind(database, alice, "", restore_point)["reverted"] == [f"/{NAME}"]
-    assert tree_of(database, alice.root_id) == before
-    assert database.read(storage_use.usage, alice).total_files == 1
+    assert read_tree(database, alice.root_id) == before
+    assert database.read(storage_use.get_breakdown, alice).total_files == 1
 
     rewind(database, alice, "", moment=None)
-    assert tree_of(database, alice.root_id) == after
-    database.check_books(alice)
+    assert read_tree(database, alice.root_id) == after
+    database.check_consistency(alice)
 
 
 def test_rewind_to_middle_of_save_restores_document_under_its_backup_name(
@@ -121,11 +121,11 @@ def test_rewind_to_middle_of_save_restores_document_under_its_backup_name(
 ) -> None:
     document_id = database.put(alice, NAME, OLD_BYTES)
     editor.rename(document_id, BACKUP_NAME)
-    during = tree_of(database, alice.root_id)
+    during = read_tree(database, alice.root_id)
     restore_point = database.run(now)
     editor.write(NAME)
     assert editor.find(NAME) == document_id
 
     rewind(database, alice, "", restore_point)
-    assert tree_of(database, alice.root_id) == during
-    database.check_books(alice)
+    assert read_tree(database, alice.root_id) == during
+    database.check_consistency(alice)

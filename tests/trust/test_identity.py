@@ -14,9 +14,9 @@ from cryptography.x509.oid import NameOID
 
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.trust.authority import general_name
-from cloudgrpc.trust.identity import GATEWAY, NODE, THE_GATEWAY, Identity, node_identity
-from support.certificates import identity_of_pem, serial_of_pem
+from cloudgrpc.trust.certificate_authority import general_name
+from cloudgrpc.trust.identity import GATEWAY, GATEWAY_IDENTITY, NODE, CertificateIdentity, node_identity
+from support.certificates import identity_from_pem, serial_from_pem
 
 pytestmark = pytest.mark.quick
 
@@ -24,15 +24,15 @@ KEY = ec.generate_private_key(ec.SECP256R1())
 SERIAL = 0xABCDEF
 
 
-def certificate(*names: str, subject: str = "", address: str = "") -> bytes:
+def make_certificate(*names: str, subject: str = "", address: str = "") -> bytes:
     """Create a certificate with only the given names.
 
     If `names` and `address` are both empty, it has no subject alternative name extension.
     """
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, subject)] if subject else [])
-    told: list[x509.GeneralName] = [x509.DNSName(each) for each in names]
+    alt_names: list[x509.GeneralName] = [x509.DNSName(hostname) for hostname in names]
     if address:
-        told.append(x509.IPAddress(ipaddress.ip_address(address)))
+        alt_names.append(x509.IPAddress(ipaddress.ip_address(address)))
     builder = (
         x509.CertificateBuilder()
         .subject_name(name)
@@ -42,21 +42,21 @@ def certificate(*names: str, subject: str = "", address: str = "") -> bytes:
         .not_valid_before(dt.datetime(2026, 1, 1, tzinfo=dt.UTC))
         .not_valid_after(dt.datetime(2027, 1, 1, tzinfo=dt.UTC))
     )
-    if told:
-        builder = builder.add_extension(x509.SubjectAlternativeName(told), critical=False)
+    if alt_names:
+        builder = builder.add_extension(x509.SubjectAlternativeName(alt_names), critical=False)
     return builder.sign(KEY, SHA256()).public_bytes(Encoding.PEM)
 
 
-def test_the_names_are_those_that_were_agreed() -> None:
+def test_identity_hostnames_have_expected_format() -> None:
     assert node_identity("node4").host == "node4.node.cloudgrpc"
-    assert THE_GATEWAY.host == "gateway.gateway.cloudgrpc"
+    assert GATEWAY_IDENTITY.host == "gateway.gateway.cloudgrpc"
 
 
 @pytest.mark.parametrize(
-    "identity", [THE_GATEWAY, node_identity("node4"), node_identity("gateway"), Identity(NODE, "a-")]
+    "identity", [GATEWAY_IDENTITY, node_identity("node4"), node_identity("gateway"), CertificateIdentity(NODE, "a-")]
 )
-def test_what_is_written_is_read_again(identity: Identity) -> None:
-    assert identity_of_pem(certificate("drive.example.org", identity.host, address="192.0.2.5")) == identity
+def test_identity_round_trips_through_certificate(identity: CertificateIdentity) -> None:
+    assert identity_from_pem(make_certificate("drive.example.org", identity.host, address="192.0.2.5")) == identity
 
 
 @pytest.mark.parametrize(
@@ -78,23 +78,23 @@ def test_what_is_written_is_read_again(identity: Identity) -> None:
         ["node4.node.cloudgrpc", "node4.node.cloudgrpc"],
     ],
 )
-def test_other_names_are_nobodys(names: list[str]) -> None:
-    assert identity_of_pem(certificate(*names, subject="node4.node.cloudgrpc")) is None
+def test_malformed_or_multiple_cluster_names_give_no_identity(names: list[str]) -> None:
+    assert identity_from_pem(make_certificate(*names, subject="node4.node.cloudgrpc")) is None
 
 
-def test_a_serial_is_told_as_in_the_list() -> None:
-    assert serial_of_pem(certificate("a.node.cloudgrpc")) == "abcdef"
+def test_serial_is_formatted_as_lowercase_hex() -> None:
+    assert serial_from_pem(make_certificate("a.node.cloudgrpc")) == "abcdef"
 
 
-def test_every_node_id_can_stand_in_a_name() -> None:
+def test_longest_node_id_fits_in_certificate_name() -> None:
     longest = "n" + "4" * 62
     assert NODE_ID.match(longest)
-    assert identity_of_pem(certificate(node_identity(longest).host)) == Identity(NODE, longest)
+    assert identity_from_pem(make_certificate(node_identity(longest).host)) == CertificateIdentity(NODE, longest)
     assert {GATEWAY, NODE} == {"gateway", "node"}
 
 
 @pytest.mark.parametrize("told", [f"{'a' * 60}.example.org:50051", "a" * 64, f"{'a.' * 120}!", "-a.b", "a..b", "*"])
-def test_what_is_no_host_name_is_told_at_once(told: str) -> None:
+def test_invalid_hostname_is_rejected_immediately(told: str) -> None:
     with pytest.raises(InvalidField, match="isn't a valid hostname"):
         general_name(told)
 
@@ -102,5 +102,5 @@ def test_what_is_no_host_name_is_told_at_once(told: str) -> None:
 @pytest.mark.parametrize(
     "told", ["drive", "drive.example.org", "Drive.Example.org.", "*.example.org", "a_b.c-d", "a" * 63]
 )
-def test_host_names_are_taken_in_small_letters(told: str) -> None:
+def test_hostnames_are_normalised_to_lowercase(told: str) -> None:
     assert general_name(told) == x509.DNSName(told.lower().rstrip("."))

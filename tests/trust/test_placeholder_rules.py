@@ -29,7 +29,7 @@ pytestmark = pytest.mark.quick
         "xxxxxxxx-xxxx-xxxx",
     ],
 )
-def test_what_a_template_leaves_is_a_placeholder(secret: str) -> None:
+def test_template_values_are_placeholders(secret: str) -> None:
     assert is_placeholder(secret)
 
 
@@ -43,10 +43,10 @@ def test_what_a_template_leaves_is_a_placeholder(secret: str) -> None:
         "8392017465298371",
     ],
 )
-def test_a_secret_with_a_part_of_its_own_is_no_placeholder(secret: str) -> None:
+def test_secret_with_custom_part_is_not_a_placeholder(secret: str) -> None:
     assert not is_placeholder(secret)
 
 
 @given(st.randoms(use_true_random=True))
-def test_a_generated_secret_is_no_placeholder(chance) -> None:
+def test_generated_secret_is_not_a_placeholder(chance) -> None:
     assert not is_placeholder(base64.urlsafe_b64encode(chance.randbytes(32)).decode())

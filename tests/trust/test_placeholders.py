@@ -10,9 +10,9 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.clients.grpc_user import CALL_S
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -22,29 +22,29 @@ BEHIND_PROXY = {"gateway_behind_proxy": True}
 
 @pytest.fixture
 def drive(tmp_path):
-    with closing(Cluster(tmp_path, nodes=0, cluster_allow_plaintext=True, **CALM)) as cluster:
+    with closing(LocalCluster(tmp_path, nodes=0, cluster_allow_plaintext=True, **IDLE)) as cluster:
         yield cluster
 
 
 def placeholder_warnings(cluster, key):
     status = cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=key), timeout=CALL_S, wait_for_ready=True)
-    return {one.kind for one in status.concerns if "placeholder" in one.kind}
+    return {warning.kind for warning in status.concerns if "placeholder" in warning.kind}
 
 
-def test_a_new_drive_that_others_can_reach_refuses_a_placeholder_until_it_is_replaced(drive):
+def test_new_public_server_rejects_placeholder_until_it_is_replaced(drive):
     # Each rejection also proves that the previous attempt didn't make the server count as an existing installation.
-    ways = [{"gateway_host": "0.0.0.0"}, {"web_host": "0.0.0.0", "web_port": free_port()}, BEHIND_PROXY]
-    for reachable in ways:
-        ran = drive.run("gateway", "--data-dir", str(drive.data), timeout_s=60, admin_key=PLACEHOLDER, **reachable)
-        assert ran.returncode == Exit.USAGE, ran.stderr
-        assert "The admin key is a placeholder" in ran.stderr
-        assert "ADMIN_KEY" in ran.stderr
+    public_settings = [{"gateway_host": "0.0.0.0"}, {"web_host": "0.0.0.0", "web_port": free_port()}, BEHIND_PROXY]
+    for reachable in public_settings:
+        result = drive.run("gateway", "--data-dir", str(drive.data), timeout_s=60, admin_key=PLACEHOLDER, **reachable)
+        assert result.returncode == Exit.USAGE, result.stderr
+        assert "The admin key is a placeholder" in result.stderr
+        assert "ADMIN_KEY" in result.stderr
 
     drive.start_gateway(**BEHIND_PROXY)
     assert placeholder_warnings(drive, admin_key(drive)) == set()
 
 
-def test_an_existing_drive_keeps_running_and_alerts_its_operator(drive, httpserver):
+def test_existing_server_with_placeholders_runs_and_alerts_admin(drive, httpserver):
     # A server that's only reachable from this machine is allowed to start with placeholders.
     secrets = {
         "admin_key": PLACEHOLDER,
@@ -72,6 +72,6 @@ def test_an_existing_drive_keeps_running_and_alerts_its_operator(drive, httpserv
     assert PLACEHOLDER not in alerted()
 
 
-def test_doctor_names_a_placeholder(drive):
-    ran = drive.run("doctor", "--data-dir", str(drive.data), admin_key=PLACEHOLDER)
-    assert "The admin key is a placeholder" in " ".join(ran.stdout.split())
+def test_doctor_reports_placeholder(drive):
+    result = drive.run("doctor", "--data-dir", str(drive.data), admin_key=PLACEHOLDER)
+    assert "The admin key is a placeholder" in " ".join(result.stdout.split())

@@ -9,25 +9,25 @@ import pexpect
 import pytest
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.trust import sealed_kit
+from cloudgrpc.trust import sealed_recovery_kit
 from support.clients.admin_cli import admin_json
-from support.servers.remote_nodes import keep_code, kit_on, run_secrets, start_remote_node
-from support.sheet import CODE, GROUP_QUESTION, copy_code
+from support.recovery_sheet import CODE_PATTERN, GROUP_PROMPT, copy_code
+from support.servers.remote_nodes import read_node_kit, run_secrets, set_up_recovery_code, start_remote_node
 
 pytestmark = pytest.mark.slow
 
 
-def is_warning(cluster):
+def has_unsaved_key_warning(cluster):
     return "key_unsaved" in admin_json(cluster, "--status")["warning_codes"]
 
 
 def pass_heartbeats(cluster, count=6):
     for _ in range(count):
         cluster.advance(1)
-        cluster.pass_heartbeat()
+        cluster.advance_to_heartbeat()
 
 
-def test_one_sheet_opens_the_current_secrets_on_every_node_until_it_is_replaced(make_cluster, tmp_path):
+def test_recovery_code_opens_current_secrets_on_nodes_until_replaced(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, movable=True)
     start_remote_node(cluster, "box")
     run_secrets(cluster.data, "backup", cluster.data.parent / "recovery.kit")
@@ -35,14 +35,14 @@ def test_one_sheet_opens_the_current_secrets_on_every_node_until_it_is_replaced(
     run_secrets(cluster.data, "code", exit_code=Exit.USAGE)
     code = json.loads(run_secrets(cluster.data, "code", "--json"))["code"]
     pass_heartbeats(cluster)
-    assert is_warning(cluster)
+    assert has_unsaved_key_warning(cluster)
     run_secrets(cluster.data, "confirm", typed=code)
-    cluster.wait(lambda: not is_warning(cluster))
+    cluster.wait(lambda: not has_unsaved_key_warning(cluster))
 
     run_secrets(cluster.data, "add", "master")
     keys = (cluster.data / "secrets/master.key").read_bytes()
-    cluster.wait(lambda: kit_on(cluster, "box", code).get("secrets/master.key") == keys)
-    file = cluster.node_folder("box") / sealed_kit.NAME
+    cluster.wait(lambda: read_node_kit(cluster, "box", code).get("secrets/master.key") == keys)
+    file = cluster.node_folder("box") / sealed_recovery_kit.FILE_NAME
     run_secrets(tmp_path / "new", "restore", file, typed=code.lower())
     assert (tmp_path / "new/secrets/master.key").read_bytes() == keys
     run_secrets(tmp_path / "new", "confirm", typed=code)
@@ -54,30 +54,30 @@ def test_one_sheet_opens_the_current_secrets_on_every_node_until_it_is_replaced(
     cluster.start_gateway()
     pass_heartbeats(cluster)
     assert file.read_bytes() == before
-    assert not is_warning(cluster)
+    assert not has_unsaved_key_warning(cluster)
 
     file.write_bytes(before[:100] + before[101:])
     pass_heartbeats(cluster, 11)
-    cluster.wait(lambda: kit_on(cluster, "box", code))
+    cluster.wait(lambda: read_node_kit(cluster, "box", code))
 
-    newer = keep_code(cluster)
-    assert not kit_on(cluster, "box", code)
+    newer = set_up_recovery_code(cluster)
+    assert not read_node_kit(cluster, "box", code)
     run_secrets(cluster.data, "confirm", typed=code, exit_code=Exit.BAD_INPUT)
     cluster.close()
     for path in [*cluster.data.rglob("*"), *cluster.logs.rglob("*")]:
         assert path.is_dir() or newer.encode() not in path.read_bytes()
 
 
-def test_a_gateway_with_outdated_secrets_leaves_the_newer_kit_on_the_node(make_cluster, tmp_path):
+def test_gateway_with_outdated_secrets_does_not_overwrite_newer_kit(make_cluster, tmp_path):
     cluster = make_cluster(nodes=1, movable=True)
     cluster.enroll("anna@example.org").upload("photo", b"photo" * 9999)
-    keep_code(cluster)
+    set_up_recovery_code(cluster)
     run_secrets(cluster.data, "backup", tmp_path / "old code")
-    code = keep_code(cluster)
+    code = set_up_recovery_code(cluster)
     run_secrets(cluster.data, "backup", tmp_path / "old key")
     run_secrets(cluster.data, "add", "master")
     keys = (cluster.data / "secrets/master.key").read_bytes()
-    cluster.wait(lambda: kit_on(cluster, "node1", code)["secrets/master.key"] == keys)
+    cluster.wait(lambda: read_node_kit(cluster, "node1", code)["secrets/master.key"] == keys)
 
     for kit, is_database_lost in (("old code", False), ("old key", True)):
         cluster.stop_gateway()
@@ -89,19 +89,19 @@ def test_a_gateway_with_outdated_secrets_leaves_the_newer_kit_on_the_node(make_c
         cluster.start_gateway()
         cluster.wait(cluster.online)
         pass_heartbeats(cluster)
-        assert kit_on(cluster, "node1", code).get("secrets/master.key") == keys, kit
+        assert read_node_kit(cluster, "node1", code).get("secrets/master.key") == keys, kit
 
 
-def test_a_wrong_group_shows_the_sheet_again_and_a_new_secret_offers_a_new_code(tmp_path):
+def test_code_prompt_repeats_sheet_on_mistake_and_new_secret_offers_new_code(tmp_path):
     def at_terminal(*words):
         command = ["-m", "cloudgrpc", "secrets", *words, "--data-dir", str(tmp_path)]
         return closing(pexpect.spawn(sys.executable, command, encoding="utf-8", timeout=120))
 
     run_secrets(tmp_path, "add", "master")
     with at_terminal("code", "--language", "fr") as screen:
-        screen.expect(CODE)
+        screen.expect(CODE_PATTERN)
         screen.sendline("")
-        screen.expect(GROUP_QUESTION)
+        screen.expect(GROUP_PROMPT)
         screen.sendline("oui")
         first = copy_code(screen)
         screen.expect("est confirmé")
@@ -116,7 +116,7 @@ def test_a_wrong_group_shows_the_sheet_again_and_a_new_secret_offers_a_new_code(
             screen.expect(answer)
 
 
-def test_a_restore_by_hand_gives_the_settings_back_without_applying_them(tmp_path, monkeypatch):
+def test_manual_restore_extracts_settings_without_applying_them(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     settings = tmp_path / "config.toml"
     settings.write_text("[gateway]\nport = 4433\n")

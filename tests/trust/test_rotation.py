@@ -26,57 +26,59 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
-TRIES = 3
+MAX_ATTEMPTS = 3
 TRANSIENT = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.ABORTED, grpc.StatusCode.DEADLINE_EXCEEDED}
 
 
 @pytest.fixture
-def elsewhere(tmp_path: Path) -> Path:
+def remote_data(tmp_path: Path) -> Path:
     """The data folder of a second machine."""
     return tmp_path / "elsewhere"
 
 
 @pytest.fixture
-def cluster(make_cluster: Callable[..., Cluster], elsewhere: Path) -> Cluster:
+def cluster(make_cluster: Callable[..., LocalCluster], remote_data: Path) -> LocalCluster:
     """Start a gateway and node1 in one data folder, and node2 in another with a copy of the secret."""
     # Keep maintenance from running, so that the gateway doesn't rewrap the account keys during the test.
     settings = {"upkeep_round_s": 3600, "cluster_offline_after_s": 60}
     cluster = make_cluster(nodes=1, start=False, **settings)
     cluster.start()
-    secrets(elsewhere, "add", "cluster", "--from", cluster.data / "secrets" / "cluster.key")
-    cluster.start_node("node2", data=elsewhere)
+    run_secrets(remote_data, "add", "cluster", "--from", cluster.data / "secrets" / "cluster.key")
+    cluster.start_node("node2", data=remote_data)
     return cluster
 
 
-def secrets(data: Path, *words: object, exit_code: int = Exit.OK) -> str:
+def run_secrets(data: Path, *words: object, exit_code: int = Exit.OK) -> str:
     """Run `cloudgrpc secrets` on the given data folder and return its output."""
-    told = io.StringIO()
-    with redirect_stdout(told), redirect_stderr(told):
-        left = cli.run(["secrets", "--data-dir", str(data), *map(str, words)])
-    assert left == exit_code, f"{left} instead of {exit_code}:\n{told.getvalue()}"
-    return told.getvalue()
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
+        actual_code = cli.run(["secrets", "--data-dir", str(data), *map(str, words)])
+    assert actual_code == exit_code, f"{actual_code} instead of {exit_code}:\n{output.getvalue()}"
+    return output.getvalue()
 
 
 def fingerprints(data: Path, name: str) -> list[str]:
-    return next(each["fingerprints"] for each in json.loads(secrets(data, "list", "--json")) if each["name"] == name)
+    return next(
+        entry["fingerprints"] for entry in json.loads(run_secrets(data, "list", "--json")) if entry["name"] == name
+    )
 
 
-class Work:
+class BackgroundWorkload:
     """A user who uploads and downloads continuously, retrying as a real client would."""
 
-    def __init__(self, user: User) -> None:
+    def __init__(self, user: GrpcUser) -> None:
         self._user = user
         self._over = threading.Event()
         self.done: Counter[str] = Counter()
         self.lost: list[str] = []
-        self._threads = [threading.Thread(target=self._go, args=(number,)) for number in range(3)]
+        self._threads = [threading.Thread(target=self._run, args=(number,)) for number in range(3)]
 
-    def __enter__(self) -> Work:
+    def __enter__(self) -> BackgroundWorkload:
         for thread in self._threads:
             thread.start()
         return self
@@ -86,34 +88,34 @@ class Work:
         for thread in self._threads:
             thread.join()
 
-    def _go(self, number: int) -> None:
+    def _run(self, number: int) -> None:
         turn = 0
         while not self._over.is_set():
             turn += 1
-            self._there_and_back(f"{number}-{turn}", os.urandom(150_000))
+            self._round_trip(f"{number}-{turn}", os.urandom(150_000))
 
-    def _there_and_back(self, name: str, data: bytes) -> None:
-        uploaded = self._persist("upload", lambda: self._user.upload(name, data, request_id=name))
-        if uploaded and self._persist("download", lambda: self._user.download(uploaded.file_id)) != data:
+    def _round_trip(self, name: str, data: bytes) -> None:
+        uploaded = self._retry("upload", lambda: self._user.upload(name, data, request_id=name))
+        if uploaded and self._retry("download", lambda: self._user.download(uploaded.file_id)) != data:
             self.lost.append(f"{name} differs")
 
-    def _persist(self, what: str, action: Callable[[], Any]) -> Any:
+    def _retry(self, what: str, action: Callable[[], Any]) -> Any:
         """Run `action`, retrying transient errors. Return its result, or None if it ultimately fails."""
-        for left in reversed(range(TRIES)):
+        for retries_left in reversed(range(MAX_ATTEMPTS)):
             try:
-                answer = action()
+                result = action()
             except grpc.RpcError as failure:
-                if left and failure.code() in TRANSIENT:
+                if retries_left and failure.code() in TRANSIENT:
                     self.done[f"{what} again"] += 1
                     continue
                 self.lost.append(f"{what}: {failure.details()}")
                 return None
             self.done[what] += 1
-            return answer
+            return result
         raise AssertionError("the last try answers or is lost")
 
 
-def is_refused(port: int, secret: str) -> bool:
+def is_secret_rejected(port: int, secret: str) -> bool:
     """Return whether the server on `port` rejects the given cluster secret.
 
     The request itself is deliberately invalid.
@@ -127,7 +129,7 @@ def is_refused(port: int, secret: str) -> bool:
     return False
 
 
-def wait_known(cluster: Cluster, changes: int) -> None:
+def wait_for_secret_reload(cluster: LocalCluster, changes: int) -> None:
     """Wait until every process has picked up the given number of changes to the cluster secret.
 
     A person would take longer than this to move from one machine to the next, but a script has to wait.
@@ -140,34 +142,36 @@ def wait_known(cluster: Cluster, changes: int) -> None:
     cluster.wait(is_known, what="the change of the secret known everywhere")
 
 
-def test_both_keys_are_changed_under_load_and_no_request_is_lost(cluster: Cluster, elsewhere: Path) -> None:
+def test_rotating_cluster_secret_and_master_key_under_load_loses_no_request(
+    cluster: LocalCluster, remote_data: Path
+) -> None:
     alice = cluster.enroll("alice@example.org")
-    here = cluster.data
-    key_file = here / "secrets" / "cluster.key"
+    local_data = cluster.data
+    key_file = local_data / "secrets" / "cluster.key"
     old_secret = key_file.read_text().strip()
-    (old,), (old_key,) = fingerprints(here, "cluster"), fingerprints(here, "master")
-    with Work(alice) as work:
+    (old,), (old_key,) = fingerprints(local_data, "cluster"), fingerprints(local_data, "master")
+    with BackgroundWorkload(alice) as work:
         cluster.wait(lambda: work.done["download"] > 2, what="work under way")
-        secrets(here, "add", "cluster")
+        run_secrets(local_data, "add", "cluster")
         new_secret = key_file.read_text().splitlines()[1]
-        new = fingerprints(here, "cluster")[1]
+        new = fingerprints(local_data, "cluster")[1]
         # The second machine gets the new secret later. Until then, it must not be sent a secret that it doesn't know.
-        cluster.wait(lambda: not is_refused(cluster.port, new_secret), what="the new one accepted")
-        before_carrying = work.done["download"]
-        cluster.wait(lambda: work.done["download"] > before_carrying + 3, what="work on one machine's knowledge")
-        carried = elsewhere / "carried"
-        carried.write_text(new_secret)
-        secrets(elsewhere, "add", "cluster", "--from", carried)
-        wait_known(cluster, changes=1)
-        secrets(here, "add", "master")
-        new_key = fingerprints(here, "master")[1]
-        secrets(here, "use", "cluster", new)
-        secrets(elsewhere, "use", "cluster", new)
-        wait_known(cluster, changes=2)
-        secrets(here, "use", "master", new_key)
+        cluster.wait(lambda: not is_secret_rejected(cluster.port, new_secret), what="the new one accepted")
+        before_copy = work.done["download"]
+        cluster.wait(lambda: work.done["download"] > before_copy + 3, what="work on one machine's knowledge")
+        secret_copy = remote_data / "carried"
+        secret_copy.write_text(new_secret)
+        run_secrets(remote_data, "add", "cluster", "--from", secret_copy)
+        wait_for_secret_reload(cluster, changes=1)
+        run_secrets(local_data, "add", "master")
+        new_key = fingerprints(local_data, "master")[1]
+        run_secrets(local_data, "use", "cluster", new)
+        run_secrets(remote_data, "use", "cluster", new)
+        wait_for_secret_reload(cluster, changes=2)
+        run_secrets(local_data, "use", "master", new_key)
         before_removal = work.done["download"]
-        secrets(here, "remove", "cluster", old, "--yes")
-        secrets(elsewhere, "remove", "cluster", old, "--yes")
+        run_secrets(local_data, "remove", "cluster", old, "--yes")
+        run_secrets(remote_data, "remove", "cluster", old, "--yes")
         cluster.wait(lambda: work.done["download"] > before_removal + 3, what="work after the change")
     assert work.lost == []
     assert cluster.gateway.is_running
@@ -176,11 +180,13 @@ def test_both_keys_are_changed_under_load_and_no_request_is_lost(cluster: Cluste
         assert "rejected /" not in cluster.node(node_id).err.read_text(), "nobody met a closed door in between"
 
     for port in (cluster.port, cluster.node_port("node1"), cluster.node_port("node2")):
-        cluster.wait(partial(is_refused, port, old_secret), what="the old one refused")
-        assert not is_refused(port, new_secret)
+        cluster.wait(partial(is_secret_rejected, port, old_secret), what="the old one refused")
+        assert not is_secret_rejected(port, new_secret)
 
-    told = secrets(here, "--gateway", cluster.address, "remove", "master", old_key, "--yes", exit_code=Exit.NOT_NOW)
-    assert "rewrapping the keys of 1 account" in told
+    output = run_secrets(
+        local_data, "--gateway", cluster.address, "remove", "master", old_key, "--yes", exit_code=Exit.NOT_NOW
+    )
+    assert "rewrapping the keys of 1 account" in output
     bob = cluster.enroll("bob@example.org")
     bob.upload("sealed anew", b"x")
     wrapped = dict(cluster.rows("SELECT email, substr(wrapped_key, 1, 8) FROM account"))

@@ -18,27 +18,25 @@ LINES = st.lists(st.text("abcdef", min_size=16), min_size=1, unique=True).map(tu
 
 
 @given(LINES, st.data())
-def test_what_is_made_the_first_stays_once_and_the_others_keep_their_order(
-    lines: rotation.Lines, data: st.DataObject
-) -> None:
-    place = data.draw(st.integers(0, len(lines) - 1))
-    changed = rotation.made_first(lines, place)
-    assert changed[0] == lines[place]
-    assert list(changed[1:]) == [line for line in lines if line != lines[place]]
+def test_moving_secret_to_front_preserves_order_of_others(lines: rotation.Lines, data: st.DataObject) -> None:
+    index = data.draw(st.integers(0, len(lines) - 1))
+    changed = rotation.move_to_front(lines, index)
+    assert changed[0] == lines[index]
+    assert list(changed[1:]) == [line for line in lines if line != lines[index]]
 
 
 @given(LINES, st.data())
-def test_all_but_the_first_can_be_removed(lines: rotation.Lines, data: st.DataObject) -> None:
-    place = data.draw(st.integers(0, len(lines) - 1))
-    prints = [rotation.fingerprint(line.encode()) for line in lines]
-    if place == 0:
+def test_any_secret_except_the_first_can_be_removed(lines: rotation.Lines, data: st.DataObject) -> None:
+    index = data.draw(st.integers(0, len(lines) - 1))
+    fingerprints = [rotation.fingerprint(line.encode()) for line in lines]
+    if index == 0:
         with pytest.raises(SecretInUse):
-            rotation.without(lines, place, prints)
+            rotation.remove_line(lines, index, fingerprints)
     else:
-        assert set(rotation.without(lines, place, prints)) == set(lines) - {lines[place]}
+        assert set(rotation.remove_line(lines, index, fingerprints)) == set(lines) - {lines[index]}
 
 
 @given(LINES)
-def test_lines_are_read_as_they_are_written_whatever_stands_around(lines: rotation.Lines) -> None:
-    assert rotation.lines_of("\n".join(lines)) == lines
-    assert rotation.lines_of("".join(f"\n\n  {line}\t\r\n" for line in (*lines, *lines))) == lines
+def test_parsing_secrets_ignores_whitespace_and_duplicates(lines: rotation.Lines) -> None:
+    assert rotation.parse_lines("\n".join(lines)) == lines
+    assert rotation.parse_lines("".join(f"\n\n  {line}\t\r\n" for line in (*lines, *lines))) == lines

@@ -28,20 +28,20 @@ from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
     cluster_secret,
-    folder_of,
     master_keys,
     new_master_key,
+    secrets_folder,
     shared_secret,
 )
-from cloudgrpc.trust.secrets_backup import back_up, last, watch_unsaved
-from cloudgrpc.trust.watched_file import LOOK_S
+from cloudgrpc.trust.secrets_backup import back_up, read_last_backup, watch_unsaved
+from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
 
 if TYPE_CHECKING:
     from pathlib import Path
 
 pytestmark = pytest.mark.quick
 
-EITHER = pytest.mark.parametrize("name", ["cluster", "master"])
+BOTH_SECRETS = pytest.mark.parametrize("name", ["cluster", "master"])
 
 
 def restore(config: Config, path: Path) -> list[str]:
@@ -52,35 +52,35 @@ def restore(config: Config, path: Path) -> list[str]:
 def config(tmp_path: Path) -> Config:
     """The settings of a gateway that has already started once and created its secrets."""
     config = Config(data=Data(folder=str(tmp_path / "data")))
-    made(config)
+    create_secrets(config)
     return config
 
 
-def made(config: Config) -> None:
+def create_secrets(config: Config) -> None:
     cluster_secret(config)
     master_keys(config)
     for key in (DIGEST, ADMIN):
         shared_secret(config, key)
 
 
-def prints(config: Config, name: str) -> list[str]:
-    return next(each.fingerprints for each in kept(config) if each.name == name)
+def list_fingerprints(config: Config, name: str) -> list[str]:
+    return next(secret.fingerprints for secret in kept(config) if secret.name == name)
 
 
-def contents(config: Config) -> dict[str, bytes]:
-    return {path.name: path.read_bytes() for path in folder_of(config).glob("*.key")}
+def read_key_files(config: Config) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in secrets_folder(config).glob("*.key")}
 
 
 # Rotation
 
 
-@EITHER
-def test_a_secret_is_changed_in_three_steps_and_both_hold_in_between(config: Config, name: str) -> None:
+@BOTH_SECRETS
+def test_secret_rotates_in_three_steps_with_both_valid_in_between(config: Config, name: str) -> None:
     file = SecretFile(config, name)
     (old,) = file.fingerprints()
-    new, is_news = file.add()
-    assert is_news
-    assert file.fingerprints() == [old, new] == prints(config, name)
+    new, is_new = file.add()
+    assert is_new
+    assert file.fingerprints() == [old, new] == list_fingerprints(config, name)
     assert file.use(new)
     assert file.fingerprints() == [new, old]
     assert not file.use(new), "it is already"
@@ -88,50 +88,50 @@ def test_a_secret_is_changed_in_three_steps_and_both_hold_in_between(config: Con
     assert file.fingerprints() == [new]
 
 
-@EITHER
-def test_a_secret_of_another_machine_is_taken_over_once(config: Config, tmp_path: Path, name: str) -> None:
+@BOTH_SECRETS
+def test_adding_secret_from_another_machine_is_idempotent(config: Config, tmp_path: Path, name: str) -> None:
     other = SecretFile(Config(data=Data(folder=str(tmp_path / "other"))), name)
     line = new_master_key()
-    added, is_news = other.add(line)
-    assert (is_news, other.fingerprints()) == (True, [added]), "the first is in use at once"
+    added, is_new = other.add(line)
+    assert (is_new, other.fingerprints()) == (True, [added]), "the first is in use at once"
     assert SecretFile(config, name).add(line) == (added, True)
     assert SecretFile(config, name).add(line) == (added, False)
 
 
-@EITHER
-def test_the_one_in_use_is_never_removed(config: Config, name: str) -> None:
+@BOTH_SECRETS
+def test_active_secret_cannot_be_removed(config: Config, name: str) -> None:
     file = SecretFile(config, name)
-    before = contents(config)
+    before = read_key_files(config)
     with pytest.raises(SecretInUse, match="it's currently in use"):
         file.remove(file.fingerprints()[0])
     for action in (file.use, file.remove):
         with pytest.raises(SecretUnknown):
             action("00000000")
-    assert contents(config) == before
+    assert read_key_files(config) == before
 
 
 @pytest.mark.parametrize(("name", "line"), [("cluster", "short"), ("master", "no key but more than 16 letters")])
-def test_what_is_no_secret_is_not_added(config: Config, name: str, line: str) -> None:
-    before = contents(config)
-    with pytest.raises(SettingsWrong) as refused:
+def test_invalid_secret_is_not_added(config: Config, name: str, line: str) -> None:
+    before = read_key_files(config)
+    with pytest.raises(SettingsWrong) as raised:
         SecretFile(config, name).add(line)
-    assert line not in str(refused.value)
-    assert contents(config) == before
+    assert line not in str(raised.value)
+    assert read_key_files(config) == before
 
 
-@EITHER
-def test_a_changed_file_stays_closed_to_others(config: Config, name: str) -> None:
+@BOTH_SECRETS
+def test_secret_file_stays_private_after_change(config: Config, name: str) -> None:
     SecretFile(config, name).add()
-    assert {stat.S_IMODE(path.stat().st_mode) for path in folder_of(config).glob("*.key")} == {0o600}
+    assert {stat.S_IMODE(path.stat().st_mode) for path in secrets_folder(config).glob("*.key")} == {0o600}
 
 
-def test_secrets_that_are_added_at_the_same_time_are_all_kept(config: Config) -> None:
+def test_concurrently_added_secrets_are_all_kept(config: Config) -> None:
     with ThreadPoolExecutor(8) as threads:
         added = list(threads.map(lambda _: SecretFile(config, "cluster").add()[0], range(16)))
-    assert sorted(added) == sorted(prints(config, "cluster")[1:])
+    assert sorted(added) == sorted(list_fingerprints(config, "cluster")[1:])
 
 
-def test_a_configured_secret_is_changed_in_the_settings_only(tmp_path: Path) -> None:
+def test_configured_secret_can_only_be_changed_in_settings(tmp_path: Path) -> None:
     config = Config(
         data=Data(folder=str(tmp_path)),
         cluster=Cluster(secret="configured by a person", old_secrets=("the one of before it",)),
@@ -139,13 +139,13 @@ def test_a_configured_secret_is_changed_in_the_settings_only(tmp_path: Path) -> 
     )
     with pytest.raises(SecretsConfigured, match=r"\[cluster\] secret"):
         SecretFile(config, "cluster")
-    with pytest.raises(SecretsConfigured) as refused:
+    with pytest.raises(SecretsConfigured) as raised:
         SecretFile(config, "master")
-    assert "old_master_keys" in refused.value.advice
-    assert [len(prints(config, name)) for name in ("cluster", "master", "digest")] == [2, 1, 0]
+    assert "old_master_keys" in raised.value.advice
+    assert [len(list_fingerprints(config, name)) for name in ("cluster", "master", "digest")] == [2, 1, 0]
 
 
-def test_a_file_named_in_the_settings_is_changed_where_it_is_and_links_stay(tmp_path: Path) -> None:
+def test_configured_secret_file_is_edited_in_place_keeping_symlink(tmp_path: Path) -> None:
     real, link = tmp_path / "real", tmp_path / "link"
     private_files.write(real, b"the first secret of all\n")
     link.symlink_to(real)
@@ -153,31 +153,31 @@ def test_a_file_named_in_the_settings_is_changed_where_it_is_and_links_stay(tmp_
     added, _ = SecretFile(config, "cluster").add()
     assert link.is_symlink()
     assert len(real.read_text().splitlines()) == 2
-    assert prints(config, "cluster")[1] == added
+    assert list_fingerprints(config, "cluster")[1] == added
 
 
-def test_two_changes_are_far_enough_apart_for_everybody_to_look(config: Config) -> None:
-    assert SETTLED_S >= 2 * LOOK_S
+def test_delay_between_secret_changes_lets_every_process_reload(config: Config) -> None:
+    assert SETTLED_S >= 2 * CHECK_INTERVAL_S
     file = SecretFile(config, "cluster")
-    began = time.time()
+    started_at = time.time()
     file.add()
-    left = file.unsettled_s()
-    assert SETTLED_S - 1 - (time.time() - began) < left <= SETTLED_S
+    remaining_s = file.propagation_remaining_s()
+    assert SETTLED_S - 1 - (time.time() - started_at) < remaining_s <= SETTLED_S
 
 
-def test_nothing_that_is_listed_tells_a_secret(config: Config) -> None:
+def test_listing_never_reveals_secrets(config: Config) -> None:
     SecretFile(config, "cluster").add()
-    told = repr(kept(config))
-    for content in contents(config).values():
+    listing = repr(kept(config))
+    for content in read_key_files(config).values():
         for line in content.decode().split():
-            assert line not in told
-            assert line[:8] not in told
+            assert line not in listing
+            assert line[:8] not in listing
 
 
 # Backup
 
 
-def test_all_secrets_come_back_from_a_backup(config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_backup_restores_all_secrets(config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)  # a config.toml in the working directory would be backed up too
     SecretFile(config, "master").add()
     certs = config.data_folder / "certs"
@@ -188,52 +188,52 @@ def test_all_secrets_come_back_from_a_backup(config: Config, tmp_path: Path, mon
     names = back_up(config, tmp_path / "saved.tar")
     assert names == [
         *(f"secrets/{name}.key" for name in ("cluster", "master", "digest", "admin")),
-        *secrets_backup.AUTHORITY,
+        *secrets_backup.CA_FILES,
     ]
     assert stat.S_IMODE((tmp_path / "saved.tar").stat().st_mode) == 0o600
     other = Config(data=Data(folder=str(tmp_path / "other")))
     assert restore(other, tmp_path / "saved.tar") == names
-    assert contents(other) == contents(config)
+    assert read_key_files(other) == read_key_files(config)
     assert (other.data_folder / "certs" / "ca.key").read_bytes() == b"a key"
     for path in other.data_folder.rglob("*"):
         assert stat.S_IMODE(path.stat().st_mode) == (0o700 if path.is_dir() else 0o600), path
-    assert last(other).fingerprints == last(config).fingerprints
+    assert read_last_backup(other).fingerprints == read_last_backup(config).fingerprints
 
 
-def test_a_backup_replaces_nothing(config: Config, tmp_path: Path) -> None:
+def test_backup_never_overwrites_existing_file(config: Config, tmp_path: Path) -> None:
     path = tmp_path / "saved.tar"
     path.write_text("something else")
     with pytest.raises(NameTaken):
         back_up(config, path)
     assert path.read_text() == "something else"
-    assert last(config) == secrets_backup.NEVER
+    assert read_last_backup(config) == secrets_backup.NO_BACKUP
 
 
-def test_where_there_are_no_secrets_there_is_nothing_to_save(tmp_path: Path) -> None:
+def test_backup_fails_without_secrets(tmp_path: Path) -> None:
     with pytest.raises(LocalFile, match="doesn't contain any secrets"):
         back_up(Config(data=Data(folder=str(tmp_path / "data"))), tmp_path / "saved.tar")
     assert list(tmp_path.iterdir()) == []
 
 
-def test_secrets_that_are_there_are_never_replaced(config: Config, tmp_path: Path) -> None:
+def test_restore_never_overwrites_existing_secrets(config: Config, tmp_path: Path) -> None:
     back_up(config, tmp_path / "saved.tar")
     other = Config(data=Data(folder=str(tmp_path / "other")))
     shared_secret(other, ADMIN)
-    before = contents(other)
+    before = read_key_files(other)
     with pytest.raises(SecretsThere, match=r"admin\.key"):
         restore(other, tmp_path / "saved.tar")
-    assert contents(other) == before
+    assert read_key_files(other) == before
 
 
-def test_half_of_a_restore_is_finished_by_another(config: Config, tmp_path: Path) -> None:
+def test_partial_restore_is_completed_by_restoring_again(config: Config, tmp_path: Path) -> None:
     back_up(config, tmp_path / "saved.tar")
-    (folder_of(config) / "master.key").unlink()
-    (folder_of(config) / "admin.key").unlink()
+    (secrets_folder(config) / "master.key").unlink()
+    (secrets_folder(config) / "admin.key").unlink()
     restore(config, tmp_path / "saved.tar")
-    assert sorted(contents(config)) == ["admin.key", "cluster.key", "digest.key", "master.key"]
+    assert sorted(read_key_files(config)) == ["admin.key", "cluster.key", "digest.key", "master.key"]
 
 
-def repacked(path: Path, change: dict[str, bytes | None]) -> None:
+def repack(path: Path, change: dict[str, bytes | None]) -> None:
     """Replace the given files in the archive. A value of None removes the file."""
     with tarfile.open(path) as tar:
         files = {name: tar.extractfile(name).read() for name in tar.getnames()}  # type: ignore[union-attr]
@@ -255,17 +255,19 @@ def repacked(path: Path, change: dict[str, bytes | None]) -> None:
         {"manifest.json": b"[]"},
     ],
 )
-def test_a_backup_that_is_not_whole_is_refused(config: Config, tmp_path: Path, change: dict[str, bytes | None]) -> None:
+def test_incomplete_or_modified_backup_is_rejected(
+    config: Config, tmp_path: Path, change: dict[str, bytes | None]
+) -> None:
     path, other = tmp_path / "saved.tar", Config(data=Data(folder=str(tmp_path / "other")))
     back_up(config, path)
-    repacked(path, change)
+    repack(path, change)
     with pytest.raises(SecretsBackupWrong):
         restore(other, path)
     assert not other.data_folder.exists()
 
 
 @pytest.mark.parametrize("cut", [0, 100, 3000])
-def test_a_backup_that_is_cut_off_or_something_else_is_refused(config: Config, tmp_path: Path, cut: int) -> None:
+def test_truncated_backup_is_rejected(config: Config, tmp_path: Path, cut: int) -> None:
     path = tmp_path / "saved.tar"
     back_up(config, path)
     path.write_bytes(path.read_bytes()[:cut])
@@ -273,19 +275,19 @@ def test_a_backup_that_is_cut_off_or_something_else_is_refused(config: Config, t
         secrets_backup.read(path)
 
 
-def test_a_backup_cannot_write_elsewhere(config: Config, tmp_path: Path) -> None:
+def test_restore_ignores_unexpected_paths_in_backup(config: Config, tmp_path: Path) -> None:
     path, other = tmp_path / "saved.tar", Config(data=Data(folder=str(tmp_path / "other")))
     back_up(config, path)
-    repacked(path, {"../outside": b"x", "/tmp/outside": b"x", "secrets/more.key": b"x"})
+    repack(path, {"../outside": b"x", "/tmp/outside": b"x", "secrets/more.key": b"x"})
     restore(other, path)
-    assert sorted(contents(other)) == ["admin.key", "cluster.key", "digest.key", "master.key"]
+    assert sorted(read_key_files(other)) == ["admin.key", "cluster.key", "digest.key", "master.key"]
     assert not (tmp_path / "outside").exists()
 
 
 # Secrets that exist only on this machine
 
 
-def test_a_master_key_is_told_to_be_on_this_machine_alone_until_it_is_saved(config: Config, tmp_path: Path) -> None:
+def test_master_key_is_reported_unsaved_until_backed_up(config: Config, tmp_path: Path) -> None:
     def is_unsaved() -> bool:
         return watch_unsaved(config, lambda: master_keys(config).keys)()
 
@@ -298,7 +300,7 @@ def test_a_master_key_is_told_to_be_on_this_machine_alone_until_it_is_saved(conf
     assert not is_unsaved()
 
 
-def test_only_a_master_key_that_was_made_here_needs_a_backup(tmp_path: Path) -> None:
+def test_only_generated_master_key_needs_backup(tmp_path: Path) -> None:
     data = Data(folder=str(tmp_path / "data"))
     configured = Encryption(master_key=new_master_key())
     assert not watch_unsaved(Config(data=data, encryption=configured), lambda: ["00000000"])()

@@ -18,13 +18,13 @@ from cloudgrpc.trust.secrets import (
     DIGEST,
     MASTER,
     cluster_secret,
-    file_of,
-    folder_of,
     master_keys,
+    secret_path,
+    secrets_folder,
     shared_secret,
     watched_master_keys,
 )
-from cloudgrpc.trust.watched_file import LOOK_S
+from cloudgrpc.trust.watched_file import CHECK_INTERVAL_S
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -40,7 +40,7 @@ def config(tmp_path: Path) -> Config:
     return Config(data=Data(folder=str(tmp_path / "data")))
 
 
-class Clock:
+class FakeSecretsClock:
     """A fake clock that the test advances manually."""
 
     def __init__(self) -> None:
@@ -49,35 +49,35 @@ class Clock:
     def __call__(self) -> float:
         return self.now
 
-    def pass_by(self) -> None:
+    def advance(self) -> None:
         """Advance the clock far enough for the secret files to be checked again."""
-        self.now += LOOK_S
+        self.now += CHECK_INTERVAL_S
 
 
 @pytest.fixture
-def clock() -> Clock:
-    return Clock()
+def clock() -> FakeSecretsClock:
+    return FakeSecretsClock()
 
 
 def kept(config: Config) -> list[str]:
-    return sorted(path.name for path in folder_of(config).glob("*.key"))
+    return sorted(path.name for path in secrets_folder(config).glob("*.key"))
 
 
-def test_a_configured_secret_is_used_and_none_is_made(tmp_path: Path) -> None:
+def test_configured_secret_is_used_and_no_file_is_created(tmp_path: Path) -> None:
     config = Config(data=Data(folder=str(tmp_path / "data")), cluster=Cluster(secret="configured by a person"))
     assert shared_secret(config, CLUSTER) == "configured by a person"
     assert list(tmp_path.iterdir()) == []
 
 
-def test_a_secret_is_made_once_and_kept(config: Config) -> None:
-    made = shared_secret(config, CLUSTER)
-    assert len(made) >= 32
-    assert shared_secret(config, CLUSTER) == made
-    assert shared_secret(config, DIGEST) != made
+def test_secret_is_generated_once_and_reused(config: Config) -> None:
+    created = shared_secret(config, CLUSTER)
+    assert len(created) >= 32
+    assert shared_secret(config, CLUSTER) == created
+    assert shared_secret(config, DIGEST) != created
     assert kept(config) == ["cluster.key", "digest.key"]
 
 
-def test_only_its_owner_may_read_a_secret(config: Config) -> None:
+def test_secret_is_readable_only_by_owner(config: Config) -> None:
     shared_secret(config, CLUSTER)
     folder = config.data_folder / "secrets"
     assert stat.S_IMODE(folder.stat().st_mode) == 0o700
@@ -85,7 +85,7 @@ def test_only_its_owner_may_read_a_secret(config: Config) -> None:
 
 
 @pytest.mark.parametrize("mode", [0o640, 0o604, 0o620])
-def test_a_secret_that_others_may_touch_is_refused(config: Config, mode: int) -> None:
+def test_secret_accessible_to_others_is_rejected(config: Config, mode: int) -> None:
     shared_secret(config, CLUSTER)
     path = config.data_folder / "secrets" / "cluster.key"
     path.chmod(mode)
@@ -94,7 +94,7 @@ def test_a_secret_that_others_may_touch_is_refused(config: Config, mode: int) ->
 
 
 @pytest.mark.parametrize("content", [b"", b"short", b"\xff" * 40])
-def test_a_damaged_secret_is_refused_and_not_replaced(config: Config, content: bytes) -> None:
+def test_damaged_secret_is_rejected_and_not_replaced(config: Config, content: bytes) -> None:
     shared_secret(config, CLUSTER)
     path = config.data_folder / "secrets" / "cluster.key"
     path.write_bytes(content)
@@ -103,42 +103,42 @@ def test_a_damaged_secret_is_refused_and_not_replaced(config: Config, content: b
     assert path.read_bytes() == content
 
 
-def test_all_who_find_no_secret_at_once_agree_on_one(config: Config) -> None:
-    gate = threading.Barrier(8)
+def test_concurrent_secret_creation_yields_one_secret(config: Config) -> None:
+    barrier = threading.Barrier(8)
 
     def ask() -> str:
-        gate.wait()
+        barrier.wait()
         return shared_secret(config, CLUSTER)
 
     with ThreadPoolExecutor(8) as threads:
-        answers = [future.result() for future in [threads.submit(ask) for _ in range(8)]]
-    assert len(set(answers)) == 1
+        results = [future.result() for future in [threads.submit(ask) for _ in range(8)]]
+    assert len(set(results)) == 1
     assert kept(config) == ["cluster.key"]
 
 
-def test_a_data_folder_that_cannot_be_made_is_named(tmp_path: Path) -> None:
+def test_error_names_data_folder_that_cannot_be_created(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("a file stands in the way")
     with pytest.raises(LocalFile, match="data"):
         shared_secret(Config(data=Data(folder=str(tmp_path / "data"))), CLUSTER)
 
 
-def test_a_folder_that_others_may_look_into_is_refused(config: Config) -> None:
+def test_secrets_folder_readable_by_others_is_rejected(config: Config) -> None:
     shared_secret(config, CLUSTER)
-    folder_of(config).chmod(0o750)
-    with pytest.raises(SettingsWrong, match=f"chmod 700 {folder_of(config)}"):
+    secrets_folder(config).chmod(0o750)
+    with pytest.raises(SettingsWrong, match=f"chmod 700 {secrets_folder(config)}"):
         shared_secret(config, CLUSTER)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
-def test_a_secret_of_another_user_is_refused(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_secret_owned_by_another_user_is_rejected(config: Config, monkeypatch: pytest.MonkeyPatch) -> None:
     shared_secret(config, CLUSTER)
-    path = folder_of(config) / "cluster.key"
+    path = secrets_folder(config) / "cluster.key"
     os.chown(path, 12345, -1)
     with pytest.raises(SettingsWrong, match=f"owned by another user.* chown 0 {path}"):
         shared_secret(config, CLUSTER)
 
 
-def test_a_named_file_is_read_and_must_be_closed_to_others_too(tmp_path: Path) -> None:
+def test_configured_secret_file_is_read_and_must_be_private(tmp_path: Path) -> None:
     path = tmp_path / "elsewhere"
     path.write_text(f"{FIRST}\n")
     path.chmod(0o644)
@@ -150,78 +150,76 @@ def test_a_named_file_is_read_and_must_be_closed_to_others_too(tmp_path: Path) -
     assert not (tmp_path / "data").exists()
 
 
-def test_old_secrets_of_the_settings_are_accepted_and_not_shown(tmp_path: Path) -> None:
+def test_configured_old_secrets_are_accepted_but_not_current(tmp_path: Path) -> None:
     secret = cluster_secret(Config(cluster=Cluster(secret=FIRST, old_secrets=(SECOND,))))
     assert (secret.current, list(secret.accepted)) == (FIRST, [FIRST, SECOND])
 
 
-def test_a_master_key_is_made_once_and_its_id_does_not_tell_it(config: Config) -> None:
-    made = master_keys(config)
-    assert [len(key) for key in made.keys.values()] == [32]
-    assert list(made.keys) == [made.current]
-    assert master_keys(config) == made
-    assert made.current not in (folder_of(config) / "master.key").read_text()
+def test_master_key_is_generated_once_and_its_id_does_not_reveal_it(config: Config) -> None:
+    created = master_keys(config)
+    assert [len(key) for key in created.keys.values()] == [32]
+    assert list(created.keys) == [created.current]
+    assert master_keys(config) == created
+    assert created.current not in (secrets_folder(config) / "master.key").read_text()
 
 
-def test_no_master_key_is_made_where_nothing_is_sealed_but_one_that_is_there_still_opens(config: Config) -> None:
+def test_without_encryption_master_key_is_loaded_but_not_generated(config: Config) -> None:
     plain = Config(data=config.data, encryption=Encryption(at_rest=False))
     assert master_keys(plain).keys == {}
     assert kept(config) == []
-    made = master_keys(config)
-    assert master_keys(plain) == made
+    created = master_keys(config)
+    assert master_keys(plain) == created
 
 
-def test_a_master_key_that_goes_meanwhile_stays_in_use_also_where_nothing_new_is_sealed(
-    config: Config, clock: Clock
-) -> None:
-    made = master_keys(config)
+def test_deleted_master_key_stays_loaded_even_without_encryption(config: Config, clock: FakeSecretsClock) -> None:
+    created = master_keys(config)
     keys = watched_master_keys(Config(data=config.data, encryption=Encryption(at_rest=False)), clock)
-    (folder_of(config) / "master.key").unlink()
-    clock.pass_by()
-    assert keys.value == made
+    (secrets_folder(config) / "master.key").unlink()
+    clock.advance()
+    assert keys.value == created
 
 
-def test_further_master_keys_open_what_they_wrapped(config: Config) -> None:
-    made = master_keys(config)
-    path = folder_of(config) / "master.key"
+def test_old_master_keys_are_loaded_alongside_current_one(config: Config) -> None:
+    created = master_keys(config)
+    path = secrets_folder(config) / "master.key"
     path.write_text(f"{KEY}\n{path.read_text()}")
     both = master_keys(config)
-    assert both.keys == {both.current: bytes([1]) * 32, **made.keys}
-    assert both.current != made.current
+    assert both.keys == {both.current: bytes([1]) * 32, **created.keys}
+    assert both.current != created.current
     configured = Config(encryption=Encryption(master_key=KEY, old_master_keys=(OTHER_KEY,)))
     assert [*master_keys(configured).keys.values()] == [bytes([1]) * 32, bytes([2]) * 32]
     assert master_keys(configured).current == both.current
 
 
 @pytest.mark.parametrize("content", ["", "short", KEY[:-4], f"{KEY}\nno key at all", "ä" * 44])
-def test_a_damaged_master_key_is_refused_and_never_shown_or_replaced(config: Config, content: str) -> None:
+def test_damaged_master_key_is_rejected_and_never_shown_or_replaced(config: Config, content: str) -> None:
     master_keys(config)
-    path = folder_of(config) / "master.key"
+    path = secrets_folder(config) / "master.key"
     path.write_text(content)
-    with pytest.raises(SettingsWrong, match="damaged") as refused:
+    with pytest.raises(SettingsWrong, match="damaged") as raised:
         master_keys(config)
-    assert KEY[:8] not in str(refused.value)
+    assert KEY[:8] not in str(raised.value)
     assert path.read_text() == content
 
 
-def test_a_secret_is_read_again_when_its_file_changes(config: Config, clock: Clock) -> None:
+def test_secret_is_reloaded_when_its_file_changes(config: Config, clock: FakeSecretsClock) -> None:
     secret, keys = cluster_secret(config, clock), watched_master_keys(config, clock)
-    was, key_was = secret.current, keys.value.current
-    path = folder_of(config) / "cluster.key"
-    path.write_text(f"{FIRST}\n{was}\n")
-    (folder_of(config) / "master.key").write_text(f"{KEY}\n")
-    assert list(secret.accepted) == [was]
-    clock.pass_by()
-    assert (secret.current, list(secret.accepted)) == (FIRST, [FIRST, was])
-    assert keys.value.current != key_was
+    old_secret, old_key = secret.current, keys.value.current
+    path = secrets_folder(config) / "cluster.key"
+    path.write_text(f"{FIRST}\n{old_secret}\n")
+    (secrets_folder(config) / "master.key").write_text(f"{KEY}\n")
+    assert list(secret.accepted) == [old_secret]
+    clock.advance()
+    assert (secret.current, list(secret.accepted)) == (FIRST, [FIRST, old_secret])
+    assert keys.value.current != old_key
 
 
 @pytest.mark.parametrize("harm", ["unlink", "chmod", "empty"])
-def test_a_file_that_is_spoilt_meanwhile_leaves_the_secret_in_use_and_mends(
-    config: Config, clock: Clock, harm: str, caplog: pytest.LogCaptureFixture
+def test_secret_stays_in_use_while_file_is_broken_and_reloads_after_fix(
+    config: Config, clock: FakeSecretsClock, harm: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     secret = cluster_secret(config, clock)
-    was, path = secret.current, folder_of(config) / "cluster.key"
+    old_secret, path = secret.current, secrets_folder(config) / "cluster.key"
     content = path.read_text()
     if harm == "unlink":
         path.unlink()
@@ -230,18 +228,18 @@ def test_a_file_that_is_spoilt_meanwhile_leaves_the_secret_in_use_and_mends(
     else:
         path.write_text("")
     for _ in range(3):
-        clock.pass_by()
-        assert list(secret.accepted) == [was]
+        clock.advance()
+        assert list(secret.accepted) == [old_secret]
     assert len(caplog.records) == 1, "it is told once"
-    assert was not in caplog.text
+    assert old_secret not in caplog.text
     path.write_text(f"{SECOND}\n{content}")
     path.chmod(0o600)
-    clock.pass_by()
-    assert list(secret.accepted) == [SECOND, was]
+    clock.advance()
+    assert list(secret.accepted) == [SECOND, old_secret]
 
 
-def test_a_secret_is_in_its_named_file_else_the_settings_else_the_default_file(config: Config, tmp_path: Path) -> None:
-    assert file_of(config, MASTER) == folder_of(config) / "master.key"
-    assert file_of(Config(encryption=Encryption(master_key=KEY)), MASTER) is None
+def test_secret_source_precedence_is_named_file_then_settings_then_default(config: Config, tmp_path: Path) -> None:
+    assert secret_path(config, MASTER) == secrets_folder(config) / "master.key"
+    assert secret_path(Config(encryption=Encryption(master_key=KEY)), MASTER) is None
     named = Config(encryption=Encryption(master_key=KEY, master_key_file=str(tmp_path / "m")))
-    assert file_of(named, MASTER) == tmp_path / "m"
+    assert secret_path(named, MASTER) == tmp_path / "m"

@@ -5,33 +5,31 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Exit
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, free_port
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.program import Program
+    from support.program import ClusterProcess
     from support.servers.postgres import Database
 
 
-def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
-    tmp_path: Path, postgres_database: Database
-) -> None:
-    cluster, data = Cluster(tmp_path, nodes=0, database=postgres_database), tmp_path / "second"
+def test_second_gateway_starts_only_with_master_key_of_first(tmp_path: Path, postgres_database: Database) -> None:
+    cluster, data = LocalCluster(tmp_path, nodes=0, database=postgres_database), tmp_path / "second"
     try:
         cluster.start()
         second = start(cluster, data)
         assert second.wait() == Exit.NOT_NOW
-        said = second.err.read_text()
-        assert "this database encrypt files with master key" in said
-        assert "cloudgrpc secrets backup FILE" in said
+        stderr = second.err.read_text()
+        assert "this database encrypt files with master key" in stderr
+        assert "cloudgrpc secrets backup FILE" in stderr
         # The hint suggests `secrets restore`, which needs a folder without any secrets.
         assert not list(data.glob("secrets/*"))
         saved = str(tmp_path / "saved.tar")
         for folder, subcommand in ((cluster.data, "backup"), (data, "restore")):
-            done = cluster.run("secrets", "--data-dir", str(folder), subcommand, saved)
-            assert done.returncode == Exit.OK, done.stderr
+            result = cluster.run("secrets", "--data-dir", str(folder), subcommand, saved)
+            assert result.returncode == Exit.OK, result.stderr
         second.start()
         cluster.wait(lambda: "listens on" in second.out.read_text(), what="the second gateway")
         assert "digest key" not in second.err.read_text()
@@ -44,8 +42,8 @@ def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
         cluster.close()
 
 
-def start(cluster: Cluster, data: Path) -> Program:
-    words = ["gateway", "--host", HOST, "--port", str(free_port()), "--data-dir", str(data)]
-    second = cluster._program("second", words, {})
+def start(cluster: LocalCluster, data: Path) -> ClusterProcess:
+    args = ["gateway", "--host", HOST, "--port", str(free_port()), "--data-dir", str(data)]
+    second = cluster._program("second", args, {})
     second.start()
     return second

@@ -14,7 +14,8 @@ next to this one. The current test harness then runs it and fills a cluster on e
     git worktree remove /tmp/before
 
 The old version runs unmodified from its own checkout, using this checkout's Python packages. Features that it doesn't
-have yet are skipped (see `SINCE`). Add a new migration's features here, so that the next archive includes them.
+have yet are skipped (see `FEATURE_MIGRATIONS`). Add a new migration's features here, so that the next archive includes
+them.
 """
 
 from __future__ import annotations
@@ -37,16 +38,16 @@ sys.path[:0] = [str(HERE.parent), str(HERE.parents[1])]
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb  # noqa: E402 - found by the line above
 from support.clients.admin_cli import admin_key  # noqa: E402
-from support.cluster import Cluster  # noqa: E402
+from support.cluster import LocalCluster  # noqa: E402
 from support.reaper import Reaper  # noqa: E402
 from support.servers.campay_sandbox import SandboxServer  # noqa: E402
 from support.servers.postgres import Database, Postgres, wheel_install  # noqa: E402
 
 if TYPE_CHECKING:
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 # The features that `fill` uses, each with the number of the migration that introduced it.
-SINCE = {
+FEATURE_MIGRATIONS = {
     "versions": 1,
     "closing": 2,
     "drive": 3,
@@ -60,14 +61,14 @@ SINCE = {
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
 # Keep uploads, trash and closed accounts for 50 years, so that they still exist whenever the tests are run.
-LASTING: dict[str, Any] = {
+LONG_RETENTION: dict[str, Any] = {
     "drive_upload_days": 50 * 365,
     "drive_trash_days": 50 * 365,
     "upkeep_closed_account_s": YEARS_S,
 }
 # The gateway rejects the payment sandbox on PostgreSQL, which is used in production. This launcher disables only that
 # check.
-WITH_SANDBOX = """
+SANDBOX_LAUNCHER = """
 import importlib
 from cloudgrpc import cli
 gateway = importlib.import_module(cli.MODULES["gateway"])  # each version has its own place for it
@@ -76,37 +77,37 @@ cli.main()
 """
 
 
-class OldCluster(Cluster):
+class OldCluster(LocalCluster):
     """A cluster that runs the version in another checkout, omitting any settings that version doesn't support."""
 
     def __init__(self, checkout: Path, folder: Path, database: Database | None, **settings: object) -> None:
         super().__init__(folder, nodes=2, capacity_gb=2, database=database, **settings)
         self.checkout = checkout
-        self.known = _settings_of(checkout)
+        self.known = _supported_settings(checkout)
 
     def environment(self, **settings: object) -> dict[str, str]:
         variables = super().environment(**settings)
-        given = {"web_port", *self.settings, *settings}
-        unknown = {f"CLOUDGRPC_{key.upper()}" for key in given if key not in self.known}
+        names = {"web_port", *self.settings, *settings}
+        unknown = {f"CLOUDGRPC_{key.upper()}" for key in names if key not in self.known}
         return {key: value for key, value in variables.items() if key not in unknown}
 
 
-def make(checkout: Path, server: Postgres, into: Path) -> None:
+def make_archives(checkout: Path, server: Postgres, output_folder: Path) -> None:
     name = max((checkout / "cloudgrpc" / "meta" / "migrations").glob("[0-9]*.py")).stem
     for engine in ("sqlite", "postgres"):
         database = server.fresh_database() if engine == "postgres" else None
         with tempfile.TemporaryDirectory() as folder, SandboxServer() as campay:
-            settings = {**LASTING, **campay.variables(), "web_public_url": "http://drive.example.org"}
+            settings = {**LONG_RETENTION, **campay.variables(), "web_public_url": "http://drive.example.org"}
             cluster = OldCluster(checkout, Path(folder), database, **settings)
             try:
                 launcher = None
                 if database:
                     launcher = Path(folder) / "launcher.py"
-                    launcher.write_text(WITH_SANDBOX)
+                    launcher.write_text(SANDBOX_LAUNCHER)
                 cluster.start_gateway(launcher)
                 for node in ("node1", "node2"):
                     cluster.start_node(node)
-                truth = fill(cluster, int(name[:4]))
+                expected = fill(cluster, int(name[:4]))
                 for program in reversed(cluster.programs.values()):  # nodes first, so that no chunk is in transit
                     program.stop()
             except BaseException:
@@ -114,88 +115,91 @@ def make(checkout: Path, server: Postgres, into: Path) -> None:
                 raise
             finally:
                 cluster.close()
-            path = into / f"{name}.{engine}.tar.gz"
-            _pack(path, cluster.data, {"step": name, **truth}, dump(database) if database else b"")
+            path = output_folder / f"{name}.{engine}.tar.gz"
+            _pack(path, cluster.data, {"step": name, **expected}, dump_database(database) if database else b"")
             print(f"{path.name}: {path.stat().st_size >> 10} KiB", flush=True)
 
 
 def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
     """Create users and their data. Return the data that the cluster must still have after an upgrade."""
-    has = {what: since <= step for what, since in SINCE.items()}
+    has = {feature: since <= step for feature, since in FEATURE_MIGRATIONS.items()}
     alice, bob = cluster.enroll("alice@example.org", "Alice Ngo"), cluster.enroll("bob@example.org", "Bob Tabi")
-    truth: dict[str, Any] = {"people": [alice.email, bob.email], "files": {}}
+    expected: dict[str, Any] = {"people": [alice.email, bob.email], "files": {}}
     folder = alice.mkdir("photos")
     inner = alice.mkdir("2026 \u2013 été", folder)
-    files = truth["files"]
-    for name, size, place, path in [
+    files = expected["files"]
+    for name, size, parent_id, path in [
         ("empty.txt", 0, "", "/empty.txt"),
         ("letter.txt", 100, "", "/letter.txt"),
         ("beach.jpg", 9_000, inner, "/photos/2026 \u2013 été/beach.jpg"),
         ("café \U0001f40d.bin", 3_000, folder, "/photos/café \U0001f40d.bin"),
     ]:
-        files[path] = _upload(alice, name, size, place, seed=path)
+        files[path] = _upload(alice, name, size, parent_id, seed=path)
     _upload(alice, "notes.txt", 500, "", seed="notes 1")
     files["/notes.txt"] = _upload(alice, "notes.txt", 700, "", seed="notes 2")
-    trashed = alice.upload("old.txt", _bytes("old", 300))
+    trashed = alice.upload("old.txt", _random_bytes("old", 300))
     alice.delete(trashed.file_id)
-    truth["trash"] = ["old.txt"]
-    gone = alice.upload("gone.txt", _bytes("gone", 300))
+    expected["trash"] = ["old.txt"]
+    gone = alice.upload("gone.txt", _random_bytes("gone", 300))
     alice.delete(gone.file_id, permanent=True)
     if has["closing"]:
         carol = cluster.enroll("carol@example.org", "Carol")
         _upload(carol, "hers.txt", 200, "", seed="hers")
         cluster.auth.CloseAccount(
-            pb.CloseAccountRequest(session_token=carol.token, verification_token=cluster.prove(carol.email))
+            pb.CloseAccountRequest(session_token=carol.token, verification_token=cluster.verify_email(carol.email))
         )
-        truth["closed"] = carol.email
+        expected["closed"] = carol.email
     if has["drive"]:
-        truth |= _use_drive(cluster, alice, bob, folder)
+        expected |= _add_shares_and_upload(cluster, alice, bob, folder)
     if has["attributes"]:
-        truth["attributes"] = {"modified_ns": -1, "mode": 0o600}
+        expected["attributes"] = {"modified_ns": -1, "mode": 0o600}
         letter = alice.resolve("/letter.txt").file.file_id
         cluster.files.SetAttributes(
-            pb.SetAttributesRequest(session_token=alice.token, file_id=letter, attributes=truth["attributes"])
+            pb.SetAttributesRequest(session_token=alice.token, file_id=letter, attributes=expected["attributes"])
         )
     if has["links"]:
-        truth["links"] = [alice.link(folder).link_id]
+        expected["links"] = [alice.link(folder).link_id]
     if has["access_keys"]:
-        truth["access_key"] = alice.add_key(folder="/photos").key
+        expected["access_key"] = alice.add_key(folder="/photos").key
     if has["payments"]:
-        truth["payments"] = _buy(cluster, alice)
+        expected["payments"] = _make_payments(cluster, alice)
     if has["operators"]:
-        truth |= _steer(cluster)
-    truth["used_bytes"] = alice.storage().used_bytes
-    truth["quota_bytes"] = alice.storage().allocated_bytes
-    return truth
+        expected |= _run_admin_actions(cluster)
+    expected["used_bytes"] = alice.storage().used_bytes
+    expected["quota_bytes"] = alice.storage().allocated_bytes
+    return expected
 
 
-def _use_drive(cluster: OldCluster, alice: User, bob: User, folder: str) -> dict[str, Any]:
+def _add_shares_and_upload(cluster: OldCluster, alice: GrpcUser, bob: GrpcUser, folder: str) -> dict[str, Any]:
     alice.share(folder, bob.email, "read")
     alice.share(alice.resolve("/letter.txt").file.file_id, "nobody-yet@example.org", "write")
     upload_id = alice.begin("unfinished.bin", CHUNK + 1000)
     pieces = [
         pb.PutChunksRequest(header=pb.PutChunksHeader(session_token=alice.token, upload_id=upload_id, first=1, count=1))
     ]
-    pieces.append(pb.PutChunksRequest(chunk_data=_bytes("unfinished", 1000)))
+    pieces.append(pb.PutChunksRequest(chunk_data=_random_bytes("unfinished", 1000)))
     cluster.uploads.PutChunks(iter(pieces))
     return {"shared_with": bob.email, "shared": "photos", "unfinished": "unfinished.bin"}
 
 
-def _buy(cluster: OldCluster, alice: User) -> list[str]:
+def _make_payments(cluster: OldCluster, alice: GrpcUser) -> list[str]:
     """Make one completed, one failed and one pending payment. Return Alice's payment statuses, newest first."""
-    for phone, tier, ends in [
+    for phone, tier, final_status in [
         ("237670000001", "starter", "completed"),
         ("237670000011", "basic", "failed"),
         ("237670000012", "premium", ""),
     ]:
         payment = alice.buy(phone, tier).payment_id
-        if ends:
-            cluster.wait(lambda: alice.payment(payment).status == ends, what=f"a payment that is {ends}")  # noqa: B023
-    asked = pb.GetPaymentHistoryRequest(session_token=alice.token)
-    return [payment.status for payment in cluster.payments.GetPaymentHistory(asked).payments]
+        if final_status:
+            cluster.wait(
+                lambda: alice.payment(payment).status == final_status,  # noqa: B023
+                what=f"a payment that is {final_status}",
+            )
+    request = pb.GetPaymentHistoryRequest(session_token=alice.token)
+    return [payment.status for payment in cluster.payments.GetPaymentHistory(request).payments]
 
 
-def _steer(cluster: OldCluster) -> dict[str, Any]:
+def _run_admin_actions(cluster: OldCluster) -> dict[str, Any]:
     key = admin_key(cluster)
     dave = cluster.enroll("dave@example.org", "Dave")
     cluster.admin.SetQuota(pb.SetQuotaRequest(admin_key=key, user=dave.email, quota_bytes=7_000_000))
@@ -205,44 +209,46 @@ def _steer(cluster: OldCluster) -> dict[str, Any]:
     return {"disabled": dave.email, "further_key": added.key}
 
 
-def _upload(who: User, name: str, size: int, folder: str, seed: str) -> str:
+def _upload(who: GrpcUser, name: str, size: int, folder: str, seed: str) -> str:
     """Upload random bytes, and return their digest."""
-    content = _bytes(seed, size)
+    content = _random_bytes(seed, size)
     who.upload(name, content, folder=folder)
     return hashlib.sha256(content).hexdigest()
 
 
-def _bytes(seed: str, size: int) -> bytes:
+def _random_bytes(seed: str, size: int) -> bytes:
     return random.Random(seed).randbytes(size)
 
 
-def _settings_of(checkout: Path) -> set[str]:
-    ask = """
+def _supported_settings(checkout: Path) -> set[str]:
+    script = """
 from cloudgrpc import config
 for section, kind in config.sections().items():
     print(*(f"{section}_{key}" for key in kind.__struct_fields__))
 """
     environment = {**os.environ, "PYTHONPATH": str(checkout)}
-    told = subprocess.run([sys.executable, "-c", ask], env=environment, cwd="/", stdout=subprocess.PIPE, check=True)
-    return set(told.stdout.decode().split())
+    result = subprocess.run(
+        [sys.executable, "-c", script], env=environment, cwd="/", stdout=subprocess.PIPE, check=True
+    )
+    return set(result.stdout.decode().split())
 
 
-def dump(database: Database) -> bytes:
-    words = ["-h", database.host, "-p", str(database.port), "-U", database.user, "--no-owner", database.name]
-    return subprocess.run([str(wheel_install() / "bin" / "pg_dump"), *words], stdout=subprocess.PIPE, check=True).stdout
+def dump_database(database: Database) -> bytes:
+    args = ["-h", database.host, "-p", str(database.port), "-U", database.user, "--no-owner", database.name]
+    return subprocess.run([str(wheel_install() / "bin" / "pg_dump"), *args], stdout=subprocess.PIPE, check=True).stdout
 
 
-def _pack(path: Path, data: Path, truth: dict[str, Any], sql: bytes) -> None:
+def _pack(path: Path, data: Path, expected: dict[str, Any], sql: bytes) -> None:
     with tarfile.open(path, "w:gz") as archive:
-        archive.add(data, "data", filter=lambda entry: None if entry.name.endswith(".lock") else _nobodys(entry))
-        parts = {"truth.json": json.dumps(truth, indent=1).encode(), **({"database.sql": sql} if sql else {})}
+        archive.add(data, "data", filter=lambda entry: None if entry.name.endswith(".lock") else _strip_owner(entry))
+        parts = {"truth.json": json.dumps(expected, indent=1).encode(), **({"database.sql": sql} if sql else {})}
         for name, content in parts.items():
             entry = tarfile.TarInfo(name)
             entry.size = len(content)
             archive.addfile(entry, io.BytesIO(content))
 
 
-def _nobodys(entry: tarfile.TarInfo) -> tarfile.TarInfo:
+def _strip_owner(entry: tarfile.TarInfo) -> tarfile.TarInfo:
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
     return entry
@@ -255,4 +261,4 @@ if __name__ == "__main__":
         postgres = Postgres(reaper)
         ending.callback(postgres.stop)
         for folder in sys.argv[1:]:
-            make(Path(folder).resolve(), postgres, HERE)
+            make_archives(Path(folder).resolve(), postgres, HERE)

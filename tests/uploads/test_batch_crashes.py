@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.clients.grpc_user import User, small_file
-from support.cluster import Cluster
-from uploads.test_gateway_crashes import QUICK, Crashes
+from support.clients.grpc_user import GrpcUser, small_file
+from support.cluster import LocalCluster
+from uploads.test_gateway_crashes import QUICK, GatewayCrashHarness
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -24,25 +24,25 @@ SIZE = sum(len(file.content) for file in FILES)
 NUMBERS = itertools.count(1)
 COMMITTED = "after commit_all 1"
 SOAK = pytest.mark.soak
-MOMENTS = ["after begin_all 1", "after put 5", pytest.param("before commit_all 1", marks=SOAK), COMMITTED]
-MOMENTS += [pytest.param(f"after _add_version {number}", marks=SOAK) for number in (1, 10)]
+CRASH_POINTS = ["after begin_all 1", "after put 5", pytest.param("before commit_all 1", marks=SOAK), COMMITTED]
+CRASH_POINTS += [pytest.param(f"after _add_version {number}", marks=SOAK) for number in (1, 10)]
 
 
-class Batches(Crashes):
-    def send(self, user: User, _request_id: str) -> object:
+class BatchCrashHarness(GatewayCrashHarness):
+    def send(self, user: GrpcUser, _request_id: str) -> object:
         return user.upload_small(*FILES)
 
 
 @pytest.fixture(scope="module", params=["sqlite", pytest.param("postgres", marks=SOAK)])
 def crashes(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, postgres: Postgres
-) -> Iterator[Batches]:
+) -> Iterator[BatchCrashHarness]:
     database = postgres.fresh_database() if request.param == "postgres" else None
     with pytest.MonkeyPatch.context() as environment:
         environment.setenv("CRASH_ORDERS", "orders")
-        cluster = Cluster(tmp_path_factory.mktemp("batches"), nodes=0, capacity_gb=200, database=database, **QUICK)
+        cluster = LocalCluster(tmp_path_factory.mktemp("batches"), nodes=0, capacity_gb=200, database=database, **QUICK)
         try:
-            batches = Batches(cluster)
+            batches = BatchCrashHarness(cluster)
             batches.start()
             yield batches
         finally:
@@ -52,19 +52,19 @@ def crashes(
 
 
 @pytest.mark.sample
-@pytest.mark.parametrize("moment", MOMENTS)
-def test_after_a_crash_there_are_all_files_of_a_batch_or_none(crashes: Batches, moment: str) -> None:
+@pytest.mark.parametrize("moment", CRASH_POINTS)
+def test_crash_during_batch_stores_all_files_or_none(crashes: BatchCrashHarness, moment: str) -> None:
     user = crashes.cluster.enroll(f"person{next(NUMBERS)}@example.org")
     assert crashes.crash(user, moment) == -9, "it did crash"
     before = user.names()
     assert len(before) == (len(FILES) if moment == COMMITTED else 0)
     assert crashes.cluster.used_bytes(user.email)[0] == (SIZE if before else 0)
     outcomes = user.upload_small(*FILES)
-    check(user, outcomes)
+    assert_all_stored(user, outcomes)
     assert user.upload_small(*FILES) == outcomes
 
 
-def test_what_nobody_sends_again_is_gone_in_the_end(crashes: Batches) -> None:
+def test_crashed_batch_is_cleaned_up_if_never_retried(crashes: BatchCrashHarness) -> None:
     user = crashes.cluster.enroll("gone@example.org")
     crashes.crash(user, "after put 5")
     crashes.settle()
@@ -73,7 +73,7 @@ def test_what_nobody_sends_again_is_gone_in_the_end(crashes: Batches) -> None:
     assert crashes.cluster.rows("SELECT * FROM upload_chunk") == []
 
 
-def check(user: User, outcomes: Sequence[pb.UploadOutcome]) -> None:
+def assert_all_stored(user: GrpcUser, outcomes: Sequence[pb.UploadOutcome]) -> None:
     assert [outcome.version for outcome in outcomes] == [1] * len(FILES)
     assert sorted(user.names()) == sorted(file.metadata.filename for file in FILES)
     for file, outcome in zip(FILES, outcomes, strict=True):

@@ -10,14 +10,14 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 
 pytestmark = pytest.mark.quick
 
-CHUNKS = st.integers(1, 1 << 24)
+CHUNK_SIZES = st.integers(1, 1 << 24)
 
 
-@given(st.integers(0, 1 << 50), CHUNKS)
+@given(st.integers(0, 1 << 50), CHUNK_SIZES)
 @example(0, CHUNK_BYTES)
 @example(CHUNK_BYTES, CHUNK_BYTES)
 @example(CHUNK_BYTES + 1, CHUNK_BYTES)
-def test_there_are_as_few_chunks_as_hold_the_file(size: int, chunk_bytes: int) -> None:
+def test_chunk_count_is_smallest_that_fits_file(size: int, chunk_bytes: int) -> None:
     count = chunk_count(size, chunk_bytes)
     assert (count - 1) * chunk_bytes < size <= count * chunk_bytes or (size == 0 and count == 0)
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
-from cloudgrpc.meta.files.digests import sender_id
-from cloudgrpc.meta.transfers import committing, deduplication
+from cloudgrpc.meta.files.digests import uploader_id
+from cloudgrpc.meta.transfers import deduplication, upload_commit
 from support.metadata.meta_database import KEEP
 
 pytestmark = pytest.mark.quick
@@ -23,10 +23,10 @@ def test_digest_claimed_by_an_access_key_counts_only_for_that_key(database, alic
     )
     upload_id = database.begin(alice, "film", SIZE_BYTES)
     database.send(upload_id, 0, SIZE_BYTES)
-    database.run(committing.commit, upload_id, [], DIGEST, 1, KEEP, claimed_by=sender_id(app))
+    database.run(upload_commit.commit, upload_id, [], DIGEST, 1, KEEP, claimed_by=uploader_id(app))
 
     def find_source(person):
-        return database.read(deduplication.find, person, [deduplication.Wanted(SIZE_BYTES, digest=DIGEST)])[0]
+        return database.read(deduplication.find, person, [deduplication.RequestedContent(SIZE_BYTES, digest=DIGEST)])[0]
 
     assert find_source(app)
     assert find_source(alice) == find_source(other_app) == ""

@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from support.clients.grpc_user import User, refused
-from support.cluster import Cluster
-from support.faults.backdating import end_leases, execute, wait_collected
+from support.clients.grpc_user import GrpcUser, rejected
+from support.cluster import LocalCluster
+from support.faults.backdating import delete_leases, execute, wait_collected
 from support.program import FAULTS
 
 if TYPE_CHECKING:
@@ -38,8 +38,15 @@ OLD = random.Random(2).randbytes((4 << 20) + 1)
 QUICK: dict[str, Any] = {"upkeep_inventory_s": 0.3}
 
 COMMITTED = "after commit 1"  # committed, but the client got no response
-MOMENTS = ["before begin 1", "after begin 1", "before put 1", "after put_one 1", "after put 1", "after receive 1"]
-MOMENTS += [
+CRASH_POINTS = [
+    "before begin 1",
+    "after begin 1",
+    "before put 1",
+    "after put_one 1",
+    "after put 1",
+    "after record_progress 1",
+]
+CRASH_POINTS += [
     "after put 3",
     "before commit 1",
     "before _write 1",
@@ -48,9 +55,9 @@ MOMENTS += [
 ]
 
 ENGINES = ["sqlite", "postgres"]
-EVERY_CRASH = [(engine, kind, moment) for engine in ENGINES for kind in ("over", "new") for moment in MOMENTS]
+EVERY_CRASH = [(engine, kind, moment) for engine in ENGINES for kind in ("over", "new") for moment in CRASH_POINTS]
 # A short run only tests a subset: mainly crashes between two steps while an existing file is being replaced.
-SHORT_RUN = {("sqlite", "over", f"after {what} 1") for what in ("begin", "put_one", "receive")}
+SHORT_RUN = {("sqlite", "over", f"after {what} 1") for what in ("begin", "put_one", "record_progress")}
 SHORT_RUN |= {("sqlite", "over", "before commit 1"), ("sqlite", "over", COMMITTED)}
 SHORT_RUN |= {("sqlite", kind, "after _write 1") for kind in ("over", "new")}
 SHORT_RUN |= {("postgres", kind, "after _write 1") for kind in ("over", "new")}
@@ -63,10 +70,10 @@ CRASHES = [
 
 
 @dataclass
-class Aftermath:
+class PostCrashState:
     """The state right after a crash and restart, and the responses to the client's retries."""
 
-    user: User
+    user: GrpcUser
     exit_code: int
     files: list[bytes]
     sizes: list[int]  # the size of each version of the file, oldest first
@@ -74,14 +81,14 @@ class Aftermath:
     answers: list[pb.UploadFileResponse]
 
 
-class Crashes:
+class GatewayCrashHarness:
     """A cluster whose gateway is killed repeatedly."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
         # CRASH_ORDERS refers to this file, relative to the processes' working directory.
         self.orders = cluster.logs / "orders"
-        self.aftermaths: dict[Crash, Aftermath] = {}
+        self.aftermaths: dict[Crash, PostCrashState] = {}
 
     def start(self) -> None:
         self.cluster.start_gateway(launcher=LAUNCHER)
@@ -89,23 +96,23 @@ class Crashes:
 
     def run(self, crashes: list[Crash]) -> None:
         for number, crash in enumerate(crashes):
-            _, kind, moment = crash
+            _, kind, crash_point = crash
             user = self.cluster.enroll(f"person{number}@example.org")
             if kind == "over":
                 user.upload("film.mp4", OLD)
-            exit_code = self.crash(user, moment, request_id="once")
+            exit_code = self.crash(user, crash_point, request_id="once")
             files = [user.download(file.file_id) for file in user.ls().files]
-            sizes, used = versions(user), self.cluster.used_bytes(user.email)[0]
-            answers = [user.upload("film.mp4", NEW, request_id="once") for _ in range(2)]
-            self.aftermaths[crash] = Aftermath(user, exit_code, files, sizes, used, answers)
+            sizes, used = version_sizes(user), self.cluster.used_bytes(user.email)[0]
+            responses = [user.upload("film.mp4", NEW, request_id="once") for _ in range(2)]
+            self.aftermaths[crash] = PostCrashState(user, exit_code, files, sizes, used, responses)
         # This upload is never retried, so it's only released when its lease expires.
         self.crash(self.cluster.enroll("gone@example.org"), "after put 2")
         self.settle()
 
-    def crash(self, user: User, moment: str, request_id: str = "") -> int:
+    def crash(self, user: GrpcUser, moment: str, request_id: str = "") -> int:
         """Upload a file while the gateway kills itself at `moment`, then restart it. Return its exit code."""
         self.orders.write_text(moment)
-        with refused("UNAVAILABLE"):
+        with rejected("UNAVAILABLE"):
             self.send(user, request_id)
         exit_code = self.cluster.gateway.wait()
         self.orders.unlink()
@@ -117,41 +124,41 @@ class Crashes:
         self.cluster.wait_ready(self.cluster.gateway, self.cluster.port)
         return exit_code
 
-    def send(self, user: User, request_id: str) -> object:
+    def send(self, user: GrpcUser, request_id: str) -> object:
         return user.upload("film.mp4", NEW, request_id=request_id)
 
     def settle(self) -> None:
         """Expire the leases of the killed gateway and its uploads, and wait until their leftovers are deleted."""
-        end_leases(self.cluster)
+        delete_leases(self.cluster)
         execute(self.cluster, "UPDATE upload SET lease_until_at = 1 WHERE state = 'open'")
-        self.cluster.wait(lambda: self.reserved() == 0, what="dead uploads to be abandoned")
-        wait_collected(self.cluster, lambda: not self.needless(), "orphans to be collected")
+        self.cluster.wait(lambda: self.reserved_bytes() == 0, what="dead uploads to be abandoned")
+        wait_collected(self.cluster, lambda: not self.orphan_chunks(), "orphans to be collected")
 
-    def reserved(self) -> int:
+    def reserved_bytes(self) -> int:
         ((total,),) = self.cluster.rows("SELECT sum(reserved_bytes) FROM account")
         return int(total)
 
-    def needless(self) -> set[str]:
+    def orphan_chunks(self) -> set[str]:
         """Return the chunks on the nodes' disks that no file uses."""
         needed = {chunk_id for (chunk_id,) in self.cluster.rows("SELECT chunk_id FROM extent")}
         return {chunk_id for node in ("node1", "node2") for chunk_id in self.cluster.chunk_files(node)} - needed
 
 
-def versions(user: User) -> list[int]:
+def version_sizes(user: GrpcUser) -> list[int]:
     query = "SELECT size_bytes FROM version JOIN entry USING (entry_id)"
     return [size for (size,) in user.cluster.rows(f"{query} WHERE account_id = '{user.user_id}' ORDER BY number")]
 
 
 @pytest.fixture(scope="module")
-def crashed(
+def crashes_by_engine(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, postgres: Postgres
-) -> Iterator[dict[str, Crashes]]:
+) -> Iterator[dict[str, GatewayCrashHarness]]:
     """Run all crashes that the selected tests need, on both databases at the same time."""
-    wanted = {item.callspec.params["crash"] for item in request.session.items if "crash" in callspec_of(item)}
+    wanted = {item.callspec.params["crash"] for item in request.session.items if "crash" in get_params(item)}
     database = postgres.fresh_database()
-    done = {
-        engine: Crashes(
-            Cluster(
+    runners = {
+        engine: GatewayCrashHarness(
+            LocalCluster(
                 tmp_path_factory.mktemp(engine),
                 nodes=0,
                 capacity_gb=200,
@@ -163,71 +170,73 @@ def crashed(
     }
 
     def run(engine: str) -> None:
-        done[engine].start()
-        done[engine].run([crash for crash in EVERY_CRASH if crash in wanted and crash[0] == engine])
+        runners[engine].start()
+        runners[engine].run([crash for crash in EVERY_CRASH if crash in wanted and crash[0] == engine])
 
     try:
         with pytest.MonkeyPatch.context() as environment:
             environment.setenv("CRASH_ORDERS", "orders")
             with ThreadPoolExecutor(len(ENGINES)) as pool:
                 list(pool.map(run, ENGINES))
-            yield done
+            yield runners
     finally:
-        for crashes in done.values():
+        for crashes in runners.values():
             crashes.cluster.close()
         postgres.drop(database)
 
 
 @pytest.fixture
-def aftermath(crashed: dict[str, Crashes], crash: Crash) -> Aftermath:
-    return crashed[crash[0]].aftermaths[crash]
+def aftermath(crashes_by_engine: dict[str, GatewayCrashHarness], crash: Crash) -> PostCrashState:
+    return crashes_by_engine[crash[0]].aftermaths[crash]
 
 
-def callspec_of(item: pytest.Item) -> dict[str, object]:
+def get_params(item: pytest.Item) -> dict[str, object]:
     return item.callspec.params if isinstance(item, pytest.Function) and hasattr(item, "callspec") else {}
 
 
 @pytest.mark.parametrize("crash", CRASHES)
-def test_after_a_crash_there_is_the_old_file_or_the_new_one_whole(aftermath: Aftermath, crash: Crash) -> None:
-    _, kind, moment = crash
+def test_crash_leaves_old_or_new_file_intact(aftermath: PostCrashState, crash: Crash) -> None:
+    _, kind, crash_point = crash
     assert aftermath.exit_code == -9, "it did crash"
     before = [OLD] if kind == "over" else []
-    expected = [NEW] if moment == COMMITTED else before
+    expected = [NEW] if crash_point == COMMITTED else before
     assert aftermath.files == expected
-    history = [*before, NEW] if moment == COMMITTED else before
+    history = [*before, NEW] if crash_point == COMMITTED else before
     assert aftermath.sizes == [len(version) for version in history], "quota and versions say the same"
     assert aftermath.used_bytes == sum(aftermath.sizes)
 
 
 @pytest.mark.parametrize("crash", CRASHES)
-def test_a_retry_after_a_crash_makes_exactly_one_new_version(aftermath: Aftermath, crash: Crash) -> None:
+def test_retry_after_crash_adds_exactly_one_version(aftermath: PostCrashState, crash: Crash) -> None:
     before = [len(OLD)] if crash[1] == "over" else []
     first, second = aftermath.answers
     assert first == second
-    assert versions(aftermath.user) == [*before, len(NEW)]
+    assert version_sizes(aftermath.user) == [*before, len(NEW)]
     assert aftermath.user.names() == ["film.mp4"]
     assert aftermath.user.download(first.file_id) == NEW
     assert aftermath.user.cluster.used_bytes(aftermath.user.email) == (sum(before) + len(NEW), 0)
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_when_all_is_settled_quotas_equal_a_recount_and_no_orphan_is_left(
-    crashed: dict[str, Crashes], engine: str
+def test_crash_cleanup_leaves_exact_quotas_and_no_orphans(
+    crashes_by_engine: dict[str, GatewayCrashHarness], engine: str
 ) -> None:
     """This includes uploads that were never retried."""
-    cluster = crashed[engine].cluster
+    cluster = crashes_by_engine[engine].cluster
     recount = "SELECT sum(size_bytes) FROM version JOIN entry USING (entry_id) WHERE account_id = account.account_id"
     accounts = cluster.rows(f"SELECT email, used_bytes, reserved_bytes, coalesce(({recount}), 0) FROM account")
     assert len(accounts) >= 2
     assert [row for row in accounts if row[1] != row[3] or row[2] != 0] == []
     assert cluster.rows("SELECT * FROM upload WHERE state = 'open'") == []
     assert cluster.rows("SELECT * FROM upload_chunk") == []
-    assert crashed[engine].needless() == set()
+    assert crashes_by_engine[engine].orphan_chunks() == set()
     assert cluster.rows("SELECT * FROM node WHERE NOT is_collecting") == [], "nobody took it for a wrong database"
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_after_all_crashes_every_chunk_of_every_file_is_on_both_nodes(crashed: dict[str, Crashes], engine: str) -> None:
-    cluster = crashed[engine].cluster
+def test_every_chunk_is_on_both_nodes_after_all_crashes(
+    crashes_by_engine: dict[str, GatewayCrashHarness], engine: str
+) -> None:
+    cluster = crashes_by_engine[engine].cluster
     needed = {chunk_id for (chunk_id,) in cluster.rows("SELECT chunk_id FROM extent")}
     assert set(cluster.chunk_files("node1")) == set(cluster.chunk_files("node2")) == needed

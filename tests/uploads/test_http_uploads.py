@@ -10,44 +10,44 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import requests
 
-from cloudgrpc.api.http.tus import SILENCE_S
+from cloudgrpc.api.http.tus import IDLE_TIMEOUT_S
 from cloudgrpc.meta.transfers.upload_tails import MAX_TAILS
-from support.clients.cookie_client import Browser
+from support.clients.cookie_client import CookieClient
 from support.clients.file_transfers import (
     CHUNK,
     MIB,
     arrived,
+    assert_nothing_stored,
     content,
+    count_versions,
     digest,
     limit_quota,
-    nothing_kept,
-    someone,
-    versions_of,
+    new_user,
 )
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Callable, Iterable
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
-CONTENT = "application/offset+octet-stream"
+TUS_CONTENT_TYPE = "application/offset+octet-stream"
 
 
 @pytest.fixture
-def browser(user: User) -> Browser:
-    return Browser(user)
+def browser(user: GrpcUser) -> CookieClient:
+    return CookieClient(user)
 
 
-class Upload:
+class TusClientUpload:
     """A tus upload."""
 
-    def __init__(self, browser: Browser, data: bytes, name: str = "a.bin", **about: object) -> None:
+    def __init__(self, browser: CookieClient, data: bytes, name: str = "a.bin", **about: object) -> None:
         self.browser = browser
         self.cluster = browser.cluster
         self.data = data
@@ -55,18 +55,18 @@ class Upload:
         self.path = self.begin().headers["Location"]
 
     def begin(self, data: bytes | None = None) -> requests.Response:
-        words = [f"{name} {base64.b64encode(str(value).encode()).decode()}" for name, value in self.about.items()]
-        headers = {"Upload-Length": str(len(self.data)), "Upload-Metadata": ",".join(words)}
+        pairs = [f"{name} {base64.b64encode(str(value).encode()).decode()}" for name, value in self.about.items()]
+        headers = {"Upload-Length": str(len(self.data)), "Upload-Metadata": ",".join(pairs)}
         if data is not None:
-            headers["Content-Type"] = CONTENT
-        answer = self.call("POST", "/uploads", data=data, **headers)
-        answer.raise_for_status()
-        return answer
+            headers["Content-Type"] = TUS_CONTENT_TYPE
+        response = self.call("POST", "/uploads", data=data, **headers)
+        response.raise_for_status()
+        return response
 
     def offset(self) -> int:
-        answer = self.call("HEAD")
-        assert (answer.status_code, answer.headers["Upload-Length"]) == (200, str(len(self.data)))
-        return int(answer.headers["Upload-Offset"])
+        response = self.call("HEAD")
+        assert (response.status_code, response.headers["Upload-Length"]) == (200, str(len(self.data)))
+        return int(response.headers["Upload-Offset"])
 
     def send(self, offset: int, end: int | None = None, data: Iterable[bytes] | None = None) -> requests.Response:
         """Send part of the file. Pass `data` to send different bytes, in pieces of any size."""
@@ -74,69 +74,75 @@ class Upload:
 
     def finish(self) -> requests.Response:
         """Send whatever the gateway doesn't have yet, and check that the file arrived intact."""
-        answer = self.send(self.offset())
-        assert (answer.status_code, answer.headers["Upload-Offset"]) == (204, str(len(self.data))), answer.text
-        assert answer.headers["Cloudgrpc-Checksum"] == digest(self.data)
-        assert self.browser.get(f"/files/{answer.headers['Cloudgrpc-File-Id']}/x").content == self.data
-        return answer
+        response = self.send(self.offset())
+        assert (response.status_code, response.headers["Upload-Offset"]) == (204, str(len(self.data))), response.text
+        assert response.headers["Cloudgrpc-Checksum"] == digest(self.data)
+        assert self.browser.get(f"/files/{response.headers['Cloudgrpc-File-Id']}/x").content == self.data
+        return response
 
     def call(self, verb: str, path: str = "", data: Any = None, **headers: str) -> requests.Response:
-        headers = {"Tus-Resumable": "1.0.0", **({"Content-Type": CONTENT} if verb == "PATCH" else {}), **headers}
-        answer = self.browser.request(verb, path or self.path, data=data, headers=headers)
-        assert answer.headers["Tus-Resumable"] == "1.0.0"
-        return answer
+        headers = {
+            "Tus-Resumable": "1.0.0",
+            **({"Content-Type": TUS_CONTENT_TYPE} if verb == "PATCH" else {}),
+            **headers,
+        }
+        response = self.browser.request(verb, path or self.path, data=data, headers=headers)
+        assert response.headers["Tus-Resumable"] == "1.0.0"
+        return response
 
 
 # Single-request uploads
 
 
-def test_a_small_file_is_stored_with_its_kind(user: User, browser: Browser) -> None:
+def test_put_stores_small_file_with_its_mime_type(user: GrpcUser, browser: CookieClient) -> None:
     folder = user.mkdir("folder")
-    answer = browser.put(
+    response = browser.put(
         "/files", params={"name": "é.png", "parent": folder}, data=b"1", headers={"Content-Type": "image/png"}
     ).json()
-    assert answer == {"fileId": answer["fileId"], "version": 1, "checksum": digest(b"1")}
+    assert response == {"fileId": response["fileId"], "version": 1, "checksum": digest(b"1")}
     assert [(file.filename, file.mime_type) for file in user.ls(folder).files] == [("é.png", "image/png")]
 
 
-def test_a_repeated_upload_is_stored_once(user: User, browser: Browser) -> None:
+def test_retried_put_is_stored_once(user: GrpcUser, browser: CookieClient) -> None:
     first = browser.upload("a.txt", b"1", request_id="one")
     assert browser.upload("a.txt", b"1", request_id="one") == first
-    assert versions_of(user, "a.txt") == 1
+    assert count_versions(user, "a.txt") == 1
 
 
-def test_an_upload_can_demand_a_version(browser: Browser) -> None:
+def test_put_enforces_expected_version(browser: CookieClient) -> None:
     assert browser.upload("a.txt", b"1", expected_version=0)["version"] == 1
-    refused = browser.put("/files", params={"name": "a.txt", "expected_version": 0}, data=b"2")
-    assert (refused.status_code, refused.json()["error"]) == (409, "version_moved")
+    response = browser.put("/files", params={"name": "a.txt", "expected_version": 0}, data=b"2")
+    assert (response.status_code, response.json()["error"]) == (409, "version_moved")
     assert browser.upload("a.txt", b"2", expected_version=1)["version"] == 2
 
 
-def test_what_cannot_be_stored_is_refused(calm: Cluster, user: User, browser: Browser) -> None:
-    def refusal(data: Any = b"1", by: Browser = browser, **parameters: str) -> tuple[int, str]:
-        answer = by.put("/files", params={"name": "a", **parameters}, data=data)
-        return answer.status_code, answer.json()["error"]
+def test_invalid_put_is_rejected_and_stores_nothing(
+    idle_cluster: LocalCluster, user: GrpcUser, browser: CookieClient
+) -> None:
+    def refusal(data: Any = b"1", by: CookieClient = browser, **parameters: str) -> tuple[int, str]:
+        response = by.put("/files", params={"name": "a", **parameters}, data=data)
+        return response.status_code, response.json()["error"]
 
-    folder, reader = user.mkdir("folder"), someone(calm)
+    folder, reader = user.mkdir("folder"), new_user(idle_cluster)
     user.share(folder, reader.email)
-    with nothing_kept(user):
+    with assert_nothing_stored(user):
         assert refusal(iter([b"1"])) == (400, "invalid_field")  # no Content-Length
         assert refusal(bytes(8 * MIB + 1)) == (413, "body_too_large")
         assert refusal(name="a/b") == (400, "invalid_field")
         assert refusal(name="folder") == (409, "name_taken")
         assert refusal(parent="1") == (404, "not_found")
-        assert refusal(by=Browser(reader), parent=folder) == (403, "read_only_share")
+        assert refusal(by=CookieClient(reader), parent=folder) == (403, "read_only_share")
         browser.cookies.clear()
         assert refusal() == (401, "session_ended")
 
 
 @pytest.mark.parametrize("sent", [0, 1, CHUNK, 2 * CHUNK - 1])
-def test_nothing_is_kept_of_a_small_file_that_breaks_off(user: User, browser: Browser, sent: int) -> None:
-    with nothing_kept(user):
-        line = browser.connect(f"PUT /files?name=a HTTP/1.1\r\nContent-Length: {2 * CHUNK}")
-        line.sendall(bytes(sent))
+def test_interrupted_put_stores_nothing(user: GrpcUser, browser: CookieClient, sent: int) -> None:
+    with assert_nothing_stored(user):
+        connection = browser.connect(f"PUT /files?name=a HTTP/1.1\r\nContent-Length: {2 * CHUNK}")
+        connection.sendall(bytes(sent))
         user.cluster.wait(lambda: user.cluster.used_bytes(user.email)[1], what="storage reserved")
-        line.close()
+        connection.close()
         user.cluster.wait(lambda: not user.cluster.used_bytes(user.email)[1], what="the upload abandoned")
     assert user.names() == []
 
@@ -144,30 +150,30 @@ def test_nothing_is_kept_of_a_small_file_that_breaks_off(user: User, browser: Br
 # tus
 
 
-def test_a_large_file_arrives_in_parts_of_any_size(user: User, browser: Browser) -> None:
-    upload = Upload(browser, content(5 * CHUNK + 7), "é.bin", parent=user.mkdir("folder"), mime="video/mp4")
-    answer = upload.send(0, 2 * CHUNK + 99)
-    assert (answer.status_code, answer.headers["Upload-Offset"]) == (204, str(2 * CHUNK + 99))
-    until = email.utils.parsedate_to_datetime(answer.headers["Upload-Expires"])
-    assert until.timestamp() > time.time() + 86400
-    answer = upload.send(2 * CHUNK + 99, data=iter([upload.data[2 * CHUNK + 99 : 4 * CHUNK]]))
-    assert answer.headers["Upload-Offset"] == str(4 * CHUNK)
-    answer = upload.finish()
-    assert answer.headers["Cloudgrpc-Version"] == "1"
+def test_tus_accepts_large_file_in_parts_of_any_size(user: GrpcUser, browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(5 * CHUNK + 7), "é.bin", parent=user.mkdir("folder"), mime="video/mp4")
+    response = upload.send(0, 2 * CHUNK + 99)
+    assert (response.status_code, response.headers["Upload-Offset"]) == (204, str(2 * CHUNK + 99))
+    expires_at = email.utils.parsedate_to_datetime(response.headers["Upload-Expires"])
+    assert expires_at.timestamp() > time.time() + 86400
+    response = upload.send(2 * CHUNK + 99, data=iter([upload.data[2 * CHUNK + 99 : 4 * CHUNK]]))
+    assert response.headers["Upload-Offset"] == str(4 * CHUNK)
+    response = upload.finish()
+    assert response.headers["Cloudgrpc-Version"] == "1"
     (file,) = user.ls(user.resolve("/folder").folder.folder_id).files
     assert (file.filename, file.mime_type) == ("é.bin", "video/mp4")
     again = upload.call("HEAD")
     assert (again.headers["Upload-Offset"], again.headers["Cloudgrpc-File-Id"]) == (str(len(upload.data)), file.file_id)
 
 
-def tails(upload: Upload) -> list[tuple[Any, ...]]:
+def stored_tails(upload: TusClientUpload) -> list[tuple[Any, ...]]:
     upload_id = upload.path.rpartition("/")[2][:32]
     return upload.cluster.rows(f"SELECT content FROM upload_tail WHERE upload_id = '{upload_id}'")
 
 
 @pytest.mark.parametrize("has_length", [True, False])
-def test_every_byte_of_a_part_of_any_length_is_acknowledged(calm_on_either: Cluster, has_length: bool) -> None:
-    upload, offset = Upload(Browser(someone(calm_on_either)), content(4 * CHUNK + 700)), 0
+def test_tus_acknowledges_every_byte_of_any_part(any_db_cluster: LocalCluster, has_length: bool) -> None:
+    upload, offset = TusClientUpload(CookieClient(new_user(any_db_cluster)), content(4 * CHUNK + 700)), 0
     for end in (
         1,
         2,
@@ -181,32 +187,34 @@ def test_every_byte_of_a_part_of_any_length_is_acknowledged(calm_on_either: Clus
         4 * CHUNK + 1,
         4 * CHUNK + 9,
     ):
-        answer = upload.send(offset, end, None if has_length else iter([upload.data[offset:end]]))
-        assert (answer.status_code, answer.headers.get("Upload-Offset"), upload.offset()) == (204, str(end), end)
+        response = upload.send(offset, end, None if has_length else iter([upload.data[offset:end]]))
+        assert (response.status_code, response.headers.get("Upload-Offset"), upload.offset()) == (204, str(end), end)
         offset = end
-    assert len(tails(upload)) == 1
+    assert len(stored_tails(upload)) == 1
     assert upload.send(offset - 1).status_code == 409
     upload.finish()
-    assert tails(upload) == []
+    assert stored_tails(upload) == []
 
 
 @pytest.mark.parametrize("pieces", [[b"abcdef"], [b"abc", b"def"]])
-def test_a_part_without_a_length_that_exceeds_the_file_is_not_cut_short(browser: Browser, pieces: list[bytes]) -> None:
-    upload = Upload(browser, b"xyz")
+def test_tus_rejects_oversized_part_without_length_instead_of_truncating(
+    browser: CookieClient, pieces: list[bytes]
+) -> None:
+    upload = TusClientUpload(browser, b"xyz")
     assert upload.send(0, 3, iter(pieces)).status_code == 400
     assert upload.offset() == 0
     upload.finish()
 
 
-def test_the_database_holds_a_short_part_encrypted(browser: Browser) -> None:
-    upload = Upload(browser, b"a secret " * 100)
+def test_tus_partial_chunk_is_encrypted_in_database(browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, b"a secret " * 100)
     upload.send(0, 600)
-    ((stored,),) = tails(upload)
+    ((stored,),) = stored_tails(upload)
     assert b"secret" not in base64.urlsafe_b64decode(stored + "==")
 
 
-def test_only_so_many_uploads_of_a_drive_end_within_a_chunk(browser: Browser) -> None:
-    first, *others, last = (Upload(browser, b"abc", f"{number}") for number in range(MAX_TAILS + 1))
+def test_tus_limits_uploads_with_partial_chunk_per_account(browser: CookieClient) -> None:
+    first, *others, last = (TusClientUpload(browser, b"abc", f"{number}") for number in range(MAX_TAILS + 1))
     assert all(upload.send(0, 1).ok for upload in (first, *others))
     assert (last.send(0, 1).status_code, last.offset()) == (429, 0)
     assert first.send(1, 2).ok
@@ -214,40 +222,40 @@ def test_only_so_many_uploads_of_a_drive_end_within_a_chunk(browser: Browser) ->
     assert last.send(0, 1).ok
 
 
-def test_head_returns_the_metadata_as_it_was_sent(browser: Browser) -> None:
-    upload = Upload(browser, b"a", "é.bin", of_the_app="x")
+def test_tus_head_returns_metadata_as_sent(browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, b"a", "é.bin", of_the_app="x")
     assert upload.call("HEAD").headers["Upload-Metadata"] == upload.begin().request.headers["Upload-Metadata"]
 
 
-def test_an_upload_can_begin_with_its_content(browser: Browser) -> None:
-    upload = Upload(browser, content(CHUNK + 7))
-    answer = upload.begin(upload.data)
-    assert (answer.status_code, answer.headers["Upload-Offset"]) == (201, str(len(upload.data)))
-    assert browser.get(f"/files/{answer.headers['Cloudgrpc-File-Id']}/x").content == upload.data
+def test_tus_creation_can_include_content(browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(CHUNK + 7))
+    response = upload.begin(upload.data)
+    assert (response.status_code, response.headers["Upload-Offset"]) == (201, str(len(upload.data)))
+    assert browser.get(f"/files/{response.headers['Cloudgrpc-File-Id']}/x").content == upload.data
 
 
-def test_an_empty_file_is_finished_at_once(user: User, browser: Browser) -> None:
-    Upload(browser, b"")
+def test_tus_empty_file_finishes_immediately(user: GrpcUser, browser: CookieClient) -> None:
+    TusClientUpload(browser, b"")
     assert user.names() == ["a.bin"]
 
 
-def test_the_same_file_continues_an_unfinished_upload(browser: Browser) -> None:
-    upload = Upload(browser, content(3 * CHUNK))
+def test_tus_creation_for_same_file_resumes_unfinished_upload(browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(3 * CHUNK))
     upload.send(0, CHUNK)
     again = upload.begin()
     assert (again.headers["Location"], again.headers["Upload-Offset"]) == (upload.path, str(CHUNK))
-    assert Upload(browser, upload.data, "b.bin").path != upload.path
-    assert Upload(browser, upload.data, fingerprint="").path != upload.path
+    assert TusClientUpload(browser, upload.data, "b.bin").path != upload.path
+    assert TusClientUpload(browser, upload.data, fingerprint="").path != upload.path
     upload.finish()
     assert upload.begin().headers["Location"] != upload.path
 
 
-def test_wrong_requests_change_nothing(calm: Cluster, browser: Browser) -> None:
-    upload = Upload(browser, content(3 * CHUNK))
+def test_invalid_tus_requests_change_nothing(idle_cluster: LocalCluster, browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(3 * CHUNK))
 
     def refusal(verb: str, path: str = "", data: bytes = b"", **headers: str) -> tuple[int, str]:
-        answer = upload.call(verb, path, data, **headers)
-        return answer.status_code, answer.json()["error"] if answer.text else ""
+        response = upload.call(verb, path, data, **headers)
+        return response.status_code, response.json()["error"] if response.text else ""
 
     at = {"Upload-Offset": "0"}
     assert refusal("PATCH", data=upload.data[CHUNK:], **{"Upload-Offset": str(CHUNK)}) == (409, "upload_moved")
@@ -263,102 +271,106 @@ def test_wrong_requests_change_nothing(calm: Cluster, browser: Browser) -> None:
     )
     assert browser.put(upload.path).status_code == 405
     assert refusal("POST") == (405, "")
-    upload.browser = Browser(someone(calm))
+    upload.browser = CookieClient(new_user(idle_cluster))
     assert refusal("PATCH", data=upload.data, **at) == (404, "upload_unknown")
     upload.browser = browser
     upload.finish()
 
 
-def test_options_tell_the_protocol(browser: Browser) -> None:
-    answer = browser.options("/uploads")
-    assert (answer.status_code, answer.headers["Tus-Version"], answer.headers["Tus-Resumable"]) == (
+def test_tus_options_reports_version_and_extensions(browser: CookieClient) -> None:
+    response = browser.options("/uploads")
+    assert (response.status_code, response.headers["Tus-Version"], response.headers["Tus-Resumable"]) == (
         204,
         "1.0.0",
         "1.0.0",
     )
-    assert set(answer.headers["Tus-Extension"].split(",")) >= {"creation", "expiration", "termination"}
+    assert set(response.headers["Tus-Extension"].split(",")) >= {"creation", "expiration", "termination"}
 
 
-def test_a_cancelled_upload_gives_its_storage_back(user: User, browser: Browser) -> None:
-    upload = Upload(browser, content(2 * CHUNK))
+def test_cancelled_tus_upload_releases_its_storage(user: GrpcUser, browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(2 * CHUNK))
     upload.send(0, CHUNK + 5)
-    assert tails(upload)
+    assert stored_tails(upload)
     assert arrived(user)[0] == 2 * CHUNK
     assert upload.call("POST", **{"X-HTTP-Method-Override": "DELETE"}).status_code == 204
     assert arrived(user)[0] == 0
     assert [upload.call("HEAD").status_code, upload.send(CHUNK + 5).status_code] == [410, 410]
-    assert tails(upload) == []
+    assert stored_tails(upload) == []
 
 
-def test_a_full_quota_is_told_before_anything_is_sent(user: User, browser: Browser) -> None:
+def test_tus_reports_exceeded_quota_before_data_is_sent(user: GrpcUser, browser: CookieClient) -> None:
     limit_quota(user, 2 * CHUNK)
     with pytest.raises(requests.HTTPError) as failure:
-        Upload(browser, content(2 * CHUNK + 1))
+        TusClientUpload(browser, content(2 * CHUNK + 1))
     assert failure.value.response.json()["error"] == "quota_exceeded"
-    Upload(browser, content(2 * CHUNK)).finish()
+    TusClientUpload(browser, content(2 * CHUNK)).finish()
 
 
-def test_an_upload_continues_after_signing_in_again(user: User, browser: Browser) -> None:
-    upload = Upload(browser, content(3 * CHUNK))
+def test_tus_upload_resumes_after_signing_in_again(user: GrpcUser, browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(3 * CHUNK))
     upload.send(0, CHUNK)
     browser.post("/api/AuthService/Logout", json={})
     browser.sign_in(user)  # reuses the signed-out session
-    answer = upload.send(CHUNK)
-    assert (answer.status_code, answer.json()["error"]) == (401, "session_ended")
+    response = upload.send(CHUNK)
+    assert (response.status_code, response.json()["error"]) == (401, "session_ended")
     browser.sign_in(user.cluster.login(user.email))
     assert upload.offset() == CHUNK
     upload.finish()
 
 
-def test_a_file_that_changed_meanwhile_is_replaced_only_on_demand(browser: Browser) -> None:
-    upload = Upload(browser, content(2 * CHUNK), expected_version=0)
+def test_tus_replaces_file_changed_during_upload_only_on_request(browser: CookieClient) -> None:
+    upload = TusClientUpload(browser, content(2 * CHUNK), expected_version=0)
     browser.upload("a.bin", b"another")
     upload.send(0, CHUNK + 5)
-    answer = upload.send(CHUNK + 5)
-    assert (answer.status_code, answer.json()["error"]) == (409, "version_moved")
+    response = upload.send(CHUNK + 5)
+    assert (response.status_code, response.json()["error"]) == (409, "version_moved")
     upload.about["expected_version"] = 1
     upload.path = upload.begin().headers["Location"]
     assert upload.offset() == CHUNK + 5
     assert upload.finish().headers["Cloudgrpc-Version"] == "2"
 
 
-def sending(upload: Upload, count: int) -> socket.socket:
+def start_sending(upload: TusClientUpload, count: int) -> socket.socket:
     """Declare the full file size, send only the first `count` bytes, and return the open connection."""
-    line = upload.browser.connect(
-        f"PATCH {upload.path} HTTP/1.1\r\nTus-Resumable: 1.0.0\r\nContent-Type: {CONTENT}\r\n"
+    connection = upload.browser.connect(
+        f"PATCH {upload.path} HTTP/1.1\r\nTus-Resumable: 1.0.0\r\nContent-Type: {TUS_CONTENT_TYPE}\r\n"
         f"Upload-Offset: 0\r\nContent-Length: {len(upload.data)}"
     )
-    line.sendall(upload.data[:count])
-    return line
+    connection.sendall(upload.data[:count])
+    return connection
 
 
 @pytest.mark.parametrize("cut", [0, 1, CHUNK - 1, CHUNK, 2 * CHUNK + 12345, 3 * CHUNK - 1])
-def test_whole_chunks_survive_a_cut_connection(calm: Cluster, browser: Browser, cut: int) -> None:
-    upload, kept = Upload(browser, content(3 * CHUNK)), cut // CHUNK * CHUNK
-    with sending(upload, cut):
-        calm.wait(lambda: upload.offset() == kept)
-    calm.wait(lambda: upload.send(kept).ok)  # rejected until the gateway notices the disconnect
+def test_tus_keeps_complete_chunks_after_disconnect(
+    idle_cluster: LocalCluster, browser: CookieClient, cut: int
+) -> None:
+    upload, kept = TusClientUpload(browser, content(3 * CHUNK)), cut // CHUNK * CHUNK
+    with start_sending(upload, cut):
+        idle_cluster.wait(lambda: upload.offset() == kept)
+    idle_cluster.wait(lambda: upload.send(kept).ok)  # rejected until the gateway notices the disconnect
     upload.finish()
 
 
-def test_a_second_sender_is_refused_until_the_first_one_is_silent(movable: Cluster) -> None:
-    upload = Upload(Browser(someone(movable)), content(3 * CHUNK))
-    began = time.monotonic()
-    with sending(upload, CHUNK + 1):
-        movable.wait(lambda: upload.offset() == CHUNK)
+def test_tus_rejects_second_sender_until_first_goes_idle(movable_cluster: LocalCluster) -> None:
+    upload = TusClientUpload(CookieClient(new_user(movable_cluster)), content(3 * CHUNK))
+    started_at = time.monotonic()
+    with start_sending(upload, CHUNK + 1):
+        movable_cluster.wait(lambda: upload.offset() == CHUNK)
 
-        answer = upload.send(CHUNK, 2 * CHUNK)
+        response = upload.send(CHUNK, 2 * CHUNK)
         # On a busy machine, the idle timeout may have passed already.
-        if time.monotonic() - began < SILENCE_S:
-            assert (answer.status_code, answer.json()["error"]) == (409, "upload_in_use")
-        movable.wait(lambda: answer.ok or movable.advance(SILENCE_S) or upload.send(CHUNK, 2 * CHUNK).ok)
+        if time.monotonic() - started_at < IDLE_TIMEOUT_S:
+            assert (response.status_code, response.json()["error"]) == (409, "upload_in_use")
+        movable_cluster.wait(
+            lambda: response.ok or movable_cluster.advance(IDLE_TIMEOUT_S) or upload.send(CHUNK, 2 * CHUNK).ok
+        )
         upload.finish()
 
 
-def test_an_upload_survives_a_killed_gateway(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
-    upload = Upload(Browser(someone(cluster)), content(3 * CHUNK))
-    with sending(upload, 2 * CHUNK + 1):
+def test_tus_upload_survives_killed_gateway(make_cluster: Callable[..., LocalCluster]) -> None:
+    cluster = make_cluster(nodes=2, web_port=free_port(), **IDLE)
+    upload = TusClientUpload(CookieClient(new_user(cluster)), content(3 * CHUNK))
+    with start_sending(upload, 2 * CHUNK + 1):
         cluster.wait(lambda: upload.offset() == 2 * CHUNK)
         cluster.kill_gateway()
     cluster.start_gateway()
@@ -370,15 +382,15 @@ def test_an_upload_survives_a_killed_gateway(make_cluster: Callable[..., Cluster
     upload.finish()
 
 
-def test_tus_keeps_the_attributes_of_the_last_beginning(user: User, browser: Browser) -> None:
-    first = Upload(browser, b"a", modified_ns=-5, mode="644")
-    assert Upload(browser, b"a", mode="600").path == first.path
+def test_tus_keeps_latest_value_of_each_attribute(user: GrpcUser, browser: CookieClient) -> None:
+    first = TusClientUpload(browser, b"a", modified_ns=-5, mode="644")
+    assert TusClientUpload(browser, b"a", mode="600").path == first.path
     first.finish()
-    kept = user.ls().files[0].attributes
-    assert (kept.modified_ns, kept.mode) == (-5, 0o600)
+    attributes = user.ls().files[0].attributes
+    assert (attributes.modified_ns, attributes.mode) == (-5, 0o600)
 
 
 @pytest.mark.parametrize("query", ["mode=9", "mode=4755", "modified_ns=1.5", f"modified_ns={1 << 63}", "link_target=b"])
-def test_wrong_attributes_store_nothing(user: User, browser: Browser, query: str) -> None:
+def test_put_with_invalid_attributes_stores_nothing(user: GrpcUser, browser: CookieClient, query: str) -> None:
     assert browser.put(f"/files?name=a&{query}", data=b"a").status_code == 400
     assert (user.names(), user.storage().used_bytes) == ([], 0)

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.multipart import Arranged, Part, arrange, guess_start, lead_slot
+from cloudgrpc.core.transfers.multipart import ChunkAssembly, PartAttempt, arrange, guess_start, lead_slot
 
 pytestmark = pytest.mark.quick
 
@@ -17,16 +17,16 @@ UNIT = CHUNK_BYTES // 4
 Units = list[tuple[int, int]]  # for each unit: the attempt that sent it, and its index in that attempt
 
 
-def send(tries: list[tuple[int, int]]) -> tuple[list[Arranged], dict[int, tuple[int, Units]], Units]:
+def send_parts(tries: list[tuple[int, int]]) -> tuple[list[ChunkAssembly], dict[int, tuple[int, Units]], Units]:
     """Send parts given as (part number, size in units).
 
     Return the file's chunks, the contents of each slot, and the file's content.
     """
-    parts, slots, contents = dict[int, Part](), dict[int, tuple[int, Units]](), dict[int, Units]()
+    parts, slots, contents = dict[int, PartAttempt](), dict[int, tuple[int, Units]](), dict[int, Units]()
     for count, (number, units) in enumerate(tries):
         start = guess_start(number, units * UNIT, parts.values())
         lead = lead_slot(start, units * UNIT, parts.values())
-        part = Part(number, "", units * UNIT, start, "" if lead is None else f"id{lead}", count * 100)
+        part = PartAttempt(number, "", units * UNIT, start, "" if lead is None else f"id{lead}", count * 100)
         contents[number] = [(count, unit) for unit in range(units)]
         sent = ([] if lead is None else slots[lead][1]) + contents[number]
         first = (start - part.lead_bytes) // UNIT
@@ -39,24 +39,24 @@ def send(tries: list[tuple[int, int]]) -> tuple[list[Arranged], dict[int, tuple[
 
 @settings(max_examples=500)
 @given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 11)), max_size=10))
-def test_each_chunk_has_the_right_bytes_however_the_parts_came(tries: list[tuple[int, int]]) -> None:
-    chunks, slots, content = send(tries)
+def test_chunks_have_correct_bytes_for_any_part_order_and_size(tries: list[tuple[int, int]]) -> None:
+    chunks, slots, content = send_parts(tries)
     assert len(chunks) == chunk_count(len(content) * UNIT)
     for position, chunk in enumerate(chunks):
-        wanted = content[position * 4 : position * 4 + 4]
+        expected = content[position * 4 : position * 4 + 4]
         assert [
             unit for cut in chunk.cuts for unit in slots[cut.slot][1][cut.start // UNIT : cut.stop // UNIT]
-        ] == wanted
-        assert chunk.ready_slot is None or slots[chunk.ready_slot] == (position, wanted)
+        ] == expected
+        assert chunk.ready_slot is None or slots[chunk.ready_slot] == (position, expected)
 
 
 @given(st.lists(st.integers(4, 11), max_size=8), st.integers(0, 11), st.integers(0, 1))
-def test_parts_in_order_leave_all_chunks_ready_but_at_most_one(sizes: list[int], last: int, first: int) -> None:
-    chunks, _, _ = send(list(enumerate([*sizes, last], first)))
+def test_sequential_parts_leave_at_most_one_chunk_to_assemble(sizes: list[int], last: int, first: int) -> None:
+    chunks, _, _ = send_parts(list(enumerate([*sizes, last], first)))
     assert sum(chunk.ready_slot is None for chunk in chunks) <= 1
 
 
 @given(st.permutations(range(1, 7)))
-def test_equal_parts_of_whole_chunks_are_ready_in_any_order(numbers: list[int]) -> None:
-    chunks, _, _ = send([(number, 8) for number in numbers])
+def test_equal_chunk_aligned_parts_need_no_assembly_in_any_order(numbers: list[int]) -> None:
+    chunks, _, _ = send_parts([(number, 8) for number in numbers])
     assert all(chunk.ready_slot is not None for chunk in chunks)

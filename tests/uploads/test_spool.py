@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
-from cloudgrpc.actions.transfers.budget import Budget
-from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, spooled
+from cloudgrpc.actions.transfers.budget import MemoryBudget
+from cloudgrpc.actions.transfers.spool import MEMORY_BYTES, open_spool
+from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
 from cloudgrpc.errors import BodyTooLarge
 
 if TYPE_CHECKING:
@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-def test_a_full_disk_takes_not_even_the_first_bytes_that_leave_the_memory(tmp_path: Path) -> None:
-    with spooled(tmp_path, min_reserve_bytes=1 << 60) as spool:
-        spool.write_now(bytes(MEMORY_BYTES))
+def test_spool_on_full_disk_rejects_first_bytes_beyond_memory(tmp_path: Path) -> None:
+    with open_spool(tmp_path, min_reserve_bytes=1 << 60) as spool:
+        spool.write_sync(bytes(MEMORY_BYTES))
         with pytest.raises(BodyTooLarge):
-            spool.write_now(b"x")
+            spool.write_sync(b"x")
 
 
 class CountingThreads(ThreadPoolExecutor):
@@ -35,7 +35,7 @@ class CountingThreads(ThreadPoolExecutor):
         return super().submit(*args, **kwargs)
 
 
-def test_a_chunk_that_outgrows_the_memory_takes_one_call_to_the_disk_and_one_back(tmp_path: Path) -> None:
+def test_spooled_chunk_needs_one_disk_call_to_write_and_one_to_read(tmp_path: Path) -> None:
     pieces = [bytes([number]) * 250_000 for number in range(12)]
     content = b"".join(pieces)
     threads = CountingThreads()
@@ -46,10 +46,10 @@ def test_a_chunk_that_outgrows_the_memory_takes_one_call_to_the_disk_and_one_bac
 
     async def receive() -> list[memoryview]:
         asyncio.get_running_loop().set_default_executor(threads)
-        budget = Budget(memory_bytes=0)
+        budget = MemoryBudget(memory_bytes=0)
         # Leave enough memory for everything except the last piece.
         await budget.arriving.take(budget.arriving.capacity - len(content) + 1, "others")
-        chunk = ArrivingChunk(
+        chunk = UploadBuffer(
             budget, len(content), "alice", device=None, is_lagging=lambda: False, folder=tmp_path, spool_wait_s=60
         )
         parts, _ = await chunk.receive(arriving())

@@ -18,18 +18,18 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
-from cloudgrpc.meta.transfers.upload_sessions import Span
+from cloudgrpc.meta.transfers.upload_sessions import ChunkSpan
 from support.metadata.transfers import (
     DIGEST,
     FILM,
     FakeNode,
     Gateway,
     begin,
+    block_reads,
     downloaded,
-    hold_reading,
     three_nodes,
 )
-from support.waiting import until
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -48,7 +48,7 @@ def gateway(database: Meta, stores: dict[str, FakeNode]) -> Gateway:
     return Gateway(database, stores)
 
 
-def test_what_was_sent_in_order_through_one_gateway_is_not_read_back(gateway: Gateway, alice: Caller) -> None:
+def test_chunks_sent_in_order_through_one_gateway_are_not_read_back(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
         for first, count in ((0, 1), (1, 2), (3, 1)):
@@ -61,7 +61,7 @@ def test_what_was_sent_in_order_through_one_gateway_is_not_read_back(gateway: Ga
 
 
 @pytest.mark.parametrize(("way", "reads"), [("another gateway", 4), ("out of order", 2), ("partly out of order", 1)])
-def test_what_was_sent_in_any_other_way_is_read_back_and_is_the_same(
+def test_chunks_sent_out_of_order_or_through_another_gateway_are_read_back(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller, way: str, reads: int
 ) -> None:
     async def work() -> None:
@@ -84,7 +84,7 @@ def test_what_was_sent_in_any_other_way_is_read_back_and_is_the_same(
     asyncio.run(work())
 
 
-def test_two_streams_of_one_upload_bring_their_chunks_at_once(gateway: Gateway, alice: Caller) -> None:
+def test_concurrent_streams_of_one_upload_give_correct_digest(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
         await asyncio.gather(gateway.put(alice, session, 0, 2), gateway.put(alice, session, 2, 2))
@@ -93,7 +93,7 @@ def test_two_streams_of_one_upload_bring_their_chunks_at_once(gateway: Gateway, 
     asyncio.run(work())
 
 
-def test_a_chunk_that_was_sent_again_is_what_is_verified(gateway: Gateway, alice: Caller) -> None:
+def test_verification_uses_resent_chunk(gateway: Gateway, alice: Caller) -> None:
     """The gateway only knows the digest of the chunk that was replaced."""
 
     async def work() -> None:
@@ -107,7 +107,7 @@ def test_a_chunk_that_was_sent_again_is_what_is_verified(gateway: Gateway, alice
     asyncio.run(work())
 
 
-def test_what_was_known_of_chunks_that_were_replaced_elsewhere_is_found_out(
+def test_verification_detects_chunk_replaced_through_another_gateway(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
@@ -120,7 +120,7 @@ def test_what_was_known_of_chunks_that_were_replaced_elsewhere_is_found_out(
     asyncio.run(work())
 
 
-def test_another_content_than_the_clients_is_dropped(database: Meta, gateway: Gateway, alice: Caller) -> None:
+def test_checksum_mismatch_discards_upload(database: Meta, gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
         await gateway.put(alice, session, 0, 4, bytes(CHUNK_BYTES) + FILM[CHUNK_BYTES:])
@@ -133,7 +133,7 @@ def test_another_content_than_the_clients_is_dropped(database: Meta, gateway: Ga
     assert database.used(alice.account_id) == (0, 0)
 
 
-def test_a_chunk_whose_copies_are_lost_before_the_end_is_to_be_sent_again(
+def test_chunk_lost_before_finish_must_be_resent(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
@@ -145,7 +145,7 @@ def test_a_chunk_whose_copies_are_lost_before_the_end_is_to_be_sent_again(
         last = Gateway(database, stores)
         with pytest.raises(UploadUnfinished, match="1 of its 4 chunks"):
             await last.sessions.finish(alice, session.upload_id, DIGEST)
-        assert (await last.sessions.find(alice, session.upload_id)).stored == (Span(0, 2), Span(3, 1))
+        assert (await last.sessions.find(alice, session.upload_id)).stored == (ChunkSpan(0, 2), ChunkSpan(3, 1))
         await last.put(alice, session, 2, 1)
         answer = await last.sessions.finish(alice, session.upload_id, DIGEST)
         assert await downloaded(last, alice, answer.file_id) == FILM
@@ -154,7 +154,7 @@ def test_a_chunk_whose_copies_are_lost_before_the_end_is_to_be_sent_again(
     asyncio.run(work())
 
 
-def test_who_leaves_while_it_is_read_back_may_ask_again_and_it_goes_on(
+def test_retry_of_cancelled_finish_continues_reading_back(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
@@ -162,9 +162,9 @@ def test_who_leaves_while_it_is_read_back_may_ask_again_and_it_goes_on(
         await gateway.put(alice, session, 0, 4)
         last = Gateway(database, stores)
         ((fourth,),) = database.rows("SELECT chunk_id FROM upload_chunk WHERE position = 3")
-        held = hold_reading(stores, fourth)
+        held = block_reads(stores, fourth)
         finishing = asyncio.create_task(last.sessions.finish(alice, session.upload_id, DIGEST))
-        await until(lambda: last.sessions._contents.furthest(session.upload_id).position == 3)
+        await async_wait_until(lambda: last.sessions._contents.get_latest(session.upload_id).position == 3)
         finishing.cancel()
         with suppress(asyncio.CancelledError):
             await finishing
@@ -175,17 +175,17 @@ def test_who_leaves_while_it_is_read_back_may_ask_again_and_it_goes_on(
     asyncio.run(work())
 
 
-def test_finishing_while_a_chunk_is_sent_again_is_refused_and_loses_nothing(
+def test_finish_fails_without_data_loss_if_chunk_is_resent_meanwhile(
     database: Meta, gateway: Gateway, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
         session = await begin(gateway, alice)
         await gateway.put(alice, session, 0, 4)
         ((fourth,),) = database.rows("SELECT chunk_id FROM upload_chunk WHERE position = 3")
-        held = hold_reading(stores, fourth)
+        held = block_reads(stores, fourth)
         last = Gateway(database, stores)
         finishing = asyncio.create_task(last.sessions.finish(alice, session.upload_id, ""))
-        await until(lambda: last.sessions._contents.furthest(session.upload_id).position == 3)
+        await async_wait_until(lambda: last.sessions._contents.get_latest(session.upload_id).position == 3)
         await gateway.put(alice, session, 0, 1)
         held.set()
         with pytest.raises(UploadBusy):

@@ -14,15 +14,15 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import (
     CHUNK,
     MIB,
-    Unfinished,
+    PartialUpload,
+    assert_nothing_stored,
     content,
     data,
     limit_quota,
     metadata,
-    nothing_kept,
     send,
 )
-from support.clients.grpc_user import CALL_S, User, refused
+from support.clients.grpc_user import CALL_S, GrpcUser, rejected
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,17 +35,17 @@ GOOD_NAMES += ["李.txt", "👩‍👩‍👧"]
 
 
 @pytest.mark.parametrize("name", BAD_NAMES, ids=range(len(BAD_NAMES)))
-def test_what_is_no_name_is_refused(zoe: User, name: str) -> None:
-    with nothing_kept(zoe):
-        with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_invalid_names_are_rejected(zoe: GrpcUser, name: str) -> None:
+    with assert_nothing_stored(zoe):
+        with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
             zoe.upload(name, b"x")
         assert str(errors[0]).startswith("filename:")
-        with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+        with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
             zoe.mkdir(name)
         assert str(errors[0]).startswith("folder_name:")
 
 
-def test_a_name_comes_back_as_it_was_given(anna: User) -> None:
+def test_valid_names_round_trip_unchanged(anna: GrpcUser) -> None:
     for name in GOOD_NAMES:
         file_id = anna.upload(name, name.encode()).file_id
         assert next(anna.pieces(file_id)).file_info.filename == name
@@ -64,8 +64,8 @@ def test_a_name_comes_back_as_it_was_given(anna: User) -> None:
         ("mime_type", {"mime_type": "text/plain\r\nX: y"}),
     ],
 )
-def test_bad_metadata_is_refused_by_the_name_of_its_field(zoe: User, field: str, fields: dict[str, Any]) -> None:
-    with nothing_kept(zoe), refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_invalid_metadata_error_names_the_field(zoe: GrpcUser, field: str, fields: dict[str, Any]) -> None:
+    with assert_nothing_stored(zoe), rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         send(zoe, [metadata(zoe, **fields)])
     assert str(errors[0]).startswith(f"{field}:")
 
@@ -74,14 +74,14 @@ def test_bad_metadata_is_refused_by_the_name_of_its_field(zoe: User, field: str,
     ("announced", "sent"),
     [(1, 0), (0, 1), (CHUNK, CHUNK - 1), (CHUNK, CHUNK + 1), (CHUNK + 1, CHUNK), (9 * MIB, 1), (1, 9 * MIB)],
 )
-def test_a_size_that_was_announced_wrongly_is_refused(zoe: User, announced: int, sent: int) -> None:
+def test_wrong_declared_size_is_rejected(zoe: GrpcUser, announced: int, sent: int) -> None:
     zoe.upload("notes", b"old")
-    with nothing_kept(zoe), refused("INVALID_ARGUMENT", "upload_size_wrong") as errors:
+    with assert_nothing_stored(zoe), rejected("INVALID_ARGUMENT", "upload_size_wrong") as errors:
         zoe.upload("notes", content(sent), size=announced)
     assert str(announced) in str(errors[0])
 
 
-def test_metadata_comes_once_and_first(zoe: User) -> None:
+def test_metadata_must_be_sent_first_and_only_once(zoe: GrpcUser) -> None:
     first, empty = metadata(zoe, size=2), pb.UploadFileRequest()
     streams: dict[str, list[pb.UploadFileRequest]] = {
         "nothing": [],
@@ -91,15 +91,15 @@ def test_metadata_comes_once_and_first(zoe: User) -> None:
         "again between the bytes": [first, data(b"a"), first, data(b"b")],
         "again at the end": [first, data(b"ab"), first],
     }
-    with nothing_kept(zoe):
+    with assert_nothing_stored(zoe):
         for name, messages in streams.items():
-            with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+            with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
                 send(zoe, messages)
                 pytest.fail(f"accepted: {name}")
             assert str(errors[0]).startswith("metadata:")
 
 
-def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(user: User) -> None:
+def test_upload_over_quota_is_rejected_up_front_with_both_sizes(user: GrpcUser) -> None:
     limit_quota(user, 10 * MIB)
     user.upload("notes", content(4 * MIB))
     ended = threading.Event()
@@ -108,12 +108,12 @@ def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(us
         yield metadata(user, "film.mp4", 7 * MIB)
         ended.wait(CALL_S)
 
-    with nothing_kept(user):
-        with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
+    with assert_nothing_stored(user):
+        with rejected("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
             send(user, only_metadata())
         ended.set()
         for size in (6 * MIB + 1, 2**62, 2**63 - 1):
-            with refused("RESOURCE_EXHAUSTED", "quota_exceeded"):
+            with rejected("RESOURCE_EXHAUSTED", "quota_exceeded"):
                 send(user, [metadata(user, "film.mp4", size)])
     assert "7.0 MB" in str(errors[0])
     assert "6.0 MB of 10.0 MB" in str(errors[0])
@@ -122,7 +122,7 @@ def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(us
     user.delete(user.ls().files[0].file_id, permanent=True)
 
 
-def test_uploads_at_the_same_time_never_pass_the_quota(anna: User) -> None:
+def test_concurrent_uploads_never_exceed_quota(anna: GrpcUser) -> None:
     limit_quota(anna, 1000)
 
     def upload(number: int) -> bool:
@@ -140,9 +140,9 @@ def test_uploads_at_the_same_time_never_pass_the_quota(anna: User) -> None:
 
 
 @pytest.fixture(scope="module")
-def film(zoe: User) -> Iterator[Unfinished]:
+def film(zoe: GrpcUser) -> Iterator[PartialUpload]:
     """An unfinished upload for requests that must fail. Tests can share it because it never changes."""
-    upload = Unfinished(zoe, "film", content(2 * CHUNK + 5))
+    upload = PartialUpload(zoe, "film", content(2 * CHUNK + 5))
     yield upload
     upload.cancel()
 
@@ -159,16 +159,16 @@ def film(zoe: User) -> Iterator[Unfinished]:
         ("count", 2, 2**31 - 1),
     ],
 )
-def test_chunks_outside_of_the_file_are_refused(film: Unfinished, field: str, first: int, count: int) -> None:
-    with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_out_of_range_chunks_are_rejected(film: PartialUpload, field: str, first: int, count: int) -> None:
+    with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         film.put(first, count, b"x")
     assert str(errors[0]).startswith(f"{field}:")
 
 
-def test_a_header_comes_once_and_first(film: Unfinished) -> None:
+def test_header_must_be_sent_first_and_only_once(film: PartialUpload) -> None:
     header, *data = film.messages(2, 1)
     for messages in ([], [pb.PutChunksRequest()], [*data, header], [header, header], [header, *data, header]):
-        with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+        with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
             film.user.cluster.uploads.PutChunks(iter(messages), timeout=CALL_S)
             pytest.fail(f"accepted: {messages}")
         assert str(errors[0]).startswith("header:")
@@ -185,16 +185,18 @@ def test_a_header_comes_once_and_first(film: Unfinished) -> None:
         ("request_id", {"request_id": "x" * 129}),
     ],
 )
-def test_an_upload_that_cannot_begin_reserves_nothing(film: Unfinished, field: str, request_: dict[str, Any]) -> None:
-    with nothing_kept(film.user):
-        with refused("INVALID_ARGUMENT", "invalid_field") as errors:
-            Unfinished(film.user, **{"name": "film", "data": b"x", **request_})
+def test_upload_rejected_at_start_reserves_no_storage(
+    film: PartialUpload, field: str, request_: dict[str, Any]
+) -> None:
+    with assert_nothing_stored(film.user):
+        with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
+            PartialUpload(film.user, **{"name": "film", "data": b"x", **request_})
         assert str(errors[0]).startswith(f"{field}:")
 
 
 @pytest.mark.parametrize("checksum", ["x", "blake3:", "blake3:" + "0" * 63, "blake3:" + "F" * 64, "a\0b"])
-def test_what_is_no_checksum_is_refused(film: Unfinished, checksum: str) -> None:
-    with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_malformed_checksum_is_rejected(film: PartialUpload, checksum: str) -> None:
+    with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         film.finish(checksum)
     assert str(errors[0]).startswith("checksum:")
 
@@ -202,8 +204,8 @@ def test_what_is_no_checksum_is_refused(film: Unfinished, checksum: str) -> None
 @pytest.mark.parametrize(
     ("field", "value"), [("page_size", -1), ("page_size", 101), ("page_token", "x"), ("page_token", "\0")]
 )
-def test_a_list_has_its_limits(film: Unfinished, field: str, value: Any) -> None:
-    with refused("INVALID_ARGUMENT", "invalid_field") as errors:
+def test_list_uploads_rejects_invalid_page_size_and_token(film: PartialUpload, field: str, value: Any) -> None:
+    with rejected("INVALID_ARGUMENT", "invalid_field") as errors:
         request = pb.ListUploadsRequest(session_token=film.user.token, **{field: value})
         film.user.cluster.uploads.ListUploads(request, timeout=CALL_S)
     assert str(errors[0]).startswith(f"{field}:")

@@ -10,14 +10,14 @@ from contextlib import closing
 import pytest
 import requests
 
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import content, someone
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import content, new_user
 from support.clients.grpc_user import CALL_S
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.media_files import jpeg
 from support.program import HOST, free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -31,45 +31,45 @@ def metrics_ports():
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory, metrics_ports):
-    settings = {**CALM, "cluster_replication_factor": 1, "cluster_write_quorum": 1, "web_port": free_port()}
+    settings = {**IDLE, "cluster_replication_factor": 1, "cluster_write_quorum": 1, "web_port": free_port()}
     settings["cluster_node_timeout_s"] = 3600  # so a read that waits for a frozen node will hang
-    with closing(Cluster(tmp_path_factory.mktemp("one-copy"), nodes=0, **settings)) as cluster:
+    with closing(LocalCluster(tmp_path_factory.mktemp("one-copy"), nodes=0, **settings)) as cluster:
         cluster.start()
         for node_id, port in metrics_ports.items():
             cluster.start_node(node_id, node_http_port=port)
         yield cluster
 
 
-def calls(ports, verb):
+def count_requests(ports, verb):
     with requests.Session() as session:
         session.trust_env = False
         text = "".join(session.get(f"http://{HOST}:{port}/metrics", timeout=CALL_S).text for port in ports.values())
     return sum(map(float, re.findall(rf"requests_total.*NodeService/{verb}.* (\S+)", text)))
 
 
-def test_a_folder_goes_up_and_down_with_fewer_calls_than_files(cluster, metrics_ports):
-    dav = Dav(someone(cluster))
-    stores, fetches = calls(metrics_ports, "Store"), calls(metrics_ports, "Retrieve")
+def test_folder_upload_and_download_need_fewer_node_requests_than_files(cluster, metrics_ports):
+    dav = DavClient(new_user(cluster))
+    stores, fetches = count_requests(metrics_ports, "Store"), count_requests(metrics_ports, "Retrieve")
     with ThreadPoolExecutor(8) as threads:
         list(threads.map(lambda name: dav("PUT", f"/{name}", 201, FILES[name]), FILES))
     assert {name: dav.read(f"/{name}") for name in FILES} == FILES
-    assert 0 < calls(metrics_ports, "Store") - stores < len(FILES)
-    assert 0 < calls(metrics_ports, "Retrieve") - fetches < len(FILES)
+    assert 0 < count_requests(metrics_ports, "Store") - stores < len(FILES)
+    assert 0 < count_requests(metrics_ports, "Retrieve") - fetches < len(FILES)
 
 
-def test_the_thumbnail_and_the_preview_of_a_photo_share_a_call(cluster, metrics_ports):
-    user = someone(cluster)
+def test_thumbnail_and_preview_are_stored_in_one_node_request(cluster, metrics_ports):
+    user = new_user(cluster)
     photo_count = 5
-    stores = calls(metrics_ports, "Store")
+    stores = count_requests(metrics_ports, "Store")
     for number in range(photo_count):
         file_id = user.upload(f"{number}.jpg", jpeg()).file_id
-        assert Browser(user).get(f"/previews/{file_id}").status_code == 200
+        assert CookieClient(user).get(f"/previews/{file_id}").status_code == 200
     # Each photo needs two requests instead of three.
-    assert 2 * photo_count <= calls(metrics_ports, "Store") - stores < 3 * photo_count
+    assert 2 * photo_count <= count_requests(metrics_ports, "Store") - stores < 3 * photo_count
 
 
-def test_a_frozen_node_does_not_hold_up_the_files_of_another(cluster):
-    dav = Dav(someone(cluster))
+def test_frozen_node_does_not_delay_files_on_other_nodes(cluster):
+    dav = DavClient(new_user(cluster))
     ids = {name: dav.user.upload(name, data).file_id for name, data in FILES.items()}
     reachable = [name for name in FILES if cluster.holders(*cluster.chunks_of(ids[name])) == ["node1"]][:12]
     cluster.pause("node2")

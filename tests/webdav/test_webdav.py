@@ -8,36 +8,44 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.actions.webdav.path_uploads import RECHECK_S
+from cloudgrpc.actions.webdav.path_uploads import LOCK_RECHECK_AFTER_S
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.webdav.reading import ENTRIES_PER_PAGE
+from cloudgrpc.meta.webdav.read_operations import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.cookie_client import Browser
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import CHUNK, MIB, content, limit_quota, nothing_kept, someone, versions_of
+from support.clients.cookie_client import CookieClient
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import (
+    CHUNK,
+    MIB,
+    assert_nothing_stored,
+    content,
+    count_versions,
+    limit_quota,
+    new_user,
+)
 from support.clients.grpc_user import small_file
 
 if TYPE_CHECKING:
     import socket
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 
 @pytest.fixture
-def dav(calm: Cluster) -> Dav:
-    return Dav(someone(calm))
+def dav(idle_cluster: LocalCluster) -> DavClient:
+    return DavClient(new_user(idle_cluster))
 
 
-def trashed(dav: Dav) -> list[str]:
-    found = dav.user.cluster.history.ListTrash(pb.ListTrashRequest(session_token=dav.user.token))
-    return sorted(one.name for one in found.entries)
+def trashed_names(dav: DavClient) -> list[str]:
+    response = dav.user.cluster.history.ListTrash(pb.ListTrashRequest(session_token=dav.user.token))
+    return sorted(entry.name for entry in response.entries)
 
 
-def status_on(line: socket.socket) -> int:
-    return int(line.recv(4096).split()[1])
+def read_status(connection: socket.socket) -> int:
+    return int(connection.recv(4096).split()[1])
 
 
-def check_read_only(dav: Dav, folder: str) -> None:
+def check_read_only(dav: DavClient, folder: str) -> None:
     file = f"{folder}/a"
     assert dav.read(file) == b"a"
     for verb, path in (("PUT", file), ("DELETE", file), ("MKCOL", f"{folder}/b"), ("MOVE", file), ("COPY", file)):
@@ -47,28 +55,28 @@ def check_read_only(dav: Dav, folder: str) -> None:
     dav.patch(file, "<colour/>", 403)
 
 
-def test_only_a_valid_key_opens_it(dav: Dav) -> None:
+def test_webdav_requires_valid_access_key(dav: DavClient) -> None:
     dav("GET", "/", 200)
-    assert Browser(dav.user).get("/dav/").status_code == 401
-    dav.user.end_key(dav.key_name)
+    assert CookieClient(dav.user).get("/dav/").status_code == 401
+    dav.user.revoke_key(dav.key_name)
     for wrong in (dav.key, dav.user.token, "", "é"):
         dav.key = wrong
         assert "WWW-Authenticate" in dav("GET", "/", 401).headers
 
 
-def test_a_read_only_key_changes_nothing(dav: Dav) -> None:
+def test_a_read_only_key_changes_nothing(dav: DavClient) -> None:
     dav("PUT", "/a", 201, b"a")
-    reader = Dav(dav.user, read_only=True)
+    reader = DavClient(dav.user, read_only=True)
     check_read_only(reader, "")
     reader("UNLOCK", "/a", 403, Lock_Token=dav.lock("/a"))
     assert reader("OPTIONS", "/", 200).headers["DAV"] == "1"
 
 
-def test_a_key_for_a_folder_reaches_nothing_else(dav: Dav) -> None:
-    other = someone(dav.user.cluster)
+def test_folder_scoped_key_cannot_reach_outside_its_folder(dav: DavClient) -> None:
+    other = new_user(dav.user.cluster)
     other.share(other.mkdir("theirs"), dav.user.email)
     dav.user.mkdir("inner", dav.user.mkdir("private"))
-    confined = Dav(dav.user, folder="/private/inner")
+    confined = DavClient(dav.user, folder="/private/inner")
     confined("PUT", "/a", 201, b"a")
     assert dav.read("/private/inner/a") == b"a"
     assert set(confined.find("/")) == {"/", "/a"}
@@ -81,8 +89,8 @@ def test_a_key_for_a_folder_reaches_nothing_else(dav: Dav) -> None:
     assert "private" not in str(confined.find("/"))
 
 
-def test_shares_appear_by_owner_with_their_permissions(dav: Dav) -> None:
-    owner = Dav(someone(dav.user.cluster))
+def test_shares_are_grouped_by_owner_and_enforce_permissions(dav: DavClient) -> None:
+    owner = DavClient(new_user(dav.user.cluster))
     assert set(dav.find("/")) == {"/"}
     token = owner.user.share(owner.user.mkdir("work"), dav.user.email, "read")
     owner.user.share(owner.user.mkdir("work", owner.user.mkdir("private")), dav.user.email, "write")
@@ -99,13 +107,13 @@ def test_shares_appear_by_owner_with_their_permissions(dav: Dav) -> None:
     assert dav.properties(f"{theirs}/work", "quota-used-bytes") == {}
     dav("COPY", f"{theirs}/work/a", 201, to="/mine")
     dav("MOVE", "/mine", 201, to=f"{theirs}/work (2)/b")
-    assert (owner.read("/private/work/b"), trashed(dav)) == (b"a", ["mine"])
+    assert (owner.read("/private/work/b"), trashed_names(dav)) == (b"a", ["mine"])
     owner.user.unshare(token)
     dav("GET", f"{theirs}/work/a", 404)
 
 
-def test_the_path_of_an_ended_share_leads_to_no_other(dav: Dav) -> None:
-    owner = someone(dav.user.cluster)
+def test_path_of_removed_share_never_points_to_another_share(dav: DavClient) -> None:
+    owner = new_user(dav.user.cluster)
     first, second = owner.mkdir("work"), owner.mkdir("work", owner.mkdir("private"))
     token, theirs = owner.share(first, dav.user.email, "write"), f"/shared/{owner.email}"
     owner.share(second, dav.user.email, "write")
@@ -117,8 +125,8 @@ def test_the_path_of_an_ended_share_leads_to_no_other(dav: Dav) -> None:
     assert dav.read(f"{theirs}/work (2)/a") == b"a"
 
 
-def test_the_folder_of_shares_never_changes_places_with_an_own_folder(dav: Dav) -> None:
-    owner = someone(dav.user.cluster)
+def test_shares_folder_and_own_shared_folder_never_swap_paths(dav: DavClient) -> None:
+    owner = new_user(dav.user.cluster)
     token = owner.share(owner.mkdir("work"), dav.user.email, "write")
     dav.user.answer(owner.email)
     dav.user.upload("mine", b"mine", folder=dav.user.mkdir("shared"))
@@ -131,7 +139,7 @@ def test_the_folder_of_shares_never_changes_places_with_an_own_folder(dav: Dav) 
     dav("MKCOL", "/shared", 403)
     assert dav.read("/shared (own)/mine") == b"mine"
 
-    early = Dav(someone(dav.user.cluster))
+    early = DavClient(new_user(dav.user.cluster))
     early("MKCOL", "/shared", 201)
     owner.share(owner.mkdir("more"), early.user.email)
     early.user.answer(owner.email)
@@ -139,26 +147,26 @@ def test_the_folder_of_shares_never_changes_places_with_an_own_folder(dav: Dav) 
     assert set(early.find("/")) == {"/", "/shared (2)/"}
 
 
-def test_the_name_shared_is_free_once_the_last_ended_share_is_removed(dav: Dav) -> None:
-    owner = someone(dav.user.cluster)
+def test_name_shared_is_available_after_last_stopped_share_is_removed(dav: DavClient) -> None:
+    owner = new_user(dav.user.cluster)
     token = owner.share(owner.mkdir("work"), dav.user.email)
     dav.user.answer(owner.email)
     owner.unshare(token)
-    dav.user.remove_ended(owner.email, "work")
+    dav.user.remove_ended_share(owner.email, "work")
     dav("MKCOL", "/shared", 201)
     dav("PUT", "/shared/a", 201, b"mine")
     owner.share(owner.mkdir("more"), dav.user.email)
     assert (set(dav.find("/")), dav.read("/shared/a")) == ({"/", "/shared/", "/shared (2)/"}, b"mine")
 
 
-def test_saving_through_a_temporary_file_keeps_a_private_file_private(dav: Dav) -> None:
-    Browser(dav.user).upload("diary", b"old", mode="600")
+def test_saving_via_temporary_file_preserves_file_mode(dav: DavClient) -> None:
+    CookieClient(dav.user).upload("diary", b"old", mode="600")
     dav("PUT", "/new.tmp", 201, b"new")
     dav("MOVE", "/new.tmp", 204, to="/diary")
     assert dav.user.resolve("/diary").file.attributes.mode == 0o600
 
 
-def test_a_temporary_file_gets_the_type_of_its_final_name(dav: Dav) -> None:
+def test_renamed_temporary_file_gets_mime_type_of_final_name(dav: DavClient) -> None:
     for status in (201, 204):
         dav("PUT", "/new.tmp", 201, b"new")
         dav("MOVE", "/new.tmp", status, to="/a.pdf")
@@ -167,10 +175,10 @@ def test_a_temporary_file_gets_the_type_of_its_final_name(dav: Dav) -> None:
     assert dav.properties("/a")["getcontenttype"] == "application/pdf"
 
 
-def test_an_own_folder_named_shared_stays_visible(dav: Dav) -> None:
+def test_own_folder_named_shared_stays_visible(dav: DavClient) -> None:
     dav("MKCOL", "/shared", 201)
     dav("PUT", "/shared/a", 201, b"mine")
-    owner = someone(dav.user.cluster)
+    owner = new_user(dav.user.cluster)
     file_id = owner.upload("a", b"theirs").file_id
     owner.share(file_id, dav.user.email, "write")
     dav.user.answer(owner.email)
@@ -179,20 +187,20 @@ def test_an_own_folder_named_shared_stays_visible(dav: Dav) -> None:
     assert (dav.read("/shared/a"), owner.download(file_id)) == (b"mine", b"edited")
 
 
-def test_replacing_makes_a_version_and_deleting_uses_the_trash(dav: Dav) -> None:
+def test_overwrite_adds_version_and_delete_moves_to_trash(dav: DavClient) -> None:
     file_id = dav.user.upload("report", b"1").file_id
     dav("PUT", "/report", 204, b"2")
     dav("PUT", "/temporary", 201, b"3")
     dav("MOVE", "/temporary", 204, to="/report")
-    assert (dav.user.download(file_id), versions_of(dav.user, "report")) == (b"3", 3)
+    assert (dav.user.download(file_id), count_versions(dav.user, "report")) == (b"3", 3)
     dav("MKCOL", "/folder", 201)
     dav("COPY", "/report", 204, to="/folder")
     dav("DELETE", "/report", 204)
-    assert trashed(dav) == ["folder", "report"]
+    assert trashed_names(dav) == ["folder", "report"]
 
 
 @pytest.mark.parametrize("size", [100, CHUNK + 5])
-def test_a_download_has_ranges_and_the_reported_time_and_never_runs(dav: Dav, size: int) -> None:
+def test_download_supports_ranges_reports_mtime_and_is_sandboxed(dav: DavClient, size: int) -> None:
     stored = dav("PUT", "/a.html", 201, content(size), X_OC_Mtime="86400.5").headers
     part = dav("GET", "/a.html", 206, Range=f"bytes={size - 10}-{size - 2}", If_Range=stored["ETag"])
     assert part.content == content(size)[-10:-1]
@@ -204,59 +212,61 @@ def test_a_download_has_ranges_and_the_reported_time_and_never_runs(dav: Dav, si
     dav("GET", "/a.html", 304, If_None_Match=listed["getetag"])
 
 
-def test_the_quota_is_reported_and_holds_for_uploads_of_unknown_length(dav: Dav) -> None:
+def test_quota_is_reported_and_enforced_for_uploads_of_unknown_length(dav: DavClient) -> None:
     limit_quota(dav.user, 6 * MIB)
     dav("PUT", "/a", 201, iter([content(MIB)] * 5))
     assert dav.read("/a") == content(MIB) * 5
     assert list(dav.properties("/", "quota-used-bytes quota-available-bytes").values()) == [str(5 * MIB), str(MIB)]
     dav("MKCOL", "/folder", 201)
-    with nothing_kept(dav.user):
+    with assert_nothing_stored(dav.user):
         assert "quota_exceeded" in dav("PUT", "/b", 507, content(2 * MIB)).text
         assert "at least" in dav("PUT", "/a", 507, iter([content(MIB)] * 8)).text
         dav("COPY", "/a", 507, to="/folder")
     dav("PUT", "/b", 201, iter([content(MIB)]))
 
 
-def test_a_broken_upload_of_unknown_length_keeps_the_old_content(dav: Dav) -> None:
+def test_interrupted_upload_of_unknown_length_keeps_old_content(dav: DavClient) -> None:
     dav("PUT", "/a", 201, b"old")
-    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
-        assert status_on(line) == 100
-        line.sendall(b"4\r\nhalf\r\n")
+    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as connection:
+        assert read_status(connection) == 100
+        connection.sendall(b"4\r\nhalf\r\n")
     for name in "bc":  # these take longer than storing the partial upload would
         dav("PUT", f"/{name}", 201, iter([b"whole"]))
     assert dav.read("/a") == b"old"
 
 
 @pytest.mark.parametrize("status", [412, 423])
-def test_a_running_upload_respects_a_newer_version_or_lock(dav: Dav, status: int) -> None:
+def test_a_running_upload_respects_a_newer_version_or_lock(dav: DavClient, status: int) -> None:
     tag = dav("PUT", "/a", 201, b"old").headers["ETag"]
-    with dav.connect(f"PUT /dav/a HTTP/1.1\r\nContent-Length: 4\r\nIf-Match: {tag}\r\nExpect: 100-continue") as line:
-        assert status_on(line) == 100
+    with dav.connect(
+        f"PUT /dav/a HTTP/1.1\r\nContent-Length: 4\r\nIf-Match: {tag}\r\nExpect: 100-continue"
+    ) as connection:
+        assert read_status(connection) == 100
         if status == 412:
             dav("PUT", "/a", 204, b"newer")
         else:
             dav.lock("/a")
-        time.sleep(RECHECK_S)
-        line.sendall(b"late")
-        assert status_on(line) == status
+        time.sleep(LOCK_RECHECK_AFTER_S)
+        connection.sendall(b"late")
+        assert read_status(connection) == status
     assert dav.read("/a") != b"late"
 
 
-def test_each_of_many_uploads_at_once_gets_its_own_answer(dav: Dav) -> None:
+def test_concurrent_uploads_each_get_their_own_status(dav: DavClient) -> None:
     limit_quota(dav.user, 1000)
     sizes = [2000 if number % 3 == 1 else number + 1 for number in range(40)]
     heads = [f"PUT /dav/{n} HTTP/1.1\r\nContent-Length: {size}\r\nExpect: 100-continue" for n, size in enumerate(sizes)]
-    with ExitStack() as ending:
-        lines = [ending.enter_context(dav.connect(head)) for head in heads]
-        assert set(map(status_on, lines)) == {100}
-        for line, size in zip(lines, sizes, strict=True):
-            line.sendall(content(size))
-        assert list(map(status_on, lines)) == [507 if size > 1000 else 201 for size in sizes]
+    with ExitStack() as stack:
+        connections = [stack.enter_context(dav.connect(head)) for head in heads]
+        assert set(map(read_status, connections)) == {100}
+        for connection, size in zip(connections, sizes, strict=True):
+            connection.sendall(content(size))
+        assert list(map(read_status, connections)) == [507 if size > 1000 else 201 for size in sizes]
     assert all(dav.read(f"/{number}") == content(size) for number, size in enumerate(sizes) if size < 1000)
 
 
-def test_reading_ahead_serves_nothing_replaced_deleted_or_no_longer_shared(calm_on_either: Cluster) -> None:
-    owner, reader = someone(calm_on_either), Dav(someone(calm_on_either))
+def test_read_ahead_never_serves_replaced_deleted_or_unshared_files(any_db_cluster: LocalCluster) -> None:
+    owner, reader = new_user(any_db_cluster), DavClient(new_user(any_db_cluster))
     folder, path = owner.mkdir("f"), f"/shared/{owner.email}/f"
     files = owner.upload_small(*(small_file(f"{n}", content(n + 1), folder=folder) for n in range(9)))
     share = owner.share(folder, reader.user.email)
@@ -270,8 +280,8 @@ def test_reading_ahead_serves_nothing_replaced_deleted_or_no_longer_shared(calm_
     reader("GET", f"{path}/8", 404)
 
 
-def test_a_lock_holds_against_other_people_until_it_expires(calm_on_either: Cluster) -> None:
-    owner, guest = Dav(someone(calm_on_either)), Dav(someone(calm_on_either))
+def test_lock_blocks_other_users_until_it_expires(any_db_cluster: LocalCluster) -> None:
+    owner, guest = DavClient(new_user(any_db_cluster)), DavClient(new_user(any_db_cluster))
     owner.user.share(owner.user.mkdir("é"), guest.user.email, "write")
     path = f"/shared/{owner.user.email}/é/a"
     token = owner.lock("/e\u0301/a", 201, Timeout="Second-4100000000")
@@ -280,15 +290,15 @@ def test_a_lock_holds_against_other_people_until_it_expires(calm_on_either: Clus
     guest("UNLOCK", path, 423, Lock_Token=token)
     guest("PUT", f"{path}b", 201)
     owner("DELETE", "/é", 423)
-    calm_on_either.change(f"UPDATE dav_lock SET until_at = 1 WHERE token = '{token[1:-1]}'")
+    any_db_cluster.change(f"UPDATE dav_lock SET until_at = 1 WHERE token = '{token[1:-1]}'")
     owner("PUT", "/é/a", 412, If=f"({token})")
     owner("UNLOCK", "/é/a", 204, Lock_Token=guest.lock(path))
     owner("MOVE", "/é/a", 201, to="/b", If=f"({owner.lock('/é/a')})")
     guest("PUT", path, 201)
 
 
-def test_properties_change_all_or_none_and_follow_copies(calm_on_either: Cluster) -> None:
-    dav = Dav(someone(calm_on_either))
+def test_properties_are_updated_atomically_and_copied_with_file(any_db_cluster: LocalCluster) -> None:
+    dav = DavClient(new_user(any_db_cluster))
     dav("MKCOL", "/f", 201)
     dav("PUT", "/f/a", 201)
     assert dav.patch("/f/a", "<colour>&lt;bleu&#13;é</colour>") == [200]
@@ -300,7 +310,7 @@ def test_properties_change_all_or_none_and_follow_copies(calm_on_either: Cluster
     assert dav.find("/g")["/g/a"]["colour"] == "<bleu\ré"
 
 
-def test_a_list_is_complete_and_readable_whatever_the_folder_holds(dav: Dav) -> None:
+def test_listing_handles_large_folder_and_name_invalid_in_xml(dav: DavClient) -> None:
     folder_id = dav.user.mkdir("f")
     names = ["\uffff", *(str(number) for number in range(ENTRIES_PER_PAGE))]
     rows = [(new_id(), dav.user.user_id, folder_id, name, name) for name in names]
@@ -310,13 +320,13 @@ def test_a_list_is_complete_and_readable_whatever_the_folder_holds(dav: Dav) -> 
     assert set(dav.find("/f")) == {"/f/", *(f"/f/{name}/" for name in names)}
 
 
-def test_bad_requests_change_nothing(dav: Dav) -> None:
+def test_bad_requests_change_nothing(dav: DavClient) -> None:
     dav("MKCOL", "/f", 201)
     dav("PUT", "/f/a", 201, b"a")
-    with nothing_kept(dav.user):
+    with assert_nothing_stored(dav.user):
         for path in ("f/../f", "f%2Fa", "%2e%2e/f", "%00", "%ff", "n" * 256, "f/#a"):
-            with dav.connect(f"DELETE /dav/{path} HTTP/1.1") as line:
-                assert status_on(line) == 400, path
+            with dav.connect(f"DELETE /dav/{path} HTTP/1.1") as connection:
+                assert read_status(connection) == 400, path
         for name, value, status in (
             ("Content-Range", "bytes 0-0/9", 400),
             ("X-OC-Mtime", "nan", 400),
@@ -341,5 +351,5 @@ def test_bad_requests_change_nothing(dav: Dav) -> None:
         for start in ('<!DOCTYPE a [<!ENTITY b "c">]>', '<?xml version="1.0" encoding="none"?>'):
             dav("PROPFIND", "/f/a", 400, f'{start}<propfind xmlns="DAV:"><allprop/></propfind>')
         dav.patch("/f", "<a>" * 2000 + "</a>" * 2000, 400)
-        with dav.connect("PROPFIND /dav HTTP/1.1\r\nContent-Length: 70000") as line:
-            assert status_on(line) == 413
+        with dav.connect("PROPFIND /dav HTTP/1.1\r\nContent-Length: 70000") as connection:
+            assert read_status(connection) == 413

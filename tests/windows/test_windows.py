@@ -12,25 +12,35 @@ import pytest
 from cloudgrpc import Drive
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin_key
-from support.clients.file_transfers import content, someone
+from support.clients.file_transfers import content, new_user
 from support.clients.windows_user import PACKAGES, WindowsUser, Wine, windows_path
 from support.program import ROOT
-from support.settings import CALM
+from support.settings import IDLE
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.release
 
 LARGE_BYTES = 40 << 20  # large enough to go directly to the nodes
-UNFIT = ["..\\out.txt", "C:out.txt", "\\out.txt", "a:b.txt", "why?.txt", "CON", "nul.txt", "fine.txt.", "fine.txt "]
-FIT = {"fine.txt": b"fine.txt", "Été.txt": "Été.txt".encode(), "Docs/x": b"Docs/x"}
-TWINS = ["été.txt", "docs/x"]
+INVALID_NAMES = [
+    "..\\out.txt",
+    "C:out.txt",
+    "\\out.txt",
+    "a:b.txt",
+    "why?.txt",
+    "CON",
+    "nul.txt",
+    "fine.txt.",
+    "fine.txt ",
+]
+VALID_FILES = {"fine.txt": b"fine.txt", "Été.txt": "Été.txt".encode(), "Docs/x": b"Docs/x"}
+CASE_CONFLICTS = ["été.txt", "docs/x"]
 
 
 @pytest.fixture(scope="module")
@@ -43,14 +53,14 @@ def wine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Wine]:
 
 
 @pytest.fixture(scope="module")
-def shop(campay: SandboxServer, make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=2, capacity_gb=100, **{**CALM, **campay.variables()})
+def payment_cluster(campay: SandboxServer, make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
+    return make_shared_cluster(nodes=2, capacity_gb=100, **{**IDLE, **campay.variables()})
 
 
 @pytest.fixture
-def anna(wine: Wine, shop: Cluster, tmp_path: Path) -> WindowsUser:
+def anna(wine: Wine, payment_cluster: LocalCluster, tmp_path: Path) -> WindowsUser:
     (tmp_path / "work").mkdir()
-    return WindowsUser(wine, someone(shop), tmp_path / "work")
+    return WindowsUser(wine, new_user(payment_cluster), tmp_path / "work")
 
 
 @pytest.fixture
@@ -61,9 +71,9 @@ def drive(anna: WindowsUser) -> Iterator[Drive]:
 
 
 @pytest.fixture
-def odd(drive: Drive) -> list[str]:
+def odd_paths(drive: Drive) -> list[str]:
     """Fill /odd with files that each contain their own relative path, and return those paths."""
-    names = [*FIT, *TWINS, *UNFIT, "in:ner/x"]
+    names = [*VALID_FILES, *CASE_CONFLICTS, *INVALID_NAMES, "in:ner/x"]
     for name in names:
         drive.write_bytes(f"/odd/{name}", name.encode())
     return names
@@ -73,11 +83,11 @@ def files_in(folder: Path) -> dict[str, bytes]:
     return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
-def test_files_travel_unchanged_by_paths_with_backslashes(anna: WindowsUser, drive: Drive) -> None:
+def test_transfers_with_backslash_paths_preserve_files(anna: WindowsUser, drive: Drive) -> None:
     files = {"a b/é œ 日本.txt": b"one\r\ntwo\n\x1a\0", "a b/empty": b"", "new/large": content(LARGE_BYTES), "x": b"x"}
     for name, data in files.items():
         os.utime(anna.write(f"up/{name}", data), (1_600_000_000, 1_600_000_000))
-    told = anna.script(
+    output = anna.script(
         f"upload -r {windows_path(anna.folder)}\\up\\",
         "ls '/up/a b'",
         'download -r up "my files\\"',
@@ -85,14 +95,14 @@ def test_files_travel_unchanged_by_paths_with_backslashes(anna: WindowsUser, dri
         'lcd "my files\\up"',
         '!copy x "y z"',
     )
-    assert "é œ 日本.txt" in told
+    assert "é œ 日本.txt" in output
     assert files_in(anna.folder / "my files" / "up") == files | {"y z": b"x"}
     assert (anna.folder / "up" / "new" / "again").read_bytes() == files["new/large"]
     assert {(anna.folder / "my files" / "up" / name).stat().st_mtime for name in files} == {1_600_000_000}
     assert drive.stat("/up/x").mode is None
 
 
-def test_pipes_carry_bytes_and_the_shell_expands_wildcards(anna: WindowsUser, drive: Drive) -> None:
+def test_pipes_are_binary_safe_and_wildcards_are_expanded(anna: WindowsUser, drive: Drive) -> None:
     data = bytes(range(256)) + b"\r\n\n"
     anna.python("-m", "cloudgrpc", "upload", "-", "--name", "a:b", said=data)
     assert anna.python("-m", "cloudgrpc", "download", "a:b", "-")[0] == data
@@ -102,31 +112,31 @@ def test_pipes_carry_bytes_and_the_shell_expands_wildcards(anna: WindowsUser, dr
     assert sorted(entry.name for entry in drive.ls()) == ["1.jpg", "2.jpg", "a:b"]
 
 
-def test_a_sign_in_is_kept_in_the_users_own_folder(anna: WindowsUser) -> None:
+def test_session_is_saved_in_users_settings_folder(anna: WindowsUser) -> None:
     shutil.rmtree(anna.settings)
     cluster = anna.user.cluster
-    seen = len(cluster.gateway.said)
+    seen = len(cluster.gateway.output)
     with anna.start(
         "-m", "cloudgrpc", "shell", "--gateway", cluster.address, "enroll", "w@example.org", "Zoé"
     ) as login:
-        cluster.wait(lambda: "OTP code for w@example.org: " in cluster.gateway.said[seen:], 120, "a code")
-        code = cluster.gateway.said.rpartition("OTP code for w@example.org: ")[2][:6]
+        cluster.wait(lambda: "OTP code for w@example.org: " in cluster.gateway.output[seen:], 120, "a code")
+        code = cluster.gateway.output.rpartition("OTP code for w@example.org: ")[2][:6]
         login.communicate(f"{code}\r\n".encode(), 120)
     assert json.loads((anna.settings / "sessions.json").read_bytes())[cluster.address]["email"] == "w@example.org"
     assert "Zoé" in anna.run("whoami")
 
 
-def test_a_download_reports_what_windows_cannot_hold(anna: WindowsUser, drive: Drive, odd: list[str]) -> None:
+def test_download_reports_names_invalid_on_windows(anna: WindowsUser, drive: Drive, odd_paths: list[str]) -> None:
     drive.write_bytes("/odd/" + "long" * 60, b"long")
-    told = anna.run("download", "-r", "odd", exit_code=Exit.NOT_NOW)
-    assert files_in(anna.folder.parent) == {f"work/odd/{name}": data for name, data in FIT.items()}
-    for name in [*UNFIT, "été.txt", "docs", "in:ner"]:
-        assert f"/odd/{name} was skipped because" in told
-    assert "long was skipped because its path would be too long" in told
+    output = anna.run("download", "-r", "odd", exit_code=Exit.NOT_NOW)
+    assert files_in(anna.folder.parent) == {f"work/odd/{name}": data for name, data in VALID_FILES.items()}
+    for name in [*INVALID_NAMES, "été.txt", "docs", "in:ner"]:
+        assert f"/odd/{name} was skipped because" in output
+    assert "long was skipped because its path would be too long" in output
 
 
-def test_a_sync_in_both_directions_deletes_nothing_that_windows_cannot_hold(
-    anna: WindowsUser, drive: Drive, odd: list[str], tmp_path: Path
+def test_sync_in_either_direction_keeps_files_invalid_on_windows(
+    anna: WindowsUser, drive: Drive, odd_paths: list[str], tmp_path: Path
 ) -> None:
     (source := tmp_path / "linux").mkdir()
     (source / "old").write_bytes(b"old")
@@ -136,22 +146,22 @@ def test_a_sync_in_both_directions_deletes_nothing_that_windows_cannot_hold(
     drive.upload_folder(source, "/odd")
     before = {entry.path: (entry.version, entry.mode) for entry in drive.ls("/odd")}
     old_time = drive.stat("/odd/old").modified_at
-    told = anna.script("sync --delete drive:/odd odd", "sync --delete odd drive:/odd", "sync --delete drive:/odd odd")
-    assert files_in(anna.folder) == {f"odd/{name}": data for name, data in (FIT | {"old": b"old"}).items()}
+    output = anna.script("sync --delete drive:/odd odd", "sync --delete odd drive:/odd", "sync --delete drive:/odd odd")
+    assert files_in(anna.folder) == {f"odd/{name}": data for name, data in (VALID_FILES | {"old": b"old"}).items()}
     assert {entry.path: (entry.version, entry.mode) for entry in drive.ls("/odd")} == before
     assert list(drive.trash()) == []
     assert drive.stat("/odd/old").modified_at == old_time
-    assert "updated" not in told.partition("Uploaded")[2].partition("Downloaded")[2]
-    for name in [*UNFIT, "été.txt", "docs", "in:ner", "link"]:
-        assert f"/odd/{name} was skipped because" in told
-        assert f"/odd/{name} was kept because" in told
+    assert "updated" not in output.partition("Uploaded")[2].partition("Downloaded")[2]
+    for name in [*INVALID_NAMES, "été.txt", "docs", "in:ner", "link"]:
+        assert f"/odd/{name} was skipped because" in output
+        assert f"/odd/{name} was kept because" in output
     shutil.rmtree(anna.folder / "odd" / "Docs")
     (anna.folder / "odd" / "old").unlink()
     anna.run("sync", "--delete", "odd", "drive:/odd")
     assert [item.path for item in drive.trash()] == ["/odd/old"]
 
 
-def test_a_sync_follows_a_change_of_case_only_if_it_may_delete(anna: WindowsUser, drive: Drive) -> None:
+def test_sync_applies_case_change_only_with_delete_option(anna: WindowsUser, drive: Drive) -> None:
     for name in ("Report.txt", "Photos/a"):
         drive.write_bytes(f"/d/{name}", b"theirs")
         anna.write(f"d/{name.lower()}", b"my own")
@@ -161,13 +171,13 @@ def test_a_sync_follows_a_change_of_case_only_if_it_may_delete(anna: WindowsUser
     assert files_in(anna.folder / "d") == {"Report.txt": b"theirs", "Photos/a": b"theirs"}
 
 
-def test_a_sync_notices_a_change_that_keeps_the_size(anna: WindowsUser, drive: Drive) -> None:
+def test_sync_detects_change_with_same_size(anna: WindowsUser, drive: Drive) -> None:
     anna.write("d/a", b"old")
     anna.script("sync d drive:/d", "sync d drive:/d", "!echo n>d\\a", "sync d drive:/d")
     assert drive.read_bytes("/d/a") == b"n\r\n"
 
 
-def test_the_library_and_fsspec_report_what_windows_cannot_hold(anna: WindowsUser, odd: list[str]) -> None:
+def test_library_and_fsspec_report_names_invalid_on_windows(anna: WindowsUser, odd_paths: list[str]) -> None:
     anna.program(f"""
         import errno, os
         from cloudgrpc import Drive, errors
@@ -180,9 +190,9 @@ def test_the_library_and_fsspec_report_what_windows_cannot_hold(anna: WindowsUse
                 return True
 
         with Drive() as drive:
-            assert len(drive.download_folder("/odd", "folder", delete=True).skipped) == {len(UNFIT) + 3}
+            assert len(drive.download_folder("/odd", "folder", delete=True).skipped) == {len(INVALID_NAMES) + 3}
             assert drive.upload_folder("folder", "/odd", delete=True).deleted == 0
-            assert all(refused("/odd/" + name, "folder\\\\") for name in {[*UNFIT, "été.txt"]!r})
+            assert all(refused("/odd/" + name, "folder\\\\") for name in {[*INVALID_NAMES, "été.txt"]!r})
             assert refused("/odd/fine.txt", "folder\\\\stream:x")
             drive.download("/odd/Été.txt", "folder")
         try:
@@ -192,11 +202,11 @@ def test_the_library_and_fsspec_report_what_windows_cannot_hold(anna: WindowsUse
         else:
             raise AssertionError("nothing was reported")
     """)
-    expected = {f"work/{top}/{name}": data for top in ("folder", "fs") for name, data in FIT.items()}
+    expected = {f"work/{top}/{name}": data for top in ("folder", "fs") for name, data in VALID_FILES.items()}
     assert files_in(anna.folder.parent) == expected
 
 
-def test_a_short_name_replaces_no_other_file(anna: WindowsUser) -> None:
+def test_download_does_not_overwrite_file_through_its_short_name(anna: WindowsUser) -> None:
     anna.write("d/a long name.text", b"long")
     anna.program("""
         import ctypes, os
@@ -211,7 +221,7 @@ def test_a_short_name_replaces_no_other_file(anna: WindowsUser) -> None:
     assert files_in(anna.folder) == {"d/a long name.text": b"long"}
 
 
-def test_fsspec_mixes_no_folder_with_the_one_whose_short_name_it_has(anna: WindowsUser) -> None:
+def test_fsspec_does_not_merge_folders_through_short_name(anna: WindowsUser) -> None:
     anna.program("""
         import contextlib, ctypes, os
         from cloudgrpc.library.filesystem import DriveFileSystem
@@ -228,7 +238,7 @@ def test_fsspec_mixes_no_folder_with_the_one_whose_short_name_it_has(anna: Windo
     assert files_in(anna.folder) == {f"d/{top}/A long name/a": b"long" for top in range(10)}
 
 
-def test_programs_read_and_write_with_asyncio_and_fsspec(anna: WindowsUser) -> None:
+def test_async_library_and_fsspec_read_and_write_files(anna: WindowsUser) -> None:
     anna.write("in/deep/a", b"a\n")
     anna.write("in/b", b"b")
     anna.program("""
@@ -253,18 +263,16 @@ def test_programs_read_and_write_with_asyncio_and_fsspec(anna: WindowsUser) -> N
     assert files_in(anna.folder / "out") == {"in/deep/a": b"a\n", "in/b": b"b"}
 
 
-def test_a_file_that_another_program_holds_is_skipped(anna: WindowsUser, drive: Drive) -> None:
+def test_file_open_in_another_program_is_skipped(anna: WindowsUser, drive: Drive) -> None:
     for name in ("held", "one", "two"):
         anna.write(f"d/{name}", b"here")
         drive.write_bytes(f"/theirs/{name}", b"from the drive")
-    holding = "import _winapi; _winapi.CreateFile('d/held', 1 << 31, 0, 0, 3, 0, 0); print(flush=True); input()"
-    with anna.start("-c", holding) as holder:
+    lock_script = "import _winapi; _winapi.CreateFile('d/held', 1 << 31, 0, 0, 3, 0, 0); print(flush=True); input()"
+    with anna.start("-c", lock_script) as holder:
         assert holder.stdout
         holder.stdout.readline()
-        for words in (["upload", "-r", "d"], ["sync", "drive:/theirs", "d"]):
-            assert "d\\held was skipped because it's open in another program" in anna.run(
-                *words, exit_code=Exit.NOT_NOW
-            )
+        for args in (["upload", "-r", "d"], ["sync", "drive:/theirs", "d"]):
+            assert "d\\held was skipped because it's open in another program" in anna.run(*args, exit_code=Exit.NOT_NOW)
         assert sorted(entry.name for entry in drive.ls("/d")) == ["one", "two"]
         assert [(anna.folder / "d" / name).read_bytes() for name in ("held", "two")] == [b"here", b"from the drive"]
         holder.communicate(b"\n")
@@ -272,9 +280,9 @@ def test_a_file_that_another_program_holds_is_skipped(anna: WindowsUser, drive: 
     assert files_in(anna.folder / "d") == dict.fromkeys(["held", "one", "two"], b"from the drive")
 
 
-def test_ctrl_c_ends_a_download_which_then_resumes(anna: WindowsUser, drive: Drive) -> None:
+def test_download_interrupted_by_ctrl_c_can_resume(anna: WindowsUser, drive: Drive) -> None:
     drive.write_bytes("/d/large", data := content(6 << 20))
-    pressing = """
+    interrupt_script = """
 import pathlib, signal, threading, time
 from cloudgrpc.cli import main
 
@@ -286,16 +294,16 @@ def press():  # Windows delivers Ctrl-C in a thread of its own
 threading.Thread(target=press, daemon=True).start()
 main(["download", "-r", "--limit-rate", "100k", "d"])
 """
-    assert "saved on this computer" in anna.python("-", said=pressing.encode(), exit_code=Exit.INTERRUPTED)[1]
+    assert "saved on this computer" in anna.python("-", said=interrupt_script.encode(), exit_code=Exit.INTERRUPTED)[1]
     assert "was already here" in anna.run("download", "d/large", "d")
     assert files_in(anna.folder) == {"d/large": data}
 
 
-def test_the_prompt_completes_local_paths_as_it_reads_them(anna: WindowsUser) -> None:
+def test_completed_local_paths_are_parsed_back_correctly(anna: WindowsUser) -> None:
     anna.write("in/N'Di & co/é t.txt", b"x")
     anna.program(r"""
         from cloudgrpc.client.session import Gateway, SessionStore, config_folder
-        from cloudgrpc.shell.lines import split_line
+        from cloudgrpc.shell.line_parser import split_line
         from cloudgrpc.shell.prompt.completer import Completer
         from cloudgrpc.shell.shell import Shell
         import cloudgrpc.shell.prompt.prompt, cloudgrpc.admin.dashboard.app
@@ -310,7 +318,7 @@ def test_the_prompt_completes_local_paths_as_it_reads_them(anna: WindowsUser) ->
     """)
 
 
-def test_a_time_before_1970_is_listed(anna: WindowsUser, drive: Drive) -> None:
+def test_ls_shows_timestamp_before_1970(anna: WindowsUser, drive: Drive) -> None:
     os.utime(path := anna.write("old", b""), (0, -200 * 86400))
     drive.upload(path, "/old")
     assert "1969-06-1" in anna.run("ls", "-l")
@@ -326,10 +334,10 @@ def test_pay_and_admin_work(anna: WindowsUser) -> None:
     assert set(files_in(anna.folder)) == {str(key.relative_to(anna.folder)), "copy"}
 
 
-def test_tls_works_with_a_clusters_own_authority(wine: Wine, tmp_path: Path) -> None:
-    cluster = TlsCluster(tmp_path / "tls", nodes=1, **CALM).start()
+def test_tls_works_with_cluster_ca(wine: Wine, tmp_path: Path) -> None:
+    cluster = TlsCluster(tmp_path / "tls", nodes=1, **IDLE).start()
     try:
-        anna = WindowsUser(wine, someone(cluster), tmp_path)
+        anna = WindowsUser(wine, new_user(cluster), tmp_path)
         data = anna.write("large", content(LARGE_BYTES)).read_bytes()
         anna.run("shell", "--ca", windows_path(cluster.ca), said="upload large\ndownload large again")
         assert "large" in anna.run("ls")
@@ -339,9 +347,9 @@ def test_tls_works_with_a_clusters_own_authority(wine: Wine, tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("words", ["gateway", "node n 9001 1", "demo-cluster"])
-def test_servers_say_which_systems_they_need(anna: WindowsUser, words: str) -> None:
-    told = anna.run(*words.split(), exit_code=Exit.USAGE)
-    assert told.startswith(f"cloudgrpc {words.split(maxsplit=1)[0]} requires Linux, macOS or WSL.\n")
+def test_server_commands_report_supported_systems(anna: WindowsUser, words: str) -> None:
+    output = anna.run(*words.split(), exit_code=Exit.USAGE)
+    assert output.startswith(f"cloudgrpc {words.split(maxsplit=1)[0]} requires Linux, macOS or WSL.\n")
     assert not list(anna.folder.iterdir())
 
 
@@ -352,5 +360,5 @@ def test_run_py_sets_up_and_starts_the_program(anna: WindowsUser, tmp_path: Path
     (tmp_path / "clone" / "scripts" / "locks" / "run.txt").write_text("")
     anna.environment["PYTHONPATH"] = windows_path(PACKAGES)
     del anna.environment["PYTHONSAFEPATH"]
-    _, told = anna.python("..\\clone\\scripts\\run.py", "ls", "/not here", exit_code=Exit.NOT_FOUND)
-    assert "/not here doesn't exist" in told
+    _, output = anna.python("..\\clone\\scripts\\run.py", "ls", "/not here", exit_code=Exit.NOT_FOUND)
+    assert "/not here doesn't exist" in output

@@ -6,10 +6,10 @@ from string import Template
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.completion.script_text import encode_values, is_flag, path_of, values_by_key
+from cloudgrpc.about.completion.script_text import encode_values, format_path, group_options_by_values, is_flag
 
 if TYPE_CHECKING:
-    from cloudgrpc.about.command_tree import Word
+    from cloudgrpc.about.command_tree import CommandNode
 
 # The script splits the command line itself, because bash also splits words at = and :, as in --gateway=host:50051. "-o
 # default" leaves file name completion to bash, which knows how to quote them. `compopt` turns that off where no file is
@@ -83,37 +83,38 @@ complete -o default -F _cloudgrpc cloudgrpc
 )
 
 
-def script(root: Word) -> str:
-    words = "\n".join(_line(f"'{path_of(word)}'", _tables(word)) for word in root.all())
+def script(root: CommandNode) -> str:
+    words = "\n".join(_format_case(f"'{format_path(word)}'", _format_assignments(word)) for word in root.walk())
     values = "\n".join(
-        _line("|".join(f"'{key}'" for key in keys), f"values='{taken}'") for taken, keys in values_by_key(root)
+        _format_case("|".join(f"'{key}'" for key in keys), f"values='{encoded}'")
+        for encoded, keys in group_options_by_values(root)
     )
     return SCRIPT.substitute(version=__version__, words=words, values=values)
 
 
-def _line(pattern: str, does: str) -> str:
-    return f"    {pattern}) {does} ;;"
+def _format_case(pattern: str, body: str) -> str:
+    return f"    {pattern}) {body} ;;"
 
 
-def _tables(word: Word) -> str:
+def _format_assignments(command: CommandNode) -> str:
     """Return the shell assignments that say what can follow a subcommand, omitting empty variables."""
     flag_names: list[str] = []
     valued_names: list[str] = []
-    for option in word.options:
+    for option in command.options:
         if is_flag(option):
             flag_names += option.names
         else:
             valued_names += option.names
-    is_last_argument_repeated = bool(word.arguments) and word.arguments[-1].is_many
+    is_last_argument_repeated = bool(command.arguments) and command.arguments[-1].is_many
 
     variables = {
-        "commands": " ".join(subcommand.name for subcommand in word.words),
+        "commands": " ".join(subcommand.name for subcommand in command.words),
         "flags": " ".join(flag_names),
         "valued": " ".join(valued_names),
         "many": "1" if is_last_argument_repeated else "",
     }
     assignments = [f"{name}='{value}'" for name, value in variables.items() if value]
-    if word.arguments:
-        array = " ".join(f"'{encode_values(argument.values)}'" for argument in word.arguments)
+    if command.arguments:
+        array = " ".join(f"'{encode_values(argument.values)}'" for argument in command.arguments)
         assignments.append(f"arguments=({array})")
     return " ".join(assignments)

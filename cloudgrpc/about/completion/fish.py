@@ -6,12 +6,12 @@ from string import Template
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.completion.script_text import encode_values, in_one_line, is_flag, path_of, values_by_key
+from cloudgrpc.about.completion.script_text import encode_values, format_path, group_options_by_values, is_flag, shorten
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from cloudgrpc.about.command_tree import Word
+    from cloudgrpc.about.command_tree import CommandNode
 
 SCRIPT = Template(r"""# Completes cloudgrpc $version in fish; made by: cloudgrpc completion fish
 
@@ -107,47 +107,47 @@ end
 
 complete -c cloudgrpc -f -a '(__cloudgrpc_complete)'
 """)
-STEP = "    "
+INDENT = "    "
 
 
-def script(root: Word) -> str:
-    words = "\n".join(line for word in root.all() for line in _tables(word))
+def script(root: CommandNode) -> str:
+    words = "\n".join(line for command in root.walk() for line in _format_case(command))
     values = "\n".join(
-        f"{STEP * 2}case {' '.join(map(_quoted, keys))}\n{STEP * 3}set values {_quoted(taken)}"
-        for taken, keys in values_by_key(root)
+        f"{INDENT * 2}case {' '.join(map(_quote, keys))}\n{INDENT * 3}set values {_quote(encoded)}"
+        for encoded, keys in group_options_by_values(root)
     )
     return SCRIPT.substitute(version=__version__, words=words, values=values)
 
 
-def _tables(word: Word) -> Iterator[str]:
+def _format_case(command: CommandNode) -> Iterator[str]:
     """Yield the fish `case` block that sets what can follow a subcommand, omitting empty variables.
 
     `flags` lists the options that don't need a value, and `valued` lists the rest. `many` means that the last argument
     can be repeated, and `arguments` says what to offer at each position.
     """
-    yield f"{STEP * 2}case {_quoted(path_of(word))}"
+    yield f"{INDENT * 2}case {_quote(format_path(command))}"
     tables = {
-        "commands": [_candidate(each.name, each.meaning) for each in word.words],
-        "flags": _options(word, are_flags=True),
-        "valued": _options(word, are_flags=False),
-        "many": ["1"] if any(argument.is_many for argument in word.arguments[-1:]) else [],
-        "arguments": [encode_values(argument.values) for argument in word.arguments],
+        "commands": [_format_candidate(subcommand.name, subcommand.meaning) for subcommand in command.words],
+        "flags": _list_options(command, are_flags=True),
+        "valued": _list_options(command, are_flags=False),
+        "many": ["1"] if any(argument.is_many for argument in command.arguments[-1:]) else [],
+        "arguments": [encode_values(argument.values) for argument in command.arguments],
     }
     for name, entries in tables.items():
         if entries:
-            yield f"{STEP * 3}set {name} {' '.join(map(_quoted, entries))}"
+            yield f"{INDENT * 3}set {name} {' '.join(map(_quote, entries))}"
 
 
-def _options(word: Word, *, are_flags: bool) -> list[str]:
+def _list_options(command: CommandNode, *, are_flags: bool) -> list[str]:
     chosen: Iterable[tuple[str, str]] = (
-        (name, option.meaning) for option in word.options if is_flag(option) == are_flags for name in option.names
+        (name, option.meaning) for option in command.options if is_flag(option) == are_flags for name in option.names
     )
-    return [_candidate(name, meaning) for name, meaning in chosen]
+    return [_format_candidate(name, description) for name, description in chosen]
 
 
-def _candidate(name: str, meaning: str) -> str:
-    return f"{name}\t{in_one_line(meaning)}"
+def _format_candidate(name: str, description: str) -> str:
+    return f"{name}\t{shorten(description)}"
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return "'" + text.replace("\\", "\\\\").replace("'", "\\'") + "'"

@@ -8,7 +8,7 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.command_tree import tree
+from cloudgrpc.about.command_tree import build_tree
 
 if TYPE_CHECKING:
     import argparse
@@ -21,4 +21,4 @@ SCRIPTS = {
 
 
 def run(_load: object, args: argparse.Namespace) -> None:
-    print(importlib.import_module(SCRIPTS[args.shell]).script(tree(args.parser, args.further)), end="")
+    print(importlib.import_module(SCRIPTS[args.shell]).script(build_tree(args.parser, args.further)), end="")

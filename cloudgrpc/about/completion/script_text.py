@@ -9,20 +9,20 @@ from cloudgrpc.about.command_tree import NOTHING
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.about.command_tree import Option, Values, Word
+    from cloudgrpc.about.command_tree import CommandNode, CommandOption, CompletionValues
 
 
-def path_of(word: Word) -> str:
+def format_path(command: CommandNode) -> str:
     """Return a subcommand's path in the scripts' format, with a space before each word."""
-    return "".join(f" {each}" for each in word.path)
+    return "".join(f" {segment}" for segment in command.path)
 
 
-def is_flag(option: Option) -> bool:
+def is_flag(option: CommandOption) -> bool:
     """Return whether the option can be used without a value."""
     return not option.metavar or option.may_lack
 
 
-def encode_values(values: Values) -> str:
+def encode_values(values: CompletionValues) -> str:
     """Encode the possible values in the scripts' format.
 
     The result is either the word `choice` followed by the values, or FILE, FOLDER or NOTHING.
@@ -30,22 +30,22 @@ def encode_values(values: Values) -> str:
     return " ".join(["choice", *values.choices]) if values.choices else values.kind
 
 
-def values_by_key(root: Word) -> Iterator[tuple[str, list[str]]]:
+def group_options_by_values(root: CommandNode) -> Iterator[tuple[str, list[str]]]:
     """Yield each set of possible values with the options that accept it, formatted as "PATH OPTION".
 
     Options whose values can't be completed are omitted.
     """
-    found: dict[str, list[str]] = {}
-    for word in root.all():
-        for option in word.options:
+    groups: dict[str, list[str]] = {}
+    for command in root.walk():
+        for option in command.options:
             if option.metavar and encode_values(option.values) != NOTHING:
-                found.setdefault(encode_values(option.values), []).extend(
-                    f"{path_of(word)} {name}" for name in option.names
+                groups.setdefault(encode_values(option.values), []).extend(
+                    f"{format_path(command)} {name}" for name in option.names
                 )
-    yield from found.items()
+    yield from groups.items()
 
 
-def in_one_line(text: str, letters: int = 72) -> str:
+def shorten(text: str, max_length: int = 72) -> str:
     line = " ".join(text.split())
     # Use three dots, because a shell in the C locale would split the Unicode ellipsis into bytes.
-    return line if len(line) <= letters else f"{line[: letters - 3].rstrip()}..."
+    return line if len(line) <= max_length else f"{line[: max_length - 3].rstrip()}..."

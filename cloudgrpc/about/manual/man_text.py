@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__, config
 from cloudgrpc.about.manual import roff
-from cloudgrpc.about.manual.roff import bold, entry, example, italic, plain, prose, sentence, title
-from cloudgrpc.config import FAMILIAR, PREFIX, SECRET_KEYS
+from cloudgrpc.about.manual.roff import bold, entry, escape, example, italic, prose, sentence, title
+from cloudgrpc.config import PREFIX, SECRET_KEYS, VARIABLE_ALIASES
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
     from datetime import date
 
-    from cloudgrpc.about.command_tree import Argument, Option, Word
+    from cloudgrpc.about.command_tree import CommandArgument, CommandNode, CommandOption
 
 PROG = "cloudgrpc"
 ENVIRONMENT = {
@@ -58,33 +58,33 @@ cloudgrpc doctor
 """
 
 
-def page(root: Word, made_on: date) -> str:
-    """Return the man page as roff source. `made_on` is the date shown in the footer."""
-    shared = _shared_options(root)
-    roles = (line for word in root.words for line in _role(word, shared))
+def render_page(root: CommandNode, build_date: date) -> str:
+    """Return the man page as roff source. `build_date` is the date shown in the footer."""
+    shared = _find_global_options(root)
+    roles = (line for role in root.words for line in _render_role(role, shared))
     lines = chain(
-        _opening(root, made_on),
+        _render_header(root, build_date),
         _section("GLOBAL OPTIONS", _options(shared)),
         _section("ROLES", roles),
         _section("SHELL COMMANDS", _shell_commands(root)),
         _section("SETTINGS", _settings()),
         _section("EXIT STATUS", _exit_codes(root)),
         _section("ENVIRONMENT", _environment()),
-        _section("FILES", (line for name, meaning in FILES.items() for line in entry(italic(name), meaning))),
+        _section("FILES", (line for name, description in FILES.items() for line in entry(italic(name), description))),
         _section("EXAMPLES", example(EXAMPLES)),
     )
-    return roff.page(lines)
+    return roff.join_lines(lines)
 
 
-def _opening(root: Word, made_on: date) -> Iterator[str]:
+def _render_header(root: CommandNode, build_date: date) -> Iterator[str]:
     """Yield the title line and the NAME, SYNOPSIS and DESCRIPTION sections, with a usage line for each role."""
     description = (root.parser.description or "").strip()
-    yield f'.TH CLOUDGRPC 1 "{made_on.isoformat()}" "CloudGrpc {__version__}" "CloudGrpc"'
-    yield from (".SH NAME", rf"cloudgrpc \- {plain(description.splitlines()[0].rstrip('.'))}")
+    yield f'.TH CLOUDGRPC 1 "{build_date.isoformat()}" "CloudGrpc {__version__}" "CloudGrpc"'
+    yield from (".SH NAME", rf"cloudgrpc \- {escape(description.splitlines()[0].rstrip('.'))}")
     yield ".SH SYNOPSIS"
-    for number, word in enumerate(root.words):
+    for number, role in enumerate(root.words):
         yield from ((".br",) if number else ())
-        yield _usage(word)
+        yield _usage(role)
     yield from (".SH DESCRIPTION", *prose(description))
     yield from prose("The first argument selects which role to run. Add --help to any command for details.")
 
@@ -94,93 +94,93 @@ def _section(name: str, lines: Iterable[str]) -> Iterator[str]:
     yield from lines
 
 
-def _shared_options(root: Word) -> list[Option]:
-    return [option for option in root.words[0].options if all(option in word.options for word in root.words)]
+def _find_global_options(root: CommandNode) -> list[CommandOption]:
+    return [option for option in root.words[0].options if all(option in role.options for role in root.words)]
 
 
-def _role(word: Word, shared: list[Option]) -> Iterator[str]:
+def _render_role(role: CommandNode, shared: list[CommandOption]) -> Iterator[str]:
     """Yield the section for a role (a top-level command such as `gateway` or `admin`) and its subcommands.
 
     `shared` contains the options common to all roles. The man page lists those only once, so they're omitted here.
     """
-    yield title("SS", f"{PROG} {word.name}")
-    yield _usage(word)
-    yield from _about(word)
-    yield from _options([option for option in word.options if option not in shared])
-    yield from _epilog(word)
-    if word.name == "shell":
+    yield title("SS", f"{PROG} {role.name}")
+    yield _usage(role)
+    yield from _render_description(role)
+    yield from _options([option for option in role.options if option not in shared])
+    yield from _epilog(role)
+    if role.name == "shell":
         yield from prose("The commands are listed under SHELL COMMANDS.")
     else:
-        for each in word.words:
-            yield from _subcommand(each, shared)
+        for child in role.words:
+            yield from _render_subcommand(child, shared)
 
 
-def _subcommand(word: Word, shared: list[Option]) -> Iterator[str]:
+def _render_subcommand(command: CommandNode, shared: list[CommandOption]) -> Iterator[str]:
     """Yield the sections for a subcommand and all subcommands below it.
 
     `shared` contains the options common to all roles, which the man page lists only once. A command that only groups
     other subcommands doesn't get its own section.
     """
-    if not word.words or word.arguments or any(option not in shared for option in word.options):
-        yield from (".PP", _usage(word), ".RS 4")
-        yield from _about(word)
-        yield from _options([option for option in word.options if option not in shared])
-        yield from _epilog(word)
+    if not command.words or command.arguments or any(option not in shared for option in command.options):
+        yield from (".PP", _usage(command), ".RS 4")
+        yield from _render_description(command)
+        yield from _options([option for option in command.options if option not in shared])
+        yield from _epilog(command)
         yield ".RE"
-    for each in word.words:
-        yield from _subcommand(each, shared)
+    for child in command.words:
+        yield from _render_subcommand(child, shared)
 
 
-def _shell_commands(root: Word) -> Iterator[str]:
+def _shell_commands(root: CommandNode) -> Iterator[str]:
     """Yield a section for each `cloudgrpc shell` command, with its usage as typed at the shell prompt."""
     (shell,) = (word for word in root.words if word.name == "shell")
     for command in shell.words:
         yield title("SS", command.name)
         # Describe the subcommands of `pay` only once, under `cloudgrpc pay`.
-        for word in [command] if command.name == "pay" else command.all():
+        for word in [command] if command.name == "pay" else command.walk():
             yield from (".PP", _usage(word, from_word=1), ".RS 4")
-            yield from _about(word)
+            yield from _render_description(word)
             yield from _options(word.options)
             yield from _epilog(word)
             yield ".RE"
 
 
-def _about(word: Word) -> Iterator[str]:
-    yield from prose(word.parser.description or sentence(word.meaning))
+def _render_description(command: CommandNode) -> Iterator[str]:
+    yield from prose(command.parser.description or sentence(command.meaning))
     # Skip arguments that have no help text, because the description explains them.
-    for argument in word.arguments:
+    for argument in command.arguments:
         if argument.meaning:
             yield from entry(italic(argument.metavar), sentence(argument.meaning))
 
 
-def _epilog(word: Word) -> Iterator[str]:
+def _epilog(command: CommandNode) -> Iterator[str]:
     """Yield the parser's epilog, which mostly contains examples."""
-    text = word.parser.epilog or ""
+    text = command.parser.epilog or ""
     yield from prose(f"{text[:1].upper()}{text[1:]}") if text else ()
 
 
-def _usage(word: Word, from_word: int = 0) -> str:
+def _usage(command: CommandNode, from_word: int = 0) -> str:
     """Return a subcommand's usage line.
 
     `from_word` is the index of the first path word to show, where 0 also shows "cloudgrpc". At the shell prompt,
     commands are typed without `cloudgrpc shell`, so 1 omits both words.
     """
-    path = word.path if from_word else (PROG, *word.path)
+    path = command.path if from_word else (PROG, *command.path)
     parts = [bold(" ".join(path[from_word:]))]
-    if any("--help" not in option.names for option in word.options):
+    if any("--help" not in option.names for option in command.options):
         parts.append(r"[\fIOPTION\fR ...]")
-    if word.words:
+    if command.words:
         placeholders = {"shell": "[COMMAND ...]", "admin": "[SUBCOMMAND ...]"}
-        parts.append(italic(placeholders.get(word.path[-1] if len(word.path) == 1 else "", "SUBCOMMAND ...")))
-    return " ".join([*parts, *map(_argument, word.arguments)])
+        parts.append(italic(placeholders.get(command.path[-1] if len(command.path) == 1 else "", "SUBCOMMAND ...")))
+    return " ".join([*parts, *map(_argument, command.arguments)])
 
 
-def _argument(argument: Argument) -> str:
+def _argument(argument: CommandArgument) -> str:
     text = italic(argument.metavar) + (" ..." if argument.is_many else "")
     return f"[{text}]" if argument.may_lack else text
 
 
-def _options(options: Iterable[Option]) -> Iterator[str]:
+def _options(options: Iterable[CommandOption]) -> Iterator[str]:
     for option in options:
         if "--help" in option.names:
             continue
@@ -197,15 +197,18 @@ def _settings() -> Iterator[str]:
         "it to the file's path."
     )
     for section, kind in config.sections().items():
-        keys = [f"{key}{'*' if (section, key) in SECRET_KEYS else ''} = {_default(kind(), key)}" for key in _keys(kind)]
-        yield from (".PP", f"{bold(f'[{section}]')} {plain(kind.__doc__ or '')}", *example("\n".join(keys)))
+        keys = [
+            f"{key}{'*' if (section, key) in SECRET_KEYS else ''} = {_format_default(kind(), key)}"
+            for key in _keys(kind)
+        ]
+        yield from (".PP", f"{bold(f'[{section}]')} {escape(kind.__doc__ or '')}", *example("\n".join(keys)))
 
 
 def _keys(kind: type[Any]) -> tuple[str, ...]:
     return tuple(kind.__struct_fields__)
 
 
-def _default(section: object, key: str) -> str:
+def _format_default(section: object, key: str) -> str:
     """Format a setting's default for the man page, mostly as TOML. Storage tiers are shown by ID only."""
     value = getattr(section, key)
     match value:
@@ -214,20 +217,20 @@ def _default(section: object, key: str) -> str:
         case str():
             return f'"{value}"'
         case tuple() if value and not isinstance(value[0], str):
-            return "[" + ", ".join(each.tier_id for each in value) + "]"
+            return "[" + ", ".join(item.tier_id for item in value) + "]"
         case tuple():
-            return "[" + ", ".join(f'"{each}"' for each in value) + "]"
+            return "[" + ", ".join(f'"{item}"' for item in value) + "]"
         case _:
             return f"{value:g}" if isinstance(value, float) else str(value)
 
 
-def _exit_codes(root: Word) -> Iterator[str]:
-    for code, meaning in re.findall(r"(?:^|  ) *(\d+) (.+?)(?=  |$)", root.parser.epilog or "", re.MULTILINE):
-        yield from entry(bold(code), sentence(meaning))
+def _exit_codes(root: CommandNode) -> Iterator[str]:
+    for code, description in re.findall(r"(?:^|  ) *(\d+) (.+?)(?=  |$)", root.parser.epilog or "", re.MULTILINE):
+        yield from entry(bold(code), sentence(description))
 
 
 def _environment() -> Iterator[str]:
-    for name, meaning in ENVIRONMENT.items():
-        yield from entry(bold(name), meaning)
-    for name, (section, key) in FAMILIAR.items():
+    for name, description in ENVIRONMENT.items():
+        yield from entry(bold(name), description)
+    for name, (section, key) in VARIABLE_ALIASES.items():
         yield from entry(bold(name), f"Same as [{section}] {key}.")

@@ -10,20 +10,20 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
 # roff would replace these characters with typographic ones, breaking commands copied from the man page.
-SIGNS = {"\\": r"\e", "-": r"\-", "'": r"\(aq", "^": r"\(ha", "~": r"\(ti", "`": r"\(ga", "…": "..."}
+ESCAPES = {"\\": r"\e", "-": r"\-", "'": r"\(aq", "^": r"\(ha", "~": r"\(ti", "`": r"\(ga", "…": "..."}
 
 
-def plain(text: str) -> str:
-    escaped = "".join(SIGNS.get(letter, letter) for letter in text)
+def escape(text: str) -> str:
+    escaped = "".join(ESCAPES.get(char, char) for char in text)
     return re.sub(r"^\.", r"\\&.", escaped, flags=re.MULTILINE)
 
 
 def bold(text: str) -> str:
-    return rf"\fB{plain(text)}\fR"
+    return rf"\fB{escape(text)}\fR"
 
 
 def italic(text: str) -> str:
-    return rf"\fI{plain(text)}\fR"
+    return rf"\fI{escape(text)}\fR"
 
 
 def sentence(text: str) -> str:
@@ -33,15 +33,15 @@ def sentence(text: str) -> str:
 
 
 def title(macro: str, text: str) -> str:
-    return f'.{macro} "{plain(text)}"'
+    return f'.{macro} "{escape(text)}"'
 
 
 def entry(tag: str, text: str) -> Iterator[str]:
     """Yield a list entry with a term and its description. `tag` is the term, already formatted as roff."""
-    yield from (".TP", tag, plain(text) or r"\&")
+    yield from (".TP", tag, escape(text) or r"\&")
 
 
-def page(lines: Iterable[str]) -> str:
+def join_lines(lines: Iterable[str]) -> str:
     """Join the lines of the man page.
 
     Drop any .PP (new paragraph) that follows a heading, because the heading already starts a paragraph.
@@ -56,31 +56,31 @@ def page(lines: Iterable[str]) -> str:
 def prose(text: str) -> Iterator[str]:
     """Yield the text as roff paragraphs. Lines that are indented or contain columns keep their line breaks.
 
-    `filled` collects running text, which the viewer wraps. `kept` collects the lines after it, which are shown as an
-    example.
+    `text_lines` collects running text, which the viewer wraps. `verbatim_lines` collects the lines after it, which are
+    shown as an example.
     """
     for paragraph in re.split(r"\n\s*\n", textwrap.dedent(text).strip("\n")):
-        filled: list[str] = []
-        kept: list[str] = []
+        text_lines: list[str] = []
+        verbatim_lines: list[str] = []
         for line in paragraph.splitlines():
             if line.startswith(" ") or "   " in line:
-                kept.append(line)
-            elif kept:
-                yield from _paragraph(filled, kept)
-                filled = [line]
-                kept = []
+                verbatim_lines.append(line)
+            elif verbatim_lines:
+                yield from _paragraph(text_lines, verbatim_lines)
+                text_lines = [line]
+                verbatim_lines = []
             else:
-                filled.append(line)
-        yield from _paragraph(filled, kept)
+                text_lines.append(line)
+        yield from _paragraph(text_lines, verbatim_lines)
 
 
-def _paragraph(filled: list[str], kept: list[str]) -> Iterator[str]:
-    if filled:
-        yield from (".PP", plain(" ".join(line.strip() for line in filled)))
-    if kept:
-        yield from example("\n".join(kept))
+def _paragraph(text_lines: list[str], verbatim_lines: list[str]) -> Iterator[str]:
+    if text_lines:
+        yield from (".PP", escape(" ".join(line.strip() for line in text_lines)))
+    if verbatim_lines:
+        yield from example("\n".join(verbatim_lines))
 
 
 def example(text: str) -> Iterator[str]:
     """Yield the text as a preformatted block."""
-    yield from (".PP", ".RS 4", ".nf", *plain(textwrap.dedent(text)).splitlines(), ".fi", ".RE")
+    yield from (".PP", ".RS 4", ".nf", *escape(textwrap.dedent(text)).splitlines(), ".fi", ".RE")

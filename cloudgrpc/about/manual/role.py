@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import cloudgrpc
-from cloudgrpc.about.command_tree import tree
-from cloudgrpc.about.manual.man_text import page
+from cloudgrpc.about.command_tree import build_tree
+from cloudgrpc.about.manual.man_text import render_page
 
 if TYPE_CHECKING:
     import argparse
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def run(_load: object, args: argparse.Namespace) -> int:
-    text = page(tree(args.parser, args.further), _made_on())
+    text = render_page(build_tree(args.parser, args.further), _get_build_date())
     viewer = shutil.which("man")
     if viewer and sys.stdin.isatty() and sys.stdout.isatty():
         return _show(viewer, text)
@@ -34,10 +34,10 @@ def _show(viewer: str, text: str) -> int:
         file = Path(folder) / "cloudgrpc.1"
         file.write_text(text, encoding="utf-8")
         # Pass a path containing "/", which every version of man opens as a file. Only man-db has the -l option.
-        return subprocess.run([viewer, str(file)], env=_environment(), check=False).returncode  # noqa: S603 - the program is the system's own man
+        return subprocess.run([viewer, str(file)], env=_get_system_environment(), check=False).returncode  # noqa: S603 - the program is the system's own man
 
 
-def _environment() -> dict[str, str]:
+def _get_system_environment() -> dict[str, str]:
     """Return the environment for running system programs.
 
     PyInstaller adds the executable's own libraries to the search path, and system programs must not load them.
@@ -51,7 +51,7 @@ def _environment() -> dict[str, str]:
     return environment
 
 
-def _made_on() -> date:
+def _get_build_date() -> date:
     """Return the date when this copy of the program was built or last modified."""
-    place = sys.executable if getattr(sys, "frozen", False) else cloudgrpc.__file__
-    return datetime.fromtimestamp(Path(place).stat().st_mtime, UTC).date()
+    program_path = sys.executable if getattr(sys, "frozen", False) else cloudgrpc.__file__
+    return datetime.fromtimestamp(Path(program_path).stat().st_mtime, UTC).date()

@@ -13,14 +13,14 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.core.accounts.access_keys import KeyTerms
+    from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.accounts.access_keys import ListedKey
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
 
 # Interval between checks for full drives and phones that have stopped backing up.
-CHECK_S = 600
+CHECK_INTERVAL_S = 600
 
 
 class AccessKeys:
@@ -30,14 +30,16 @@ class AccessKeys:
     request. `is_at_home` means that phones can only reach the server's address from its local network.
     """
 
-    def __init__(self, database: Database, digest: Callable[[str], str], limits: Limits, *, is_at_home: bool) -> None:
+    def __init__(
+        self, database: Database, digest: Callable[[str], str], limits: DriveLimits, *, is_at_home: bool
+    ) -> None:
         self._is_at_home = is_at_home
         self._db = database
         self._digest = digest
         self._limits = limits
         self._next_check_s = 0.0
 
-    async def add(self, user: str, terms: KeyTerms, operator: str = "") -> tuple[str, ListedKey]:
+    async def add(self, user: str, terms: AccessKeyOptions, operator: str = "") -> tuple[str, ListedKey]:
         """Create a key, and return it with its details. Raises: see `access_keys.create`."""
         key = PREFIX + secrets.token_hex(KEY_BYTES)
         listed = await self._db.run(
@@ -48,20 +50,22 @@ class AccessKeys:
     async def list(self, user: str) -> list[ListedKey]:
         return await self._db.read(access_keys.list_all, user)
 
-    async def backups(self, account_id: str) -> dict[str, devices.Backup]:
-        return await self._db.read(devices.backups, account_id)
+    async def get_backups(self, account_id: str) -> dict[str, devices.DeviceBackupStatus]:
+        return await self._db.read(devices.get_backups, account_id)
 
-    async def note_refused(self, device: Person, name: str, error: CloudError) -> None:
-        await self._db.run(devices.note_refused, device, name, error)
+    async def record_rejected_upload(self, device: Principal, name: str, error: CloudError) -> None:
+        await self._db.run(devices.record_rejected, device, name, error)
 
     async def watch_backups(self) -> None:
         if clock.monotonic() >= self._next_check_s:
-            self._next_check_s = clock.monotonic() + CHECK_S
-            for account_id in await self._db.read(devices.to_check):
+            self._next_check_s = clock.monotonic() + CHECK_INTERVAL_S
+            for account_id in await self._db.read(devices.list_accounts_to_check):
                 await self._db.run(devices.check, account_id)
             if self._is_at_home:
-                await self._db.run(backup_reminders.remind)
+                await self._db.run(backup_reminders.queue_due)
 
     async def end(self, user: str, name: str, operator: str = "", *, with_links: bool = False) -> None:
         """Revoke the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
-        await self._db.run(access_keys.end, user, name, with_links=with_links, visitor=VISITOR.get(), operator=operator)
+        await self._db.run(
+            access_keys.revoke, user, name, with_links=with_links, visitor=VISITOR.get(), operator=operator
+        )

@@ -18,16 +18,16 @@ from typing import TYPE_CHECKING
 import pyotp
 
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts import parties
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts import anonymous_limits
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.devices import DeviceKey
-from cloudgrpc.core.accounts.operator_links import SECRET_BYTES, code_in, code_of, has_no_mailbox, in_groups
-from cloudgrpc.core.accounts.otp import Verdict, check_email, sign_in_link
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
-from cloudgrpc.core.accounts.sessions import PAIRING_CODE_LETTERS, SESSION_US, renewal_us
+from cloudgrpc.core.accounts.otp import CodeVerdict, check_email, sign_in_link
+from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
+from cloudgrpc.core.accounts.sessions import PAIRING_CODE_LENGTH, SESSION_US, renewal_us
+from cloudgrpc.core.accounts.sign_in_links import SECRET_BYTES, encode_secret, extract_code, format_code, has_no_mailbox
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.units import day
+from cloudgrpc.core.units import format_day
 from cloudgrpc.errors import (
     AccessKeyReadOnly,
     AccountClosed,
@@ -43,29 +43,29 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.meta.accounts import (
+    access_key_auth,
     accounts,
-    addresses,
-    key_holders,
-    mail_budget,
-    notice_lists,
-    operator_links,
+    email_budget,
+    email_change,
+    notification_lists,
     pairing,
     rate_limits,
     sessions,
+    sign_in_links,
 )
-from cloudgrpc.meta.accounts.mail_budget import Grant
+from cloudgrpc.meta.accounts.email_budget import EmailGrant
 from cloudgrpc.system import clock
-from cloudgrpc.system.turns import ACCOUNT
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.system.fair_semaphore import ACCOUNT
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
 
     from cloudgrpc.config import Limits
-    from cloudgrpc.core.accounts.mail_order import MailBudget
+    from cloudgrpc.core.accounts.email_priority import EmailBudget
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.core.monitoring.concerns import Concern
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
@@ -73,7 +73,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Minimum interval between updates of a session's last-used time.
-TOUCH_S = 3600.0
+TOUCH_INTERVAL_S = 3600.0
 
 # A failed update is retried sooner, because a device's key expires unless its first use is recorded.
 TOUCH_RETRY_S = 60.0
@@ -84,8 +84,8 @@ TOKEN_BYTES = 32
 # Hexadecimal digits.
 LINK_TOKEN_DIGITS = 32
 
-CODE = re.compile(r"[0-9]{6}\Z")
-NAME_LETTERS = 200
+CODE_PATTERN = re.compile(r"[0-9]{6}\Z")
+MAX_NAME_LENGTH = 200
 
 
 class Accounts:
@@ -106,7 +106,7 @@ class Accounts:
         limits: Limits,
         *,
         site: SiteSettings,
-        budget: MailBudget | None = None,
+        budget: EmailBudget | None = None,
         page: str = "",
         gives_codes: bool = True,
     ) -> None:
@@ -116,8 +116,8 @@ class Accounts:
         self._deliver = deliver
         self._promise = promise
         self._limits = limits
-        self._codes = parties.SignInLimit("codes", limits.codes_per_hour, limits.peer_codes_per_hour)
-        self._tries = parties.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
+        self._codes = anonymous_limits.SignInLimit("codes", limits.codes_per_hour, limits.peer_codes_per_hour)
+        self._tries = anonymous_limits.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
         self._budget = budget
         self._site = site
         self._page = page
@@ -132,7 +132,7 @@ class Accounts:
     def mails_codes(self) -> bool:
         return self._budget is not None
 
-    def recognize(self, device_token: str) -> None:
+    def identify_device(self, device_token: str) -> None:
         """Attribute the rest of this request to the token's device, if the token is valid."""
         VISITOR.set(self.devices.identify(VISITOR.get(), device_token))
 
@@ -150,61 +150,70 @@ class Accounts:
         if not self._gives_codes or has_no_mailbox(address):
             raise NoCodeByMail(email=address)
         visitor = VISITOR.get()
-        fresh = secrets.token_hex(16)
-        code, token = self._code_and_token(fresh)
-        waiting = self._resend_limit(parties.subject(address, visitor))
-        unused = [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).of_party]
-        rules = [waiting, self._codes.for_all(address, visitor), *unused]
+        seed = secrets.token_hex(16)
+        code, token = self._derive_code_and_token(seed)
+        resend_limit = self._resend_limit(anonymous_limits.subject_key(address, visitor))
+        unused_limits = [
+            *self._codes.failure_limits(address, visitor),
+            *self._unused_email_limits(address, visitor).of_party,
+        ]
+        rules = [resend_limit, self._codes.request_limit(address, visitor), *unused_limits]
         digest = self._digest("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
-        spend = partial(mail_budget.take, self._budget, mail_id, address, visitor) if self._budget else None
-        remember = partial(accounts.remember_code, seed=fresh, link_digest=self._digest("link", token))
-        kept = await self._db.run(remember, address, digest, rules, visitor, spend)
-        grant = kept.grant
-        (code, token) = self._code_and_token(kept.seed)
+        spend = partial(email_budget.take_for_code, self._budget, mail_id, address, visitor) if self._budget else None
+        remember = partial(accounts.issue_code, seed=seed, link_digest=self._digest("link", token))
+        stored = await self._db.run(remember, address, digest, rules, visitor, spend)
+        grant = stored.grant
+        (code, token) = self._derive_code_and_token(stored.seed)
         link = sign_in_link(self._page, token) if self._page and link_path else ""
         # The reserve is the part of the daily email budget that only addresses with an account can use.
-        if grant is Grant.RESERVE:
-            _start(self._mail(address, code, link, mail_id, language), self._mailing, "couldn't deliver a sign-in code")
-        elif grant is Grant.MAIL:
+        if grant is EmailGrant.RESERVE:
+            _start_background_task(
+                self._deliver_code(address, code, link, mail_id, language),
+                self._mailing,
+                "couldn't deliver a sign-in code",
+            )
+        elif grant is EmailGrant.MAIL:
             try:
-                await self._mail(address, code, link, mail_id, language)
+                await self._deliver_code(address, code, link, mail_id, language)
             except (CloudError, asyncio.CancelledError):
-                await self._db.run(accounts.forget_code, address, digest, waiting.name, visitor)
+                await self._db.run(accounts.discard_code, address, digest, resend_limit.name, visitor)
                 raise
-        return address, grant is not Grant.MAIL
+        return address, grant is not EmailGrant.MAIL
 
-    def _code_and_token(self, seed: str) -> tuple[str, str]:
+    def _derive_code_and_token(self, seed: str) -> tuple[str, str]:
         """Derive a code and its link token. Neither can be derived from the stored seed without the digest key."""
         secret = base64.b32encode(bytes.fromhex(self._digest("code seed", seed))).decode()
         return pyotp.HOTP(secret).at(0), self._digest("link seed", seed)[:LINK_TOKEN_DIGITS]
 
-    async def _mail(self, address: str, code: str, link: str, mail_id: str, language: str) -> None:
+    async def _deliver_code(self, address: str, code: str, link: str, mail_id: str, language: str) -> None:
         """Send a code in `language`, or else the account's language. Refund the email budget on failure."""
         try:
-            account = None if language else await self._db.look(notice_lists.reader, address)
+            account = None if language else await self._db.quick_read(notification_lists.find_recipient, address)
             await self._deliver(address, code, link, account.language if account else language)
         except CloudError:
             # Don't refund on cancellation: if the client just disconnected, the email may still have been sent.
-            await self._db.run(mail_budget.give_back, mail_id, self._unused_mails(address, VISITOR.get()).all)
+            await self._db.run(
+                email_budget.refund_unsent, mail_id, self._unused_email_limits(address, VISITOR.get()).all
+            )
             raise
 
-    def _unused_mails(self, address: str, visitor: Visitor) -> parties.UnusedMails:
+    def _unused_email_limits(self, address: str, visitor: PeerInfo) -> anonymous_limits.UnusedEmailLimits:
         if self._budget is None:
-            return parties.NO_LIMITS
-        return parties.unused_mails(address, visitor, self._budget.open_part)
+            return anonymous_limits.NO_LIMITS
+        return anonymous_limits.unused_email_limits(address, visitor, self._budget.open_part)
 
-    async def wait_with_valid_code(self, email: str) -> int:
+    async def get_resend_wait_s(self, email: str) -> int:
         """Return the seconds until another code can be sent, or 0 if the last code is no longer valid."""
-        subject = parties.subject(check_email(email), VISITOR.get())
-        wait_us = await self._db.read(accounts.wait_with_valid_code, subject, self._resend_limit(subject))
-        return in_seconds(wait_us) if wait_us else 0
+        subject = anonymous_limits.subject_key(check_email(email), VISITOR.get())
+        wait_us = await self._db.read(accounts.resend_wait_us, subject, self._resend_limit(subject))
+        return ceil_seconds(wait_us) if wait_us else 0
 
     def _resend_limit(self, subject: str) -> RateLimit:
-        return RateLimit(accounts.resend_limit(subject), int(self._limits.resend_s * 1_000_000), 1)
+        return RateLimit(accounts.resend_limit_name(subject), int(self._limits.resend_s * 1_000_000), 1)
 
-    async def concerns(self) -> list[Concern]:
-        return await self._db.read(mail_budget.concerns, self._budget) if self._budget else []
+    async def concerns(self) -> list[AdminWarning]:
+        return await self._db.read(email_budget.get_warnings, self._budget) if self._budget else []
 
     async def verify_code(self, email: str, code: str) -> tuple[str, str]:
         """Verify a code. Return a single-use token that proves the caller owns the address, and a device token.
@@ -214,54 +223,58 @@ class Accounts:
         Raises: InvalidField, CodeWrong, CodeSpent, TooManyTries, OperatorLinkEnded, PairingCodeEnded.
         """
         address = check_email(email)
-        if link_code := code_in(code):
-            return await self._verify_given_code(address, link_code)
+        if link_code := extract_code(code):
+            return await self._verify_link_or_pairing_code(address, link_code)
         typed = code.strip()
         visitor = VISITOR.get()
-        if not CODE.match(typed):
+        if not CODE_PATTERN.match(typed):
             expects_digits = self._gives_codes and not has_no_mailbox(address)
-            raise InvalidField(field="otp", reason=faults.NotSixDigits() if expects_digits else faults.CodeMistyped())
+            raise InvalidField(
+                field="otp", reason=field_errors.NotSixDigits() if expects_digits else field_errors.CodeMistyped()
+            )
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        failures = self._tries.for_failures(address, visitor)
-        verdict, left = await self._db.run(
-            accounts.judge_code,
+        failures = self._tries.failure_limits(address, visitor)
+        verdict, attempts_left = await self._db.run(
+            accounts.verify_code,
             address,
             self._digest("code", f"{address}:{typed}"),
             self._digest("proof", token),
-            [self._tries.for_all(address, visitor), *failures],
+            [self._tries.request_limit(address, visitor), *failures],
             visitor,
         )
-        if verdict is Verdict.WRONG:
-            raise CodeWrong(left=left)
-        if verdict is Verdict.SPENT:
+        if verdict is CodeVerdict.WRONG:
+            raise CodeWrong(left=attempts_left)
+        if verdict is CodeVerdict.SPENT:
             raise CodeSpent(email=address)
-        await self._db.run(mail_budget.code_used, address, visitor, [*failures, *self._until_used(address, visitor)])
-        return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
+        await self._db.run(
+            email_budget.refund_used_code, address, visitor, [*failures, *self._get_limits_until_used(address, visitor)]
+        )
+        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
-    async def _verify_given_code(self, address: str, code: str) -> tuple[str, str]:
+    async def _verify_link_or_pairing_code(self, address: str, code: str) -> tuple[str, str]:
         visitor = VISITOR.get()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         proof = self.proof_digest(token)
         # The attempt is counted in its own transaction, because a wrong code rolls back the one that checks it.
-        limits = [self._tries.for_all(address, visitor), *self._tries.for_failures(address, visitor)]
+        limits = [self._tries.request_limit(address, visitor), *self._tries.failure_limits(address, visitor)]
         if wait_us := await self._db.run(rate_limits.take, limits):
-            raise TooManyTries(seconds=in_seconds(wait_us))
-        if len(code) == PAIRING_CODE_LETTERS:
+            raise TooManyTries(seconds=ceil_seconds(wait_us))
+        if len(code) == PAIRING_CODE_LENGTH:
             await self._db.run(pairing.verify, address, self._digest("pairing code", code), proof, visitor)
         else:
-            await self._db.run(operator_links.use, address, self.operator_link_digest(code), proof, visitor)
+            await self._db.run(sign_in_links.redeem, address, self.sign_in_link_digest(code), proof, visitor)
         await self._db.run(rate_limits.refund, limits)
-        return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
+        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
     async def make_pairing_code(self, caller: Caller) -> tuple[str, int]:
         """Return a code that signs in one more device, and its expiry time. Raises: PairingNotOffered."""
         # If the user can be verified by email, someone who borrows a session mustn't be able to create more sessions.
         if self.mails_codes and not has_no_mailbox(caller.email):
             raise PairingNotOffered
-        code = code_of(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LETTERS]
+        code = encode_secret(secrets.token_bytes(SECRET_BYTES))[:PAIRING_CODE_LENGTH]
         digest = self._digest("pairing code", code)
-        expires_at = await self._db.run(pairing.make, caller, caller.session_id, digest, VISITOR.get())
-        return in_groups(code), expires_at
+        expires_at = await self._db.run(pairing.create, caller, caller.session_id, digest, VISITOR.get())
+        return format_code(code), expires_at
 
     async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
         """Verify an emailed link's token, in the same way as `verify_code`.
@@ -274,12 +287,14 @@ class Accounts:
         digests = self._digest("link", link_token), self._digest("proof", token)
         # A known device's code didn't count against any limit, so there is nothing to refund for it.
         if await self._db.run(accounts.use_link, address, *digests, visitor) == address:
-            await self._db.run(mail_budget.code_used, address, visitor, self._until_used(address, visitor))
-        return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
+            await self._db.run(
+                email_budget.refund_used_code, address, visitor, self._get_limits_until_used(address, visitor)
+            )
+        return token, self.devices.create_token_with_email(visitor, address, secrets.token_hex(16))
 
-    def _until_used(self, address: str, visitor: Visitor) -> list[RateLimit]:
+    def _get_limits_until_used(self, address: str, visitor: PeerInfo) -> list[RateLimit]:
         """Return the limits that a sign-in email counts against until it is used."""
-        return [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).all]
+        return [*self._codes.failure_limits(address, visitor), *self._unused_email_limits(address, visitor).all]
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Create an account, and return its first session token and its owner.
@@ -313,44 +328,46 @@ class Accounts:
         # The addresses are the same if the client is retrying after a lost response.
         if address != caller.email:
             proofs = self.proof_digest(token), self.proof_digest(new_token)
-            await self._db.run(addresses.change_own, caller, address, proofs, self._site, VISITOR.get())
+            await self._db.run(email_change.change_own_email, caller, address, proofs, self._site, VISITOR.get())
         return address
 
     async def log_out(self, session_token: str) -> None:
         await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())
 
-    async def reader(self, token: str) -> Caller:
-        """Authenticate a session token or access key for reading files. Only this and `writer` accept both."""
-        return await (self.key_holder(token) if is_access_key(token) else self.caller(token))
+    async def authenticate_reader(self, token: str) -> Caller:
+        """Authenticate a session token or access key for reading files. Only this and `authenticate_writer` accept
+        both.
+        """
+        return await (self.authenticate_key(token) if is_access_key(token) else self.authenticate(token))
 
-    async def writer(self, token: str) -> Caller:
+    async def authenticate_writer(self, token: str) -> Caller:
         """Authenticate a session token or access key for changing files.
 
-        Raises: AccessKeyReadOnly, in addition to the errors of `reader`.
+        Raises: AccessKeyReadOnly, in addition to the errors of `authenticate_reader`.
         """
-        caller = await self.reader(token)
+        caller = await self.authenticate_reader(token)
         if caller.key and caller.key.is_read_only:
             raise AccessKeyReadOnly
         return caller
 
-    async def key_holder(self, key: str) -> Caller:
-        """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `key_holders.find`."""
+    async def authenticate_key(self, key: str) -> Caller:
+        """Authenticate an access key, and return its holder. Raises: TooManyCalls, and see `access_key_auth.find`."""
         digest = self.key_digest(key)
         visitor = VISITOR.get()
-        caller = await self._db.look(key_holders.find, digest)
+        caller = await self._db.quick_read(access_key_auth.find, digest)
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
-        self._touch(f"{digest} {visitor.host}", key_holders.touch, digest, visitor)
+        self._touch(f"{digest} {visitor.host}", access_key_auth.touch, digest, visitor)
         return caller
 
-    async def caller(self, session_token: str) -> Caller:
+    async def authenticate(self, session_token: str) -> Caller:
         """Authenticate a session token and return its owner, provided that the account is open.
 
         Raises: SessionEnded, AccountDisabled, AccountClosed, TooManyCalls.
         """
         caller = await self.owner(session_token)
         if caller.closes_at is not None:
-            raise AccountClosed(closes_at=day(caller.closes_at))
+            raise AccountClosed(closes_at=format_day(caller.closes_at))
         return caller
 
     async def owner(self, session_token: str) -> Caller:
@@ -359,7 +376,7 @@ class Accounts:
         Raises: SessionEnded, AccountDisabled, TooManyCalls.
         """
         digest = self._session_digest(session_token)
-        caller = await self._db.look(accounts.find_caller, digest)
+        caller = await self._db.quick_read(accounts.find_caller, digest)
         ACCOUNT.set(caller.account_id)
         self._rate_limiter.take(digest)
         valid_us = SESSION_US if caller.is_import else renewal_us(caller.email, gives_codes=self._gives_codes)
@@ -371,20 +388,20 @@ class Accounts:
             task.cancel()
         await asyncio.gather(*self._touching, *self._mailing, return_exceptions=True)
 
-    def _touch(self, used: str, record: Callable[..., None], *arguments: object) -> None:
+    def _touch(self, cache_key: str, record: Callable[..., None], *arguments: object) -> None:
         """Record the use of a session or key, at most hourly because the write costs as much as the request."""
         moment = clock.monotonic()
-        if moment < self._next_touch_s.get(used, moment):
+        if moment < self._next_touch_s.get(cache_key, moment):
             return
         if len(self._next_touch_s) >= MAX_TOUCHED:
             self._next_touch_s.clear()
-        self._next_touch_s[used] = moment + TOUCH_RETRY_S
+        self._next_touch_s[cache_key] = moment + TOUCH_RETRY_S
 
         async def write() -> None:
             await self._db.run(record, *arguments)
-            self._next_touch_s[used] = moment + TOUCH_S
+            self._next_touch_s[cache_key] = moment + TOUCH_INTERVAL_S
 
-        _start(write(), self._touching, "couldn't record when a session was last used")
+        _start_background_task(write(), self._touching, "couldn't record when a session was last used")
 
     def new_session(self, email: str, *, stays: bool) -> tuple[str, accounts.NewSession]:
         token = secrets.token_urlsafe(TOKEN_BYTES)
@@ -401,7 +418,7 @@ class Accounts:
     def key_digest(self, key: str) -> str:
         return self._digest("access key", key)
 
-    def operator_link_digest(self, code: str) -> str:
+    def sign_in_link_digest(self, code: str) -> str:
         return self._digest("operator link", code)
 
     def proof_digest(self, token: str) -> str:
@@ -411,7 +428,7 @@ class Accounts:
         return hmac.new(self._key, f"{purpose}:{secret}".encode(errors="surrogatepass"), hashlib.sha256).hexdigest()
 
 
-def _start(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:
+def _start_background_task(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:
     """Run `work` in the background, and log `failure` if it fails."""
 
     def done(task: asyncio.Task[None]) -> None:
@@ -427,6 +444,6 @@ def _start(work: Coroutine[object, None, None], running: set[asyncio.Task[None]]
 def check_full_name(full_name: str) -> str:
     """Validate a full name, and return it in normalised form. Raises: InvalidField."""
     name = full_name.strip()
-    if not name or len(name) > NAME_LETTERS or not is_one_line(name):
-        raise InvalidField(field="full_name", reason=faults.BadText(maximum=NAME_LETTERS))
+    if not name or len(name) > MAX_NAME_LENGTH or not is_one_line(name):
+        raise InvalidField(field="full_name", reason=field_errors.BadText(maximum=MAX_NAME_LENGTH))
     return name

@@ -12,9 +12,9 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.operators import OWN_KEY, Operator, Role, check_name, role_of
-from cloudgrpc.core.accounts.parties import wrong_guesses
-from cloudgrpc.core.accounts.rate_limit import in_seconds
+from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminIdentity, AdminRole, check_name, parse_role
+from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import AdminKeyUnknown, AdminKeyWrong, AdminRoleTooLow, CloudError, TooManyTries
 from cloudgrpc.meta.accounts import admin_keys, rate_limits
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # Key names longer than this aren't looked up.
-NAME_LETTERS = 100
+MAX_NAME_LENGTH = 100
 
 # The ID of the admin console session making the current request, or "" for other clients.
 CONSOLE_SESSION: ContextVar[str] = ContextVar("console_session", default="")
@@ -55,51 +55,51 @@ class AdminKeys:
         self._tries_per_hour = tries_per_hour
         self._guesses: dict[str, _KeyChecks] = {}
 
-    async def check(self, key: str, needs: Role = Role.OPERATE) -> Operator:
+    async def check(self, key: str, needs: AdminRole = AdminRole.OPERATE) -> AdminIdentity:
         """Return the admin that this key belongs to.
 
         A client that has made too many attempts isn't told whether the key is correct.
 
         Raises: AdminKeyWrong, TooManyTries, AdminRoleTooLow.
         """
-        operator = await self._operator_of(key)
-        if not operator.may(needs):
-            raise AdminRoleTooLow(name=operator.name, role=operator.role, needs=_role_words(needs))
+        operator = await self._authenticate(key)
+        if not operator.has_role(needs):
+            raise AdminRoleTooLow(name=operator.name, role=operator.role, needs=_describe_role(needs))
         return operator
 
-    async def check_still(self, operator: Operator) -> None:
+    async def check_still_valid(self, operator: AdminIdentity) -> None:
         """Check that the admin's key and console session are still valid. Raises: AdminKeyWrong."""
         await self._check_session()
-        if operator.role is not Role.OWN and not await self._db.read(admin_keys.is_live, operator.name):
+        if operator.role is not AdminRole.OWN and not await self._db.read(admin_keys.is_active, operator.name):
             raise AdminKeyWrong
 
     async def sign_out(self, session_id: str) -> None:
         """Sign out an admin console session on all gateways."""
-        await self._db.run(admin_keys.end_session, session_id)
+        await self._db.run(admin_keys.sign_out, session_id)
 
-    async def add(self, operator: Operator, name: str, role: str) -> str:
+    async def add(self, operator: AdminIdentity, name: str, role: str) -> str:
         """Create a key and return it. Only its digest is stored, so it cannot be shown again.
 
         Raises: InvalidField, AdminKeyTaken.
         """
         key = secrets.token_urlsafe(32)
-        await self._db.run(admin_keys.add, check_name(name), role_of(role), _digest(key).hex(), operator.name)
+        await self._db.run(admin_keys.add, check_name(name), parse_role(role), _digest(key).hex(), operator.name)
         return key
 
     async def keys(self) -> list[AdminKey]:
-        return await self._db.read(admin_keys.everything)
+        return await self._db.read(admin_keys.list_all)
 
-    async def revoke(self, operator: Operator, name: str) -> bool:
+    async def revoke(self, operator: AdminIdentity, name: str) -> bool:
         """Revoke a key. Return False if it was already revoked. Raises: AdminKeyUnknown."""
-        if "\0" in name or len(name) > NAME_LETTERS:
-            raise AdminKeyUnknown(name=name[:NAME_LETTERS])
+        if "\0" in name or len(name) > MAX_NAME_LENGTH:
+            raise AdminKeyUnknown(name=name[:MAX_NAME_LENGTH])
         return await self._db.run(admin_keys.revoke, name, operator.name)
 
     async def _check_session(self) -> None:
         if session_id := CONSOLE_SESSION.get():
             await self._db.read(admin_keys.check_session, session_id)
 
-    async def _operator_of(self, key: str) -> Operator:
+    async def _authenticate(self, key: str) -> AdminIdentity:
         """Find the admin for a key, counting a wrong key against the client's rate limit.
 
         Raises: AdminKeyWrong, TooManyTries.
@@ -107,41 +107,41 @@ class AdminKeys:
         await self._check_session()
         visitor = VISITOR.get()
         # A console session's key was accepted earlier, so it doesn't count as a guess.
-        rules = [] if CONSOLE_SESSION.get() else wrong_guesses("admin tries", visitor, self._tries_per_hour)
-        with self._checks_of(visitor.host) as checks:
+        rules = [] if CONSOLE_SESSION.get() else wrong_guess_limits("admin tries", visitor, self._tries_per_hour)
+        with self._track_checks(visitor.host) as checks:
             wrong_before = checks.wrong
-            wait, operator = await self._find(key, rules)
-            if not wait and (operator is None or checks.wrong != wrong_before):
+            wait_us, operator = await self._find(key, rules)
+            if not wait_us and (operator is None or checks.wrong != wrong_before):
                 checks.wrong += 1
                 async with checks.lock:
-                    wait, operator = await self._find(key, rules)
-                    if not wait and operator is None:
-                        wait = await self._db.run(rate_limits.take, rules)
-        if wait:
-            raise TooManyTries(seconds=in_seconds(wait))
+                    wait_us, operator = await self._find(key, rules)
+                    if not wait_us and operator is None:
+                        wait_us = await self._db.run(rate_limits.take, rules)
+        if wait_us:
+            raise TooManyTries(seconds=ceil_seconds(wait_us))
         if operator is None:
             raise AdminKeyWrong
         return operator
 
-    async def _find(self, key: str, rules: Sequence[RateLimit]) -> tuple[int, Operator | None]:
+    async def _find(self, key: str, rules: Sequence[RateLimit]) -> tuple[int, AdminIdentity | None]:
         """Return how many microseconds the client must wait under `rules`, and the key's admin or None."""
         digest = _digest(key)
-        found = await self._db.read(admin_keys.look, digest.hex(), rules)
+        lookup = await self._db.read(admin_keys.look_up, digest.hex(), rules)
         if hmac.compare_digest(digest, self._digest):
-            return found.wait_us, Operator(OWN_KEY, Role.OWN)
-        if found.operator and found.is_stale and not found.wait_us:
-            await self._note_use(found.operator.name)
-        return found.wait_us, found.operator
+            return lookup.wait_us, AdminIdentity(GATEWAY_KEY_NAME, AdminRole.OWN)
+        if lookup.operator and lookup.is_stale and not lookup.wait_us:
+            await self._record_use(lookup.operator.name)
+        return lookup.wait_us, lookup.operator
 
-    async def _note_use(self, name: str) -> None:
+    async def _record_use(self, name: str) -> None:
         try:
-            await self._db.run(admin_keys.note_use, name)
+            await self._db.run(admin_keys.record_use, name)
         except CloudError as error:
             # Admins must still be able to sign in when the disk is full.
             log.warning("couldn't record when admin key %s was last used: %s", name, error)
 
     @contextmanager
-    def _checks_of(self, host: str) -> Iterator[_KeyChecks]:
+    def _track_checks(self, host: str) -> Iterator[_KeyChecks]:
         """Yield the state shared by a host's running key checks, and discard it when the last check finishes."""
         checks = self._guesses.setdefault(host, _KeyChecks())
         checks.calls += 1
@@ -153,8 +153,8 @@ class AdminKeys:
                 del self._guesses[host]
 
 
-def _role_words(needs: Role) -> str:
-    return OWN_KEY if needs is Role.OWN else f"the {needs} role"
+def _describe_role(needs: AdminRole) -> str:
+    return GATEWAY_KEY_NAME if needs is AdminRole.OWN else f"the {needs} role"
 
 
 def _digest(key: str) -> bytes:

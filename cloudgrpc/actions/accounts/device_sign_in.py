@@ -10,29 +10,31 @@ from __future__ import annotations
 import secrets
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.access_keys import NAME_LETTERS, KeyTerms
+from cloudgrpc.core.accounts.access_keys import MAX_NAME_LENGTH, AccessKeyOptions
 from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.webdav.phones import phone_of
+from cloudgrpc.core.webdav.phones import detect_phone
 from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.db import now
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Limits
+    from cloudgrpc.meta.files.tree import DriveLimits
 
 SECRET_BYTES = 32
-UNNAMED = "App"
+DEFAULT_DEVICE_NAME = "App"
 
 
 class DeviceSignIn:
     """Handles the steps of signing in an app. `digest` computes the keyed digest stored for an access key."""
 
-    def __init__(self, database: Database, links: DeviceLinks, digest: Callable[[str], str], limits: Limits) -> None:
+    def __init__(
+        self, database: Database, links: DeviceLinks, digest: Callable[[str], str], limits: DriveLimits
+    ) -> None:
         self._db = database
         self._links = links
         self._digest = digest
@@ -41,25 +43,25 @@ class DeviceSignIn:
     async def begin(self, agent: str) -> tuple[str, str]:
         """Return the app's secret, and the token for the link."""
         secret = secrets.token_hex(SECRET_BYTES)
-        name = phone_of(agent) or "".join(filter(is_one_line, agent))[:NAME_LETTERS].strip()
-        digest = self._digest(self._links.access_key(secret))
-        request = DeviceRequest(digest, name or UNNAMED, VISITOR.get().host, await self._db.look(now))
+        name = detect_phone(agent) or "".join(filter(is_one_line, agent))[:MAX_NAME_LENGTH].strip()
+        digest = self._digest(self._links.derive_access_key(secret))
+        request = DeviceRequest(digest, name or DEFAULT_DEVICE_NAME, VISITOR.get().host, await self._db.quick_read(now))
         return secret, self._links.token(request)
 
     async def read(self, token: str) -> DeviceRequest:
         """Return the request encoded in a link's token. Raises: DeviceLinkEnded."""
-        return self._links.read(token, await self._db.look(now))
+        return self._links.read(token, await self._db.quick_read(now))
 
     async def allow(self, caller: Caller, request: DeviceRequest) -> None:
         """Grant the device its key. Retrying has no effect. Raises: DeviceLinkEnded, TooManyAccessKeys."""
-        terms = KeyTerms(request.name, is_for_device=True)
+        terms = AccessKeyOptions(request.name, is_for_device=True)
         visitor = VISITOR.get()
         await self._db.run(
-            access_keys.create_once, caller.account_id, terms, request.key_digest, self._limits, visitor=visitor
+            access_keys.create_if_missing, caller.account_id, terms, request.key_digest, self._limits, visitor=visitor
         )
 
     async def collect(self, secret: str) -> tuple[str, str] | None:
         """Return the account's email address and the key, if the device is approved and hasn't used the key yet."""
-        key = self._links.access_key(secret)
-        email = await self._db.look(access_keys.waiting_owner, self._digest(key))
+        key = self._links.derive_access_key(secret)
+        email = await self._db.quick_read(access_keys.find_pending_owner, self._digest(key))
         return (email, key) if email else None

@@ -12,11 +12,11 @@ from cloudgrpc.config.settings import is_home_url
 from cloudgrpc.core.accounts.site import CLOSED, INVITATION
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.meta.accounts import users
-from cloudgrpc.network.own_addresses import is_own_address
+from cloudgrpc.network.local_addresses import is_own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.clock_watch import ClockWatch
+    from cloudgrpc.actions.clock_monitor import ClockMonitor
     from cloudgrpc.meta.db import Database
 
 # A server with more accounts probably belongs to a school or office, whose users needn't know about each other.
@@ -24,27 +24,27 @@ MAX_MEMBERS = 20
 
 
 class Household:
-    def __init__(self, database: Database, site: SiteAdmin, clock: ClockWatch, public_url: str) -> None:
+    def __init__(self, database: Database, site: SiteAdmin, clock: ClockMonitor, public_url: str) -> None:
         self._db = database
         self._site = site
         self._clock = clock
         self._is_at_home = is_home_url(public_url)
 
-    async def members(self) -> dict[str, str]:
+    async def get_members(self) -> dict[str, str]:
         """Map each member's email address to their name. The result is empty if this isn't a family server."""
         if not self._is_at_home:
             return {}
         site, _ = await self._site.read()
         if site.sells or site.join not in {INVITATION, CLOSED}:
             return {}
-        names = await self._db.read(users.names_of_open_accounts, MAX_MEMBERS + 1)
+        names = await self._db.read(users.get_open_account_names, MAX_MEMBERS + 1)
         return names if len(names) <= MAX_MEMBERS else {}
 
     async def report_time(self, device_at: int) -> None:
         """Use the calling device's clock to check the server's time, since a home may have no internet access."""
-        is_family_drive = bool(await self.members())
-        if is_family_drive and _is_other_machine(VISITOR.get().host):
-            self._clock.hear_device(device_at)
+        is_family_server = bool(await self.get_members())
+        if is_family_server and _is_other_machine(VISITOR.get().host):
+            self._clock.record_device_time(device_at)
 
 
 def _is_other_machine(host: str) -> bool:

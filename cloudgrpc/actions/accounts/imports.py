@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 
-class Imports:
+class ImportSessions:
     def __init__(self, database: Database, accounts: Accounts, digest_key: str) -> None:
         self._db = database
         self._accounts = accounts
@@ -32,7 +32,7 @@ class Imports:
         if not hmac.compare_digest(proof, server_proof.for_import(self._digest_key, user)):
             raise ServerSecretsNeeded
         check_name(folder_name, "folder_name")
-        token, lasting = self._accounts.new_session(user, stays=True)
-        session = replace(lasting, valid_us=DAY_US, visitor=replace(lasting.visitor, client=IMPORT_CLIENT))
+        token, base_session = self._accounts.new_session(user, stays=True)
+        session = replace(base_session, valid_us=DAY_US, visitor=replace(base_session.visitor, client=IMPORT_CLIENT))
         await self._db.run(imports.begin, user, session, folder_name, operator)
         return token

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.device_links import Challenge
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.integrations.webauthn import RelyingParty, Response
+from cloudgrpc.integrations.webauthn import RelyingParty, WebAuthnResponse
 from cloudgrpc.meta.accounts import passkeys
 from cloudgrpc.meta.db import now
 
@@ -54,9 +54,9 @@ class Passkeys:
 
     async def add(self, caller: Caller, text: str) -> None:
         """Verify and store a new passkey that the browser sent as JSON. Raises: PasskeyRefused, TooManyPasskeys."""
-        response = Response.parse(text, is_new=True)
-        await self._verified_challenge(response, caller.account_id)
-        credential = self._party.new_credential(response)
+        response = WebAuthnResponse.parse(text, is_new=True)
+        await self._verify_challenge(response, caller.account_id)
+        credential = self._party.verify_registration(response)
         await self._db.run(passkeys.add, caller, response.credential_id, credential, self._party.host, VISITOR.get())
 
     async def remove(self, caller: Caller, passkey_id: str) -> None:
@@ -77,24 +77,24 @@ class Passkeys:
 
         Raises: PasskeyRefused.
         """
-        response = Response.parse(text, is_new=False)
+        response = WebAuthnResponse.parse(text, is_new=False)
         address = check_email(email) if email else ""
-        challenge = await self._verified_challenge(response, ANY_ACCOUNT)
-        passkey = await self._db.look(passkeys.find, response.credential_id, address)
+        challenge = await self._verify_challenge(response, ANY_ACCOUNT)
+        passkey = await self._db.quick_read(passkeys.find, response.credential_id, address)
         self._party.verify(response, passkey.credential)
-        account_email = await self._db.look(passkeys.find_owner_email, passkey)
+        account_email = await self._db.quick_read(passkeys.find_owner_email, passkey)
         token, session = self._sessions.new_session(account_email, stays=stays)
         caller = await self._db.run(passkeys.log_in, passkey, challenge.nonce, session)
         return token, caller
 
     async def _new_challenge(self, account_id: str) -> str:
         nonce = secrets.token_hex(16)
-        issued_at = await self._db.look(now)
+        issued_at = await self._db.quick_read(now)
         return self._links.token(Challenge(account_id, nonce, issued_at))
 
-    async def _verified_challenge(self, response: Response, account_id: str) -> Challenge:
+    async def _verify_challenge(self, response: WebAuthnResponse, account_id: str) -> Challenge:
         """Return the response's challenge, provided that a gateway issued it recently for this account.
 
         Raises: PasskeyRefused.
         """
-        return self._links.read_challenge(response.challenge, account_id, await self._db.look(now))
+        return self._links.read_challenge(response.challenge, account_id, await self._db.quick_read(now))

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, take_turn
+from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
 from cloudgrpc.errors import TooManyCalls
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 BURST_S = 10
-MIN_OF_PARTY = 1000  # requests per second
-MAX_NAMES = 100_000
+MIN_PARTY_RATE = 1000  # requests per second
+MAX_TRACKED_CLIENTS = 100_000
 
 
 class RateLimiter:
@@ -24,10 +24,10 @@ class RateLimiter:
     def take(self, name: str) -> None:
         """Count a request from the client with this name. Raises: TooManyCalls."""
         moment = clock.monotonic_us()
-        self._due[name], wait = take_turn(self._rule, self._due.get(name, 0), moment)
-        if wait:
-            raise TooManyCalls(seconds=in_seconds(wait))
-        if len(self._due) > MAX_NAMES:
+        self._due[name], wait_us = try_acquire(self._rule, self._due.get(name, 0), moment)
+        if wait_us:
+            raise TooManyCalls(seconds=ceil_seconds(wait_us))
+        if len(self._due) > MAX_TRACKED_CLIENTS:
             self._due = {name: due for name, due in self._due.items() if due > moment}
 
 
@@ -39,9 +39,9 @@ class PeerLimiter:
 
     def __init__(self, per_second: int) -> None:
         self._addresses = RateLimiter(per_second)
-        self._parties = RateLimiter(max(MIN_OF_PARTY, per_second // 2))
+        self._parties = RateLimiter(max(MIN_PARTY_RATE, per_second // 2))
 
-    def take(self, visitor: Visitor) -> None:
+    def take(self, visitor: PeerInfo) -> None:
         """Count a request. Raises: TooManyCalls."""
         if party := visitor.party:
             self._parties.take(party)

@@ -8,39 +8,39 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.accounts import account_admin, overcommit, shared_quotas, users
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-    from cloudgrpc.meta.accounts.users import Details, User
+    from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
     from cloudgrpc.meta.db import Database
 
 MAX_PAGE_SIZE = 10_000
 # Each account takes at least 100 bytes on the wire, so a 4 MiB response can't fit more than this.
-MAX_WHOLE_LIST = 40_000
-SEARCH_LETTERS = 320
-REASON_LETTERS = 200
+MAX_UNPAGED_ACCOUNTS = 40_000
+MAX_SEARCH_LENGTH = 320
+MAX_REASON_LENGTH = 200
 
 # Quotas are capped so that their total fits in a database column.
 MAX_QUOTA = 1 << 50
 
 # Number of recent files, payments and events included in an account's details.
-FILES = 100
-PAYMENTS = 20
-EVENTS = 50
+MAX_RECENT_FILES = 100
+MAX_RECENT_PAYMENTS = 20
+MAX_RECENT_EVENTS = 50
 
 
 @dataclass(frozen=True)
-class Changed:
+class QuotaChangeResult:
     """An account after a quota change, with the maximum and current total quota across all accounts."""
 
-    user: User
+    user: UserSummary
     promisable_bytes: int
     promised_bytes: int
 
@@ -50,7 +50,7 @@ class UserAdmin:
         self._db = database
         self._policy = policy
 
-    async def list(self, search: str, page_size: int, page_token: str) -> tuple[list[User], str]:
+    async def list(self, search: str, page_size: int, page_token: str) -> tuple[list[UserSummary], str]:
         """Return a page of accounts, newest first, and the next page token ("" on the last page).
 
         `search` is part of an email address or name. A `page_size` of 0 returns all accounts in one page.
@@ -58,27 +58,27 @@ class UserAdmin:
         Raises: InvalidField, ListTooLong.
         """
         if not 0 <= page_size <= MAX_PAGE_SIZE:
-            raise InvalidField(field="page_size", reason=faults.NotInRange(minimum=0, maximum=MAX_PAGE_SIZE))
-        if len(search) > SEARCH_LETTERS:
-            raise InvalidField(field="search", reason=f"must be at most {SEARCH_LETTERS} characters")
+            raise InvalidField(field="page_size", reason=field_errors.NotInRange(minimum=0, maximum=MAX_PAGE_SIZE))
+        if len(search) > MAX_SEARCH_LENGTH:
+            raise InvalidField(field="search", reason=f"must be at most {MAX_SEARCH_LENGTH} characters")
         after = read_token(page_token, int, str)
-        found, last = await self._db.read(users.page, search.strip(), after, page_size or MAX_WHOLE_LIST)
+        page, last = await self._db.read(users.list_page, search.strip(), after, page_size or MAX_UNPAGED_ACCOUNTS)
         if last and not page_size:
             raise ListTooLong
-        return found, write_token(*last) if last else ""
+        return page, write_token(*last) if last else ""
 
-    async def details(self, user: str) -> Details:
+    async def get_details(self, user: str) -> UserDetails:
         """Return an account with its recent files, payments and events.
 
         `user` is the account's ID or email address.
 
         Raises: UserUnknown.
         """
-        return await self._db.read(users.details, user, FILES, PAYMENTS, EVENTS)
+        return await self._db.read(users.get_details, user, MAX_RECENT_FILES, MAX_RECENT_PAYMENTS, MAX_RECENT_EVENTS)
 
     async def set_quota(
-        self, user: str, quota_bytes: int | None, expected_bytes: int | None, operator: Operator
-    ) -> Changed:
+        self, user: str, quota_bytes: int | None, expected_bytes: int | None, operator: AdminIdentity
+    ) -> QuotaChangeResult:
         """Set an account's quota, provided that `expected_bytes` is None or matches the current quota.
 
         If `quota_bytes` is None, the quota tracks disk capacity.
@@ -104,34 +104,34 @@ class UserAdmin:
             follows_disks=follows_disks,
         )
         promised = await self._db.read(overcommit.promised_bytes)
-        return Changed(await self._db.read(users.user_of, account_id), limit, promised)
+        return QuotaChangeResult(await self._db.read(users.get_user, account_id), limit, promised)
 
     @property
     def has_shared_space(self) -> bool:
         return self._policy.has_shared_quotas
 
-    async def follow_disks(self) -> None:
+    async def update_shared_quotas(self) -> None:
         """Update the quotas that track disk capacity."""
         if self.has_shared_space:
-            for account_id in await self._db.read(shared_quotas.outdated, self._policy):
-                await self._db.run(shared_quotas.follow, account_id, self._policy)
+            for account_id in await self._db.read(shared_quotas.list_outdated, self._policy):
+                await self._db.run(shared_quotas.update_quota, account_id, self._policy)
 
-    async def disable(self, user: str, reason: str, operator: Operator) -> User:
+    async def disable(self, user: str, reason: str, operator: AdminIdentity) -> UserSummary:
         """Sign out the account's sessions and block further sign-ins. Raises: InvalidField, UserUnknown."""
         text = reason.strip()
-        if len(text) > REASON_LETTERS or not is_one_line(text):
-            raise InvalidField(field="reason", reason=faults.BadOptionalText(maximum=REASON_LETTERS))
+        if len(text) > MAX_REASON_LENGTH or not is_one_line(text):
+            raise InvalidField(field="reason", reason=field_errors.BadOptionalText(maximum=MAX_REASON_LENGTH))
         account_id = await self._db.run(account_admin.disable, user, text, operator.name, VISITOR.get())
-        return await self._db.read(users.user_of, account_id)
+        return await self._db.read(users.get_user, account_id)
 
-    async def enable(self, user: str, operator: Operator) -> User:
+    async def enable(self, user: str, operator: AdminIdentity) -> UserSummary:
         """Let the account's owner sign in again. Raises: UserUnknown."""
         account_id = await self._db.run(account_admin.enable, user, operator.name, VISITOR.get())
-        return await self._db.read(users.user_of, account_id)
+        return await self._db.read(users.get_user, account_id)
 
     async def create(
-        self, email: str, full_name: str, quota_bytes: int | None, operator: Operator, *, notify: bool
-    ) -> User:
+        self, email: str, full_name: str, quota_bytes: int | None, operator: AdminIdentity, *, notify: bool
+    ) -> UserSummary:
         """Create an account, with the default quota if `quota_bytes` is None.
 
         Raises: InvalidField, EmailTaken, PoolPromised.
@@ -141,9 +141,9 @@ class UserAdmin:
         _check_quota(quota_bytes or 0)
         create = partial(account_admin.create, notify=notify, quota_bytes=quota_bytes)
         account_id = await self._db.run(create, address, name, self._policy, operator.name, VISITOR.get())
-        return await self._db.read(users.user_of, account_id)
+        return await self._db.read(users.get_user, account_id)
 
-    async def rename(self, user: str, full_name: str, email: str, operator: Operator) -> User:
+    async def rename(self, user: str, full_name: str, email: str, operator: AdminIdentity) -> UserSummary:
         """Change an account's name and email address. Pass "" to leave either unchanged.
 
         Raises: InvalidField, UserUnknown, EmailTaken.
@@ -151,13 +151,13 @@ class UserAdmin:
         name = full_name and check_full_name(full_name)
         address = email and check_email(email, "new_email")
         account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())
-        return await self._db.read(users.user_of, account_id)
+        return await self._db.read(users.get_user, account_id)
 
-    async def remove(self, user: str, confirmation: str, operator: Operator, if_match: str = "") -> None:
+    async def remove(self, user: str, confirmation: str, operator: AdminIdentity, if_match: str = "") -> None:
         """Remove an account permanently. Raises: InvalidField, UserUnknown, PreconditionFailed, PaymentOpen."""
         await self._db.run(account_admin.remove, user, confirmation, operator.name, VISITOR.get(), if_match)
 
 
 def _check_quota(quota_bytes: int) -> None:
     if not 0 <= quota_bytes <= MAX_QUOTA:
-        raise InvalidField(field="quota_bytes", reason=faults.BadQuota())
+        raise InvalidField(field="quota_bytes", reason=field_errors.BadQuota())

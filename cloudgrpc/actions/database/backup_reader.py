@@ -15,28 +15,28 @@ from typing import TYPE_CHECKING, TypeVar
 from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.sealed_files import SealedFiles
 from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.change_log import paths_from
-from cloudgrpc.core.database.node_backups import BACKUPS, JOURNALS, SEGMENTS
-from cloudgrpc.core.database.timelines import heads
+from cloudgrpc.core.database.change_log import find_paths
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, JOURNAL_PREFIX, SEGMENT_PREFIX
+from cloudgrpc.core.database.timelines import find_heads
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, NoBackupFound
-from cloudgrpc.meta.database import folding, journal
-from cloudgrpc.meta.database.restoring import parts_of
+from cloudgrpc.meta.database import journal, log_compaction
+from cloudgrpc.meta.database.restoring import read_parts
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Sequence
     from pathlib import Path
 
-    from cloudgrpc.actions.database.sealed_files import Keys, Listing, SealedFile, Stores
-    from cloudgrpc.core.database.node_backups import Manifest
+    from cloudgrpc.actions.database.sealed_files import Keys, SealedFile, SealedFileListing, Stores
+    from cloudgrpc.core.database.node_backups import BackupManifest
     from cloudgrpc.core.database.timelines import History, LogPoint
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class StoredBackup:
+class RestorePoint:
     """A restore point.
 
     `after_gap`: later segments that can't be reached from here because of a gap in the log. `fallback`: the same
@@ -48,7 +48,7 @@ class StoredBackup:
     base: SealedFile
     segments: Sequence[SealedFile] = ()
     after_gap: Sequence[SealedFile] = ()
-    fallback: StoredBackup | None = None
+    fallback: RestorePoint | None = None
     is_abandoned: bool = False
 
     @property
@@ -56,12 +56,12 @@ class StoredBackup:
         return [self.base, *self.segments]
 
     @property
-    def ways(self) -> list[StoredBackup]:
+    def restore_paths(self) -> list[RestorePoint]:
         """Return every way to read this restore point, starting with the newest full backup."""
-        return [self, *(self.fallback.ways if self.fallback else ())]
+        return [self, *(self.fallback.restore_paths if self.fallback else ())]
 
     @property
-    def manifest(self) -> Manifest:
+    def manifest(self) -> BackupManifest:
         return self.files[-1].manifest
 
     @property
@@ -94,7 +94,7 @@ class StoredBackup:
 
 
 @dataclass(frozen=True)
-class Timeline:
+class BackupTimeline:
     """The files, in order, that lead up to a point with no successor. See `core.database.timelines`.
 
     `end` is its latest restore point, or None if it has no full backup.
@@ -103,7 +103,7 @@ class Timeline:
     point: LogPoint
     generation: int
     files: list[SealedFile]
-    end: StoredBackup | None
+    end: RestorePoint | None
 
     @property
     def made_at(self) -> int:
@@ -119,7 +119,7 @@ class Timeline:
 
 
 @dataclass(frozen=True)
-class Found:
+class RestorePointListing:
     """The result of searching the nodes for restore points.
 
     `backups` lists the retained restore points: those on the newest timeline, newest first, followed by the abandoned
@@ -129,17 +129,17 @@ class Found:
     different key. `suspects`: nodes with pieces that the gateway didn't write.
     """
 
-    backups: list[StoredBackup]
-    by_name: dict[str, StoredBackup]
+    backups: list[RestorePoint]
+    by_name: dict[str, RestorePoint]
     missing: list[str]
     unreadable: list[str]
     suspects: list[str]
     answered: set[str]
-    timelines: list[Timeline]
-    bases: Listing
-    segments: Listing
+    timelines: list[BackupTimeline]
+    bases: SealedFileListing
+    segments: SealedFileListing
 
-    def named(self, name: str) -> StoredBackup:
+    def get_backup(self, name: str) -> RestorePoint:
         """Return the restore point with this name. Raises: NoBackupFound, BackupUnreadable."""
         if name in self.by_name:
             return self.by_name[name]
@@ -156,36 +156,36 @@ class BackupReader:
     """
 
     def __init__(self, stores: Stores, keys: Keys, folder: Path | None = None) -> None:
-        self.bases = SealedFiles(stores, keys, BACKUPS)
-        self.segments = SealedFiles(stores, keys, SEGMENTS)
-        self.journals = SealedFiles(stores, keys, JOURNALS)
+        self.bases = SealedFiles(stores, keys, BACKUP_PREFIX)
+        self.segments = SealedFiles(stores, keys, SEGMENT_PREFIX)
+        self.journals = SealedFiles(stores, keys, JOURNAL_PREFIX)
         self.folder = folder
         # The suspect nodes from the last search.
         self.suspects: list[str] = []
 
-    async def find(self, *, is_quick: bool = False) -> Found:
+    async def find(self, *, is_quick: bool = False) -> RestorePointListing:
         """Search the nodes. See `SealedFiles.find` for `is_quick`."""
         # A backup is written after the segments it needs, so list the backups first.
         bases = await self.bases.find(is_quick=is_quick)
         segments = await self.segments.find(is_quick=is_quick)
         self.suspects = sorted(bases.suspects | segments.suspects)
-        answered = bases.answered & segments.answered
+        responded = bases.answered & segments.answered
         unreadable = [*bases.unreadable, *segments.unreadable]
 
         # If several backups lead to the same position, the older ones are fallbacks for the newest.
-        by_position = dict[str, StoredBackup]()
+        by_position = dict[str, RestorePoint]()
         kept_positions = set[str]()
         for base in reversed(bases.files):
-            moments = _moments_from(base, segments.files)
-            last = moments[max(moments)]
-            for position, moment in moments.items():
-                by_position[position] = replace(moment, fallback=by_position.get(position))
-            kept_positions |= {min(moments), last.position, *last.manifest.kept_positions}
+            restore_points = _find_restore_points(base, segments.files)
+            last = restore_points[max(restore_points)]
+            for position, backup_point in restore_points.items():
+                by_position[position] = replace(backup_point, fallback=by_position.get(position))
+            kept_positions |= {min(restore_points), last.position, *last.manifest.kept_positions}
 
-        timelines = _timelines(bases.files, segments.files, by_position)
+        timelines = _group_timelines(bases.files, segments.files, by_position)
         ends = [timeline.end for timeline in timelines if timeline.end]
         if not ends:
-            return Found([], {}, [], unreadable, self.suspects, answered, timelines, bases, segments)
+            return RestorePointListing([], {}, [], unreadable, self.suspects, responded, timelines, bases, segments)
 
         for end in reversed(ends):
             by_position[end.position] = end
@@ -193,72 +193,74 @@ class BackupReader:
         newest = ends[0]
         if timelines[0].end is None:
             by_position[newest.position] = replace(newest, after_gap=[*newest.after_gap, *timelines[0].files])
-        for position, moment in by_position.items():
-            if not newest.point.includes(moment.point):
-                by_position[position] = replace(moment, is_abandoned=True)
+        for position, backup_point in by_position.items():
+            if not newest.point.includes(backup_point.point):
+                by_position[position] = replace(backup_point, is_abandoned=True)
         kept = [by_position[position] for position in sorted(kept_positions & by_position.keys(), reverse=True)]
-        return Found(
-            backups=sorted(kept, key=lambda one: one.is_abandoned),
-            by_name={one.name: one for one in by_position.values()},
-            missing=sorted({*newest.manifest.node_ids} - answered),
+        return RestorePointListing(
+            backups=sorted(kept, key=lambda backup: backup.is_abandoned),
+            by_name={backup.name: backup for backup in by_position.values()},
+            missing=sorted({*newest.manifest.node_ids} - responded),
             unreadable=[name for name in unreadable if name > newest.position],
             suspects=self.suspects,
-            answered=answered,
+            answered=responded,
             timelines=timelines,
             bases=bases,
             segments=segments,
         )
 
-    async def read_last_records(self, timeline: Timeline) -> journal.Records:
+    async def read_last_records(self, timeline: BackupTimeline) -> journal.JournalRecords:
         """Call `read_records` for the end of a timeline, falling back to an earlier full backup if necessary."""
         after_gap = timeline.end.after_gap if timeline.end else ()
-        *others, last = [[*way.files, *after_gap] for way in timeline.end.ways] if timeline.end else [timeline.files]
+        *others, last = (
+            [[*path.files, *after_gap] for path in timeline.end.restore_paths] if timeline.end else [timeline.files]
+        )
         for files in others:
             with suppress(BackupUnreadable):
                 return await self.read_records(files)
         return await self.read_records(last)
 
-    async def read_records(self, files: Sequence[SealedFile]) -> journal.Records:
+    async def read_records(self, files: Sequence[SealedFile]) -> journal.JournalRecords:
         """Return the payments and revocations from applying these files in order.
 
         Raises: BackupUnreadable, LocalFile.
         """
         kinds = {kind.prefix: kind for kind in (self.bases, self.segments, self.journals)}
-        records = journal.Records()
+        records = journal.JournalRecords()
         with spool.opened(self.folder) as file:
             for stored in files:
                 await spool.receive(file, kinds[stored.prefix].read(stored))
                 await in_thread(lambda: records.add(file))
         return records
 
-    def read(self, backup: StoredBackup) -> AsyncIterator[bytes]:
+    def read(self, backup: RestorePoint) -> AsyncIterator[bytes]:
         """Yield a backup file with the state at this restore point. Raises: BackupUnreadable, LocalFile."""
         if not backup.segments:
             return self.bases.read(backup.base)
-        return self.folded(backup.segments, backup.base)
+        return self.read_merged(backup.segments, backup.base)
 
-    async def folded(self, segments: Sequence[SealedFile], base: SealedFile | None = None) -> AsyncIterator[bytes]:
+    async def read_merged(self, segments: Sequence[SealedFile], base: SealedFile | None = None) -> AsyncIterator[bytes]:
         """Merge consecutive segments into one, or apply them to `base`, and yield the result.
 
         Raises: BackupUnreadable, LocalFile.
         """
-        with spool.opened(self.folder) as file, folding.opened(self.folder) as changes:
+        with spool.opened(self.folder) as file, log_compaction.opened(self.folder) as changes:
             for segment in segments:
                 await spool.receive(file, self.segments.read(segment))
-                await in_thread(lambda: changes.add(parts_of(file, with_empty=True)))
+                await in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
             if base:
                 await spool.receive(file, self.bases.read(base))
-                parts = changes.applied_to(parts_of(file, with_empty=True))
+                parts = changes.apply_to(read_parts(file, with_empty=True))
             else:
                 parts = changes.as_segment()
             pieces = backup_format.write(parts)
             while (piece := await in_thread(lambda: next(pieces, None))) is not None:
                 yield piece
 
-    async def salvaged(
+    async def read_salvaged(
         self, segments: Sequence[SealedFile], base: SealedFile | None, skipped: list[SealedFile]
     ) -> AsyncIterator[bytes]:
-        """Merge segments like `folded`, but allow gaps. Segments that can't be applied are added to `skipped`.
+        """Merge segments like `read_merged`, but allow gaps. Segments that can't be applied are added to `skipped`.
 
         The result may contain rows whose related rows are missing, so it's only suitable for an export.
 
@@ -267,20 +269,20 @@ class BackupReader:
         with (
             spool.opened(self.folder) as base_file,
             spool.opened(self.folder) as file,
-            folding.opened(self.folder) as changes,
+            log_compaction.opened(self.folder) as changes,
         ):
             if base:
                 await spool.receive(base_file, self.bases.read(base))
                 # Add the backup's header first, so that segments with a different schema are rejected.
-                changes.add(islice(parts_of(base_file), 1))
+                changes.add(islice(read_parts(base_file), 1))
             for segment in segments:
                 try:
                     await spool.receive(file, self.segments.read(segment))
-                    await in_thread(lambda: changes.add(parts_of(file, with_empty=True)))
+                    await in_thread(lambda: changes.add(read_parts(file, with_empty=True)))
                 except BackupUnreadable:
                     skipped.append(segment)
             if base:
-                parts = changes.applied_to(parts_of(base_file, with_empty=True), is_ordered=False)
+                parts = changes.apply_to(read_parts(base_file, with_empty=True), is_ordered=False)
             else:
                 parts = changes.as_segment()
             pieces = backup_format.write(parts)
@@ -288,15 +290,15 @@ class BackupReader:
                 yield piece
 
 
-def _timelines(
-    bases: Sequence[SealedFile], segments: Sequence[SealedFile], moments: dict[str, StoredBackup]
-) -> list[Timeline]:
-    """Group the files into timelines, newest first. `moments` has every restore point, by position."""
+def _group_timelines(
+    bases: Sequence[SealedFile], segments: Sequence[SealedFile], restore_points: dict[str, RestorePoint]
+) -> list[BackupTimeline]:
+    """Group the files into timelines, newest first. `restore_points` has every restore point, by position."""
     files = sorted([*bases, *segments], key=lambda file: file.point.position)
     timelines = []
-    for head in heads(file.point for file in files):
+    for head in find_heads(file.point for file in files):
         own_files = [file for file in files if head.includes(file.point)]
-        own_moments = [moment for moment in moments.values() if head.includes(moment.point)]
+        own_points = [backup for backup in restore_points.values() if head.includes(backup.point)]
         generation = own_files[-1].manifest.generation
         if not head.writer:
             # These files don't record their timeline. Each restore started a new chain, so anything that follows an
@@ -304,38 +306,38 @@ def _timelines(
             chain_start = max(
                 (file.name for file in own_files if not file.is_segment and file.start == file.name), default=""
             )
-            own_moments = [moment for moment in own_moments if moment.base.name >= chain_start]
-        end = max(own_moments, key=lambda moment: moment.position, default=None)
+            own_points = [backup for backup in own_points if backup.base.name >= chain_start]
+        end = max(own_points, key=lambda moment: moment.position, default=None)
         if end:
-            unreachable = [file for file in own_files if file.is_segment and file.end not in moments]
+            unreachable = [file for file in own_files if file.is_segment and file.end not in restore_points]
             end = replace(end, after_gap=[file for file in unreachable if file.end > end.position])
         if end and not head.writer:
             # After `upgrade --back`, the earlier release has taken over from the files that precede its backup.
             generation = max(file.manifest.generation for file in files if file.point.position <= end.base.name)
-        timelines.append(Timeline(head, generation, own_files, end))
+        timelines.append(BackupTimeline(head, generation, own_files, end))
     return sorted(timelines, key=lambda timeline: (timeline.generation, timeline.point.position), reverse=True)
 
 
-def _moments_from(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str, StoredBackup]:
+def _find_restore_points(base: SealedFile, segments: Sequence[SealedFile]) -> dict[str, RestorePoint]:
     """Return every restore point based on one full backup, by position. The first is named after the backup.
 
     The backup's snapshot was taken somewhere between its start and end positions. The log is therefore applied from the
     start position, and the state is only consistent once it has passed the end position.
     """
-    during = paths_from(base.start, segments).get(base.end)
+    during = find_paths(base.start, segments).get(base.end)
     if not during:
-        return {base.name: StoredBackup(base.name, base)}
+        return {base.name: RestorePoint(base.name, base)}
     return {
-        position: StoredBackup(position if later else base.name, base, [*during, *later])
-        for position, later in paths_from(base.end, segments).items()
+        position: RestorePoint(position if later else base.name, base, [*during, *later])
+        for position, later in find_paths(base.end, segments).items()
     }
 
 
 async def in_thread(step: Callable[[], T]) -> T:
     """Run `step` in a thread. If cancelled, wait for it to finish, since the caller then closes its files."""
-    running = asyncio.ensure_future(asyncio.to_thread(step))
+    task = asyncio.ensure_future(asyncio.to_thread(step))
     try:
-        return await shielded(running)
+        return await shielded(task)
     except asyncio.CancelledError:
-        await asyncio.wait([running])
+        await asyncio.wait([task])
         raise

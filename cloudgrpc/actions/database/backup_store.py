@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.database.backup_reader import BackupReader
 from cloudgrpc.actions.database.sealed_files import PAGE
-from cloudgrpc.chunks import sealed
-from cloudgrpc.core.database.node_backups import SEGMENTS, Piece, first_piece
+from cloudgrpc.chunks import sealed_store
+from cloudgrpc.core.database.node_backups import SEGMENT_PREFIX, BackupPiece, encode_first_piece
 from cloudgrpc.core.encryption.rotation import fingerprint
-from cloudgrpc.core.nodes.problems import AlmostFull
+from cloudgrpc.core.nodes.problems import CapacityNearlyReached
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, NodesTooFew
@@ -25,10 +25,10 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
     from cloudgrpc.actions.database.sealed_files import Keys, SealedFile, SealedFiles
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.chunks.base import ChunkStore
-    from cloudgrpc.core.database.node_backups import Manifest
-    from cloudgrpc.core.replication.placement import Candidate
+    from cloudgrpc.core.database.node_backups import BackupManifest
+    from cloudgrpc.core.replication.placement import PlacementCandidate
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
@@ -53,7 +53,7 @@ class BackupStore(BackupReader):
     gateway.
     """
 
-    def __init__(self, nodes: Nodes, keys: Keys, is_here: Callable[[NodeState], bool], folder: Path) -> None:
+    def __init__(self, nodes: NodeRegistry, keys: Keys, is_here: Callable[[NodeState], bool], folder: Path) -> None:
         super().__init__(self._online_stores, keys, folder)
         self._nodes = nodes
         self._keys = keys
@@ -63,12 +63,12 @@ class BackupStore(BackupReader):
     def key_id(self) -> str:
         return fingerprint(self._keys()[0])
 
-    async def copies(self) -> int:
+    async def copy_count(self) -> int:
         """Return how many nodes should store each file: one more than for a chunk."""
-        wanted, _ = await self._nodes.copies()
+        wanted, _ = await self._nodes.copy_counts()
         return wanted + 1
 
-    async def takers(self) -> dict[str, Candidate]:
+    async def writable_nodes(self) -> dict[str, PlacementCandidate]:
         """Return the nodes that accept chunks, plus almost full nodes as a last resort.
 
         A node stops accepting chunks when it still has a few percent free. The names of its last files must still reach
@@ -77,25 +77,25 @@ class BackupStore(BackupReader):
         almost_full = {
             node_id: replace(self._nodes.candidate(node), is_suspect=True)
             for node_id, node in (await self._nodes.view()).items()
-            if not node.barred and isinstance(self._nodes.health(node).problem, AlmostFull)
+            if not node.exclusion_reason and isinstance(self._nodes.health(node).problem, CapacityNearlyReached)
         }
-        return almost_full | await self._nodes.takers()
+        return almost_full | await self._nodes.writable_nodes()
 
-    async def ranked(self, holder_ids: Collection[str]) -> list[NodeState]:
+    async def rank_nodes(self, holder_ids: Collection[str]) -> list[NodeState]:
         """Return the writable nodes: other machines first, then by zone, preferring those in `holder_ids`.
 
         Raises: NodesTooFew.
         """
         view = await self._nodes.view()
-        takers = list((await self.takers()).values())
-        draws = [HOLDER_DRAW if taker.node_id in holder_ids else OTHER_DRAW for taker in takers]
-        ordered = [view[one.node_id] for one in placement.order(takers, 0, draws) if one.node_id in view]
+        candidates = list((await self.writable_nodes()).values())
+        draws = [HOLDER_DRAW if node.node_id in holder_ids else OTHER_DRAW for node in candidates]
+        ordered = [view[choice.node_id] for choice in placement.order(candidates, 0, draws) if choice.node_id in view]
         if not ordered:
             raise NodesTooFew.told("No storage nodes are accepting data.")
         return sorted(ordered, key=self.is_here)
 
-    async def spread(
-        self, kind: SealedFiles, name: str, manifest: Manifest, file: BinaryIO, ranked: list[NodeState]
+    async def write_copies(
+        self, kind: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, ranked: list[NodeState]
     ) -> list[NodeState]:
         """Write a file concurrently to the top-ranked nodes, and return the nodes that stored it.
 
@@ -123,16 +123,16 @@ class BackupStore(BackupReader):
         def is_safe() -> bool:
             return any(self.is_here(node) == self.is_here(ranked[0]) for node in holders)
 
-        began_s = clock.monotonic()
+        started_s = clock.monotonic()
         untried = iter(ranked)
-        running = {asyncio.create_task(write_copy(untried)) for _ in range(await self.copies())}
+        running = {asyncio.create_task(write_copy(untried)) for _ in range(await self.copy_count())}
         try:
             # The next segment waits for this one, so one slow node must not hold it up.
             while running and not (kind is self.segments and is_safe()):
                 done, running = await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
                 await asyncio.gather(*done)
             if running:
-                await asyncio.wait(running, timeout=STRAGGLER_S + clock.monotonic() - began_s)
+                await asyncio.wait(running, timeout=STRAGGLER_S + clock.monotonic() - started_s)
         finally:
             for task in running:
                 task.cancel()
@@ -152,7 +152,7 @@ class BackupStore(BackupReader):
 
     async def delete(self, kind: SealedFiles, is_unwanted: Callable[[str, str], bool]) -> None:
         """Delete files from the nodes that respond. `is_unwanted` is called with a file name and a node ID."""
-        for store, pieces in await kind.listings():
+        for store, pieces in await kind.list_by_node():
             unwanted = [piece.chunk_id for piece in pieces if is_unwanted(piece.name, store.name)]
             try:
                 for start in range(0, len(unwanted), PAGE):
@@ -165,16 +165,18 @@ class BackupStore(BackupReader):
 
 
 async def _write(
-    kind: SealedFiles, name: str, manifest: Manifest, file: BinaryIO, store: ChunkStore, *, key: bytes
+    kind: SealedFiles, name: str, manifest: BackupManifest, file: BinaryIO, store: ChunkStore, *, key: bytes
 ) -> None:
     """Store a file on one node as encrypted pieces, in the format described in `core.database.node_backups`."""
-    is_inline = kind.prefix == SEGMENTS and manifest.size_bytes <= INLINE_BYTES
+    is_inline = kind.prefix == SEGMENT_PREFIX and manifest.size_bytes <= INLINE_BYTES
     count = 1 if is_inline else 1 + -(-manifest.size_bytes // CHUNK_BYTES)
     for position in range(count):
         if position:
             data = await asyncio.to_thread(os.pread, file.fileno(), CHUNK_BYTES, (position - 1) * CHUNK_BYTES)
         else:
-            data = first_piece(manifest, os.pread(file.fileno(), INLINE_BYTES, 0) if is_inline else b"")
-        piece = Piece(kind.prefix, name, count, position)
-        await store.put(await asyncio.to_thread(sealed.build_chunk, piece.seal(key), piece.chunk_id, position, [data]))
-    kind.remember(store.name, Piece(kind.prefix, name, count, 0), manifest)
+            data = encode_first_piece(manifest, os.pread(file.fileno(), INLINE_BYTES, 0) if is_inline else b"")
+        piece = BackupPiece(kind.prefix, name, count, position)
+        await store.put(
+            await asyncio.to_thread(sealed_store.build_chunk, piece.seal(key), piece.chunk_id, position, [data])
+        )
+    kind.remember(store.name, BackupPiece(kind.prefix, name, count, 0), manifest)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
 from cloudgrpc.actions.database import spool
-from cloudgrpc.actions.database.restored_access import Review, review
+from cloudgrpc.actions.database.restored_access import RestoredAccessReview, review
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import DatabaseDamaged, NotRestored
 from cloudgrpc.meta.database import (
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from typing import BinaryIO
 
     from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.actions.nodes.nodes import Nodes
-    from cloudgrpc.core.accounts.operators import Operator
-    from cloudgrpc.core.database.backup_format import Header
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.core.database.backup_format import BackupHeader
     from cloudgrpc.core.database.timelines import LogPoint
-    from cloudgrpc.meta.database.backup import Made
-    from cloudgrpc.meta.database.journal import Records
-    from cloudgrpc.meta.database.restored_access import Counts, Selection
-    from cloudgrpc.meta.database.restoring import Restored
+    from cloudgrpc.meta.database.backup import BackupResult
+    from cloudgrpc.meta.database.journal import JournalRecords
+    from cloudgrpc.meta.database.restored_access import AccessCounts, AccessSelection
+    from cloudgrpc.meta.database.restoring import BackupRestoreResult
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
@@ -49,7 +49,7 @@ PIECE_BYTES = 1 << 20
 class Backups:
     """Creates and restores backups. `folder` is a local folder with enough free space for a backup."""
 
-    def __init__(self, database: Database, folder: Path, nodes: Nodes, restore_mode: RestoreMode) -> None:
+    def __init__(self, database: Database, folder: Path, nodes: NodeRegistry, restore_mode: RestoreMode) -> None:
         self._db = database
         self._folder = folder
         self._nodes = nodes
@@ -57,25 +57,25 @@ class Backups:
         # Only one backup runs at a time.
         self._lock = asyncio.Lock()
 
-    async def make(self, operator: Operator, *, is_temporary: bool = False) -> AsyncIterator[bytes]:
+    async def create(self, operator: AdminIdentity, *, is_temporary: bool = False) -> AsyncIterator[bytes]:
         """Yield a backup of the current metadata in pieces, and record an event once the last piece is consumed.
 
         `is_temporary` lets full nodes delete chunks that only this backup refers to.
 
         Raises: LocalFile.
         """
-        async with self.snapshot() as (file, made, backup_id):
+        async with self.snapshot() as (file, backup_info, backup_id):
             if is_temporary:
-                await self._db.run(recent_backups.let_yield, [backup_id])
+                await self._db.run(recent_backups.release_chunks, [backup_id])
             while piece := await asyncio.to_thread(file.read, PIECE_BYTES):
                 yield piece
-        await self._db.run(_note_made, made, operator.name)
-        log.info("created a backup (%d bytes) for %s", made.size_bytes, operator.name)
+        await self._db.run(_record_backup_event, backup_info, operator.name)
+        log.info("created a backup (%d bytes) for %s", backup_info.size_bytes, operator.name)
 
     @asynccontextmanager
     async def snapshot(
         self, *, with_keys: bool = False, is_last: bool = False
-    ) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
+    ) -> AsyncIterator[tuple[BinaryIO, BackupResult, str]]:
         """Yield a temporary file containing a new backup, the backup's details, and its ID in `recent_backups`.
 
         `with_keys` includes users' access keys. `is_last` marks the final backup before a move to another server, which
@@ -87,25 +87,25 @@ class Backups:
             async with self._lock:
                 backup_id = await self._db.run(recent_backups.begin)
                 try:
-                    made = await self._db.read(_check_and_write, file, with_keys=with_keys, is_last=is_last)
+                    backup_info = await self._db.read(_check_and_write, file, with_keys=with_keys, is_last=is_last)
                 except (OSError, DatabaseDamaged):
-                    await self._db.run(recent_backups.forget, backup_id)
+                    await self._db.run(recent_backups.delete, backup_id)
                     raise
-                await self._db.run(recent_backups.finish, backup_id, made.made_at)
+                await self._db.run(recent_backups.finish, backup_id, backup_info.made_at)
             file.seek(0)
-            yield file, made, backup_id
+            yield file, backup_info, backup_id
 
     async def restore(
         self,
-        operator: Operator,
+        operator: AdminIdentity,
         pieces: AsyncIterator[bytes],
-        later: Sequence[Records],
+        later: Sequence[JournalRecords],
         *,
         with_keys: bool = False,
         is_move: bool = False,
         point: LogPoint | None = None,
         replaces_database: bool = False,
-    ) -> Restored:
+    ) -> BackupRestoreResult:
         """Restore a backup into this empty gateway, apply the revocations in `later`, and leave it read-only.
 
         `with_keys` also restores users' access keys. `is_move` means that nothing has changed since the backup, because
@@ -116,7 +116,7 @@ class Backups:
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
 
-        def restore_and_revoke(file: BinaryIO) -> Restored:
+        def restore_and_revoke(file: BinaryIO) -> BackupRestoreResult:
             replaced = rollback.clear_for_restore() if replaces_database else None
             restored = restoring.restore(file, operator.name, with_keys=with_keys, is_move=is_move)
             change_log.adopt_history(point, restored.made_at)
@@ -132,14 +132,16 @@ class Backups:
         with spool.opened(self._folder) as file:
             await spool.receive(file, pieces)
             restored = await self._db.run(restore_and_revoke, file)
-        self._restore_mode.forget()
-        await self._nodes.take_cluster_id()
+        self._restore_mode.invalidate()
+        await self._nodes.reload_cluster_id()
         log.warning(
             "restored cluster %s from a backup; it will be read-only until it's reconciled", restored.cluster_id
         )
         return restored
 
-    async def apply_later(self, operator: Operator, pieces: AsyncIterator[bytes]) -> tuple[Header, Counts]:
+    async def apply_later(
+        self, operator: AdminIdentity, pieces: AsyncIterator[bytes]
+    ) -> tuple[BackupHeader, AccessCounts]:
         """Revoke the access that was revoked in a backup newer than the restored one.
 
         Return that backup's header and the counts of what was revoked.
@@ -147,22 +149,27 @@ class Backups:
         Raises: NotRestored, BackupUnreadable, LocalFile.
         """
         if not await self._restore_mode.is_paused():
-            raise NotRestored.told(restored_access.TOO_LATE)
+            raise NotRestored.told(restored_access.TOO_LATE_MESSAGE)
         with spool.opened(self._folder) as file:
             await spool.receive(file, pieces)
-            later = await asyncio.to_thread(restored_access.read_later, file)
-        return later.header, await self._db.run(restored_access.apply_later, later, operator.name)
+            later = await asyncio.to_thread(restored_access.read_later_backup, file)
+        return later.header, await self._db.run(restored_access.apply_later_backup, later, operator.name)
 
-    async def review(self, operator: Operator, selection: Selection, action: str, size: int, token: str) -> Review:
+    async def review(
+        self, operator: AdminIdentity, selection: AccessSelection, action: str, size: int, token: str
+    ) -> RestoredAccessReview:
         """Delegate to `restored_access.review`."""
         return await review(self._db, operator, selection, action, size=size, token=token)
 
 
-def _check_and_write(file: BinaryIO, *, with_keys: bool, is_last: bool) -> Made:
+def _check_and_write(file: BinaryIO, *, with_keys: bool, is_last: bool) -> BackupResult:
     """Check the snapshot, then back it up. A damaged database could produce a backup that silently omits rows."""
     integrity.check()
     return backup.write(file, __version__, with_keys=with_keys, is_last=is_last)
 
 
-def _note_made(made: Made, operator: str) -> None:
-    events.record(kinds.BackupMade(made_at=made.made_at, bytes=made.size_bytes, rows=made.rows), operator=operator)
+def _record_backup_event(backup_info: BackupResult, operator: str) -> None:
+    events.record(
+        kinds.BackupCreated(made_at=backup_info.made_at, bytes=backup_info.size_bytes, rows=backup_info.rows),
+        operator=operator,
+    )

@@ -9,8 +9,8 @@ from __future__ import annotations
 from enum import IntEnum
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.actions.database.sealed_files import pieces_on, unseal
-from cloudgrpc.core.database.node_backups import BACKUPS, SEGMENTS
+from cloudgrpc.actions.database.sealed_files import list_pieces, unseal
+from cloudgrpc.core.database.node_backups import BACKUP_PREFIX, SEGMENT_PREFIX
 from cloudgrpc.errors import ChunkCorrupt, CloudError
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 MAX_FILES = 50
 
 
-class Ownership(IntEnum):
+class DiskOwnership(IntEnum):
     """What a disk's backups say about its owner. A higher value is a better claim."""
 
     FOREIGN = 0
@@ -32,7 +32,7 @@ class Ownership(IntEnum):
 
 
 class DiskClaim(NamedTuple):
-    ownership: Ownership
+    ownership: DiskOwnership
     # The name of the newest file that our keys can decrypt.
     newest_name: str = ""
 
@@ -40,13 +40,13 @@ class DiskClaim(NamedTuple):
 async def examine(store: ChunkStore, keys: Sequence[bytes]) -> DiskClaim | None:
     """Return who owns the backups on a disk, or None if it doesn't respond."""
     candidates = []
-    for prefix in (BACKUPS, SEGMENTS):
-        pieces = await pieces_on(store, prefix)
+    for prefix in (BACKUP_PREFIX, SEGMENT_PREFIX):
+        pieces = await list_pieces(store, prefix)
         if pieces is None:
             return None
         candidates += [piece for piece in pieces if not piece.position][-MAX_FILES:]
 
-    ownership = Ownership.UNKNOWN
+    ownership = DiskOwnership.UNKNOWN
     for piece in sorted(candidates, key=lambda piece: piece.name, reverse=True):
         try:
             chunk = await store.get(piece.chunk_id)
@@ -56,7 +56,7 @@ async def examine(store: ChunkStore, keys: Sequence[bytes]) -> DiskClaim | None:
         try:
             await unseal(piece, chunk, keys)
         except ChunkCorrupt:
-            ownership = Ownership.FOREIGN
+            ownership = DiskOwnership.FOREIGN
         else:
-            return DiskClaim(Ownership.OURS, piece.name)
+            return DiskClaim(DiskOwnership.OURS, piece.name)
     return DiskClaim(ownership)

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.database import spool
 from cloudgrpc.actions.database.backup_reader import in_thread
 from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.key_check import KeyCheck, keys_in, replace_keys
-from cloudgrpc.core.monitoring.concerns import KeysDamaged
+from cloudgrpc.core.database.key_check import KeyCheck, iter_keys, replace_keys
+from cloudgrpc.core.monitoring.admin_warnings import KeysDamaged
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.database.restoring import PIECE_BYTES, parts_of
+from cloudgrpc.meta.database.restoring import PIECE_BYTES, read_parts
 from cloudgrpc.meta.encryption import stored_keys
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.backup_reader import BackupReader
     from cloudgrpc.core.database.key_check import StoredKey
     from cloudgrpc.core.encryption.sealing import Keyring
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
@@ -39,18 +39,18 @@ class BackupKeyRepair:
         # How many keys were replaced in the last backup.
         self.repaired_count = 0
 
-    async def repaired(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
+    async def repair(self, pieces: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
         """Yield the backup with its keys repaired. Keys with no good copy are left unchanged.
 
         Raises: BackupUnreadable, LocalFile.
         """
         with spool.opened(self._reader.folder) as file:
             await spool.receive(file, pieces)
-            check = await in_thread(lambda: KeyCheck(self._keyring, keys_in(parts_of(file))))
+            check = await in_thread(lambda: KeyCheck(self._keyring, iter_keys(read_parts(file))))
             await _find_good_copies(self._reader, check)
             self.repaired_count = len(check.replacements)
             if check.replacements:
-                output = backup_format.write(replace_keys(parts_of(file, with_empty=True), check.replacements))
+                output = backup_format.write(replace_keys(read_parts(file, with_empty=True), check.replacements))
             else:
                 file.seek(0)
                 output = iter(lambda: file.read(PIECE_BYTES), b"")
@@ -81,7 +81,7 @@ class LiveKeyRepair:
             # A replacement account key is verified against the account's file keys.
             check = await self._db.read(stored_keys.check, with_files=True)
         if check.unrepaired:
-            node_ids = {store.name for store, _ in await self._reader.bases.listings()}
+            node_ids = {store.name for store, _ in await self._reader.bases.list_by_node()}
             if check.unrepaired != self._unrepaired or not node_ids <= self._searched_ids:
                 await _find_good_copies(self._reader, check)
                 self._searched_ids = node_ids
@@ -92,11 +92,11 @@ class LiveKeyRepair:
         self._has_run = True
         return len(check.replacements)
 
-    def has_searched_in_vain(self, holders: Iterable[set[str]]) -> bool:
+    def has_unrecoverable_keys(self, holders: Iterable[set[str]]) -> bool:
         """Return whether keys are still damaged after searching every backup. `holders` lists each one's nodes."""
         return bool(self._unrepaired) and all(node_ids & self._searched_ids for node_ids in holders if node_ids)
 
-    async def concerns(self) -> list[Concern]:
+    async def concerns(self) -> list[AdminWarning]:
         return [KeysDamaged(count=len(self._unrepaired))] if self._unrepaired else []
 
 
@@ -109,7 +109,7 @@ async def _find_good_copies(reader: BackupReader, check: KeyCheck) -> None:
             for stored in (await kind.find()).files:
                 try:
                     await spool.receive(file, kind.read(stored))
-                    await in_thread(lambda: check.offer(keys_in(parts_of(file))))
+                    await in_thread(lambda: check.find_replacements(iter_keys(read_parts(file))))
                 except BackupUnreadable:
                     continue
                 if not check.unrepaired:

@@ -5,18 +5,18 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.cached import Cached
+from cloudgrpc.actions.read_cache import ReadCache
 from cloudgrpc.errors import DriveMoving, DriveRestored
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import PRECONDITION
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.database.restore_mode import Reconciliation
     from cloudgrpc.meta.db import Database
 
 # How long a gateway caches the read-only state, even if another gateway has changed it.
-KNOWN_S = 1.0
+STATE_CACHE_S = 1.0
 
 
 class RestoreMode:
@@ -30,7 +30,9 @@ class RestoreMode:
         self.grace_us = grace_us
         self._db = database
         self._sells = sells
-        self._is_read_only = Cached(partial(database.look, restore_mode.is_read_only), KNOWN_S, initial=False)
+        self._is_read_only = ReadCache(
+            partial(database.quick_read, restore_mode.is_read_only), STATE_CACHE_S, initial=False
+        )
 
     async def check(self) -> None:
         """Check that user data can be modified. Raises: DriveRestored, DriveMoving."""
@@ -38,7 +40,7 @@ class RestoreMode:
             raise DriveMoving if await self.is_stopped() else DriveRestored
 
     async def is_stopped(self) -> bool:
-        return await self._is_read_only.get() and await self._db.look(restore_mode.is_stopped)
+        return await self._is_read_only.get() and await self._db.quick_read(restore_mode.is_stopped)
 
     async def is_paused(self) -> bool:
         """Query the database for whether the server is read-only. If so, maintenance mustn't create or delete
@@ -50,11 +52,11 @@ class RestoreMode:
         """Make this request's later transactions fail once the server stops, so that the final backup is complete."""
         PRECONDITION.set(restore_mode.check_not_stopped if is_on else None)
 
-    def forget(self) -> None:
+    def invalidate(self) -> None:
         """Invalidate the cached state, because it has just changed."""
-        self._is_read_only.forget()
+        self._is_read_only.invalidate()
 
-    async def reconcile(self, operator: Operator, *, is_opening: bool, force: bool) -> Reconciliation:
+    async def reconcile(self, operator: AdminIdentity, *, is_opening: bool, force: bool) -> Reconciliation:
         """Return the progress of checking nodes and payments since the restore.
 
         `is_opening` also allows changes again. `force` allows them even if some checks haven't finished.
@@ -62,9 +64,9 @@ class RestoreMode:
         Raises: NotRestored; NotReconciled if some checks haven't finished and `force` isn't set.
         """
         if not is_opening:
-            return await self._db.read(restore_mode.reconciliation, sells=self._sells)
-        found = await self._db.run(
+            return await self._db.read(restore_mode.get_reconciliation, sells=self._sells)
+        result = await self._db.run(
             restore_mode.allow_writes, operator.name, self.grace_us, sells=self._sells, force=force
         )
-        self.forget()
-        return found
+        self.invalidate()
+        return result

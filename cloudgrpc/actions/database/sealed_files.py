@@ -15,9 +15,9 @@ from functools import cached_property
 from itertools import groupby
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks import sealed
+from cloudgrpc.chunks import sealed_store
 from cloudgrpc.chunks.base import CHUNK_ID
-from cloudgrpc.core.database.node_backups import SEGMENTS, Manifest, Piece, split_first_piece
+from cloudgrpc.core.database.node_backups import SEGMENT_PREFIX, BackupManifest, BackupPiece, split_first_piece
 from cloudgrpc.core.database.timelines import ANY_WRITER, LogPoint
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -26,7 +26,7 @@ from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, ChunkMissing, Cloud
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 
-    from cloudgrpc.chunks.base import Chunk, ChunkStore
+    from cloudgrpc.chunks.base import ChunkData, ChunkStore
 
     Stores = Callable[[], Awaitable[Sequence[ChunkStore]]]
     Keys = Callable[[], Sequence[bytes]]
@@ -44,10 +44,10 @@ MAX_BACKUPS = 50
 MAX_LISTED_SEGMENTS = 20_000
 
 # The maximum number of manifests cached per node when writing.
-MAX_REMEMBERED = 200
+MAX_CACHED_MANIFESTS = 200
 
 # How many manifests to request from a node concurrently. Each costs a round trip over someone's home connection.
-PROBES_AT_ONCE = 8
+MAX_CONCURRENT_PROBES = 8
 
 
 @dataclass(frozen=True, eq=False)
@@ -55,8 +55,8 @@ class SealedFile:
     """A file whose pieces are all on the nodes. `pieces` maps each piece, in order, to the stores that list it."""
 
     name: str
-    manifest: Manifest
-    pieces: dict[Piece, list[ChunkStore]]
+    manifest: BackupManifest
+    pieces: dict[BackupPiece, list[ChunkStore]]
 
     @property
     def start(self) -> str:
@@ -76,7 +76,7 @@ class SealedFile:
 
     @property
     def is_segment(self) -> bool:
-        return self.prefix == SEGMENTS
+        return self.prefix == SEGMENT_PREFIX
 
     @cached_property
     def point(self) -> LogPoint:
@@ -94,7 +94,7 @@ class SealedFile:
 
 
 @dataclass(frozen=True)
-class Listing:
+class SealedFileListing:
     """The complete files of one kind, newest first.
 
     `unreadable`: the names of files encrypted with a different key. `suspects`: nodes with pieces that no gateway
@@ -108,14 +108,14 @@ class Listing:
 
 
 @dataclass
-class _Group:
+class _PieceGroup:
     """The pieces stored on the nodes under one file name.
 
     `holders` only includes nodes whose first piece could be decrypted. `closed_on` lists the others.
     """
 
-    manifest: Manifest | None = None
-    holders: dict[Piece, list[ChunkStore]] = field(default_factory=lambda: defaultdict(list))
+    manifest: BackupManifest | None = None
+    holders: dict[BackupPiece, list[ChunkStore]] = field(default_factory=lambda: defaultdict(list))
     closed_on: set[str] = field(default_factory=set)
 
 
@@ -126,44 +126,44 @@ class SealedFiles:
         self._stores = stores
         self._keys = keys
         self.prefix = prefix
-        self._max_files = MAX_LISTED_SEGMENTS if prefix == SEGMENTS else MAX_BACKUPS
+        self._max_files = MAX_LISTED_SEGMENTS if prefix == SEGMENT_PREFIX else MAX_BACKUPS
         # The manifests that this process has read from or written to each node.
-        self._manifests = defaultdict[str, dict[Piece, Manifest]](dict)
+        self._manifests = defaultdict[str, dict[BackupPiece, BackupManifest]](dict)
 
-    async def find(self, *, is_quick: bool = False) -> Listing:
+    async def find(self, *, is_quick: bool = False) -> SealedFileListing:
         """Search the nodes. `is_quick` trusts their listings for files seen before, which is enough for maintenance."""
         if not is_quick:
-            self.forget()
-        groups = defaultdict[tuple[str, int], _Group](_Group)
+            self.clear_cache()
+        groups = defaultdict[tuple[str, int], _PieceGroup](_PieceGroup)
         suspects = set[str]()
-        probes = (self._probe_node(store, pieces, groups, suspects) for store, pieces in await self.listings())
-        answered = set(filter(None, await asyncio.gather(*probes)))
+        probes = (self._probe_node(store, pieces, groups, suspects) for store, pieces in await self.list_by_node())
+        responded = set(filter(None, await asyncio.gather(*probes)))
 
-        found = list[SealedFile]()
+        files = list[SealedFile]()
         unreadable = list[str]()
         for (name, count), group in sorted(groups.items(), reverse=True):
             # If a file is encrypted with a key that this gateway doesn't have, several nodes will have that file.
-            if not group.holders and len(group.closed_on) >= min(2, len(answered) or 1):
+            if not group.holders and len(group.closed_on) >= min(2, len(responded) or 1):
                 unreadable.append(name)
                 continue
             suspects |= group.closed_on
             if group.manifest and len(group.holders) == count:
                 pieces = dict(sorted(group.holders.items(), key=lambda item: item[0].position))
-                is_trusted = is_quick or bool(found) or len(answered) == 1
-                if is_trusted or await self._do_single_copies_open(pieces, suspects):
-                    found.append(SealedFile(name, group.manifest, pieces))
-        return Listing(found, unreadable, suspects, answered)
+                is_trusted = is_quick or bool(files) or len(responded) == 1
+                if is_trusted or await self._verify_single_copies(pieces, suspects):
+                    files.append(SealedFile(name, group.manifest, pieces))
+        return SealedFileListing(files, unreadable, suspects, responded)
 
-    def remember(self, node_id: str, first_piece: Piece, manifest: Manifest) -> None:
+    def remember(self, node_id: str, first_piece: BackupPiece, manifest: BackupManifest) -> None:
         """Cache a manifest, so that a quick search doesn't have to read it."""
         manifests = self._manifests[node_id]
         # Searches evict old manifests, but a gateway that isn't the maintenance leader writes segments without ever
         # searching.
-        if len(manifests) >= MAX_REMEMBERED:
+        if len(manifests) >= MAX_CACHED_MANIFESTS:
             manifests.clear()
         manifests[first_piece] = manifest
 
-    def forget(self) -> None:
+    def clear_cache(self) -> None:
         self._manifests.clear()
 
     async def read(self, file: SealedFile) -> AsyncIterator[bytes]:
@@ -174,7 +174,7 @@ class SealedFiles:
                 _, data = split_first_piece(data)
             yield data
 
-    async def fetch(self, piece: Piece, stores: Sequence[ChunkStore]) -> tuple[Chunk, bytes]:
+    async def fetch(self, piece: BackupPiece, stores: Sequence[ChunkStore]) -> tuple[ChunkData, bytes]:
         """Return a piece, both encrypted and decrypted, from the first node with a usable copy.
 
         Raises: BackupUnreadable.
@@ -182,43 +182,49 @@ class SealedFiles:
         reason = ""
         for store in stores:
             try:
-                return await self._open(piece, store)
+                return await self._fetch_and_decrypt(piece, store)
             except CloudError as error:
                 log.warning("%s has no usable piece of backup %s: %s", store.name, piece.name, error)
                 reason = f"{store.name}: {str(error).rstrip('.')}"
                 self._manifests[store.name].pop(piece, None)
         raise BackupUnreadable(reason=reason)
 
-    async def listings(self) -> list[tuple[ChunkStore, list[Piece]]]:
+    async def list_by_node(self) -> list[tuple[ChunkStore, list[BackupPiece]]]:
         """Return each node that responds, with the pieces it lists."""
         stores = await self._stores()
-        listed = await asyncio.gather(*(pieces_on(store, self.prefix) for store in stores))
+        listed = await asyncio.gather(*(list_pieces(store, self.prefix) for store in stores))
         return [(store, pieces) for store, pieces in zip(stores, listed, strict=True) if pieces is not None]
 
     async def _probe_node(
-        self, store: ChunkStore, pieces: list[Piece], groups: dict[tuple[str, int], _Group], suspects: set[str]
+        self,
+        store: ChunkStore,
+        pieces: list[BackupPiece],
+        groups: dict[tuple[str, int], _PieceGroup],
+        suspects: set[str],
     ) -> str | None:
         """Decrypt a node's first piece of each file. Return the node's name, or None if it stops responding."""
-        possible = {piece for piece in pieces if piece.position < piece.count}
-        by_file = groupby(sorted(possible, key=astuple), lambda piece: (piece.name, piece.count))
-        listed = [(key, list(its)) for key, its in by_file]
-        if len(possible) < len(pieces) or len(listed) > self._max_files:
+        valid = {piece for piece in pieces if piece.position < piece.count}
+        by_file = groupby(sorted(valid, key=astuple), lambda piece: (piece.name, piece.count))
+        listed = [(key, list(file_pieces)) for key, file_pieces in by_file]
+        if len(valid) < len(pieces) or len(listed) > self._max_files:
             suspects.add(store.name)
-        for deleted in self._manifests[store.name].keys() - possible:
+        for deleted in self._manifests[store.name].keys() - valid:
             del self._manifests[store.name][deleted]
 
         newest = listed[-self._max_files :]
-        for first in range(0, len(newest), PROBES_AT_ONCE):
-            batch = newest[first : first + PROBES_AT_ONCE]
-            answers = await asyncio.gather(*(self._probe_file(store, its, groups[key]) for key, its in batch))
-            if not all(answers):
+        for first in range(0, len(newest), MAX_CONCURRENT_PROBES):
+            batch = newest[first : first + MAX_CONCURRENT_PROBES]
+            responses = await asyncio.gather(
+                *(self._probe_file(store, file_pieces, groups[key]) for key, file_pieces in batch)
+            )
+            if not all(responses):
                 return None
         return store.name
 
-    async def _probe_file(self, store: ChunkStore, pieces: list[Piece], group: _Group) -> bool:
+    async def _probe_file(self, store: ChunkStore, pieces: list[BackupPiece], group: _PieceGroup) -> bool:
         """Add a node's pieces of a file to `group` if the first one decrypts. Return whether the node responded."""
         try:
-            manifest = await self._manifest_in(pieces[0], store)
+            manifest = await self._read_manifest(pieces[0], store)
         except ChunkMissing:
             # The file has just been deleted, because it was merged or its series was thinned.
             return True
@@ -233,23 +239,23 @@ class SealedFiles:
             group.holders[piece].append(store)
         return True
 
-    async def _manifest_in(self, piece: Piece, store: ChunkStore) -> Manifest | None:
-        """Decrypt a piece, and return the manifest if it's the file's first piece. Raises as `_open`."""
-        if known := self._manifests[store.name].get(piece):
-            return known
-        _, data = await self._open(piece, store)
+    async def _read_manifest(self, piece: BackupPiece, store: ChunkStore) -> BackupManifest | None:
+        """Decrypt a piece, and return the manifest if it's the file's first piece. Raises as `_fetch_and_decrypt`."""
+        if cached := self._manifests[store.name].get(piece):
+            return cached
+        _, data = await self._fetch_and_decrypt(piece, store)
         if piece.position:
             return None
         manifest, _ = split_first_piece(data)
         self._manifests[store.name][piece] = manifest
         return manifest
 
-    async def _do_single_copies_open(self, pieces: dict[Piece, list[ChunkStore]], suspects: set[str]) -> bool:
+    async def _verify_single_copies(self, pieces: dict[BackupPiece, list[ChunkStore]], suspects: set[str]) -> bool:
         """Verify the pieces that only one node lists, or that node could make a partly written file look complete."""
         for piece, (store, *others) in pieces.items():
             try:
                 if not others:
-                    await self._open(piece, store)
+                    await self._fetch_and_decrypt(piece, store)
             except (ChunkCorrupt, ChunkMissing):
                 suspects.add(store.name)
                 return False
@@ -258,22 +264,24 @@ class SealedFiles:
                 break
         return True
 
-    async def _open(self, piece: Piece, store: ChunkStore) -> tuple[Chunk, bytes]:
+    async def _fetch_and_decrypt(self, piece: BackupPiece, store: ChunkStore) -> tuple[ChunkData, bytes]:
         """Fetch and decrypt a piece. Raises: ChunkCorrupt if no key can decrypt it; as `ChunkStore.get`."""
         chunk = await store.get(piece.chunk_id)
         return chunk, await unseal(piece, chunk, self._keys())
 
 
-async def unseal(piece: Piece, chunk: Chunk, keys: Sequence[bytes]) -> bytes:
+async def unseal(piece: BackupPiece, chunk: ChunkData, keys: Sequence[bytes]) -> bytes:
     """Decrypt a piece. Raises: ChunkCorrupt if no key can decrypt it."""
     length = len(chunk.data) - TAG_BYTES
     for key in keys:
         with suppress(ChunkCorrupt):
-            return b"".join(await sealed.decrypted(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES))
+            return b"".join(
+                await sealed_store.decrypt_chunk_async(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES)
+            )
     raise ChunkCorrupt(chunk_id=piece.chunk_id)
 
 
-async def pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
+async def list_pieces(store: ChunkStore, prefix: str) -> list[BackupPiece] | None:
     """Return the pieces that a node lists, or None if it doesn't respond."""
     # Start listing after the highest ID below the prefix, to skip the chunks of users' files.
     chunk_ids = [f"{int(prefix, 16) - 1:x}".ljust(32, "f")]
@@ -285,4 +293,8 @@ async def pieces_on(store: ChunkStore, prefix: str) -> list[Piece] | None:
     except CloudError as error:
         log.warning("couldn't check the backups on %s: %s", store.name, error)
         return None
-    return [Piece.of(chunk_id) for chunk_id in chunk_ids if chunk_id.startswith(prefix) and CHUNK_ID.match(chunk_id)]
+    return [
+        BackupPiece.from_chunk_id(chunk_id)
+        for chunk_id in chunk_ids
+        if chunk_id.startswith(prefix) and CHUNK_ID.match(chunk_id)
+    ]

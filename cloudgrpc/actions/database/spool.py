@@ -7,7 +7,7 @@ import tempfile
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.database.backup_format import Seal
+from cloudgrpc.core.database.backup_format import BackupDigestCheck
 from cloudgrpc.errors import LocalFile
 
 if TYPE_CHECKING:
@@ -28,7 +28,7 @@ def opened(folder: Path | None) -> Iterator[BinaryIO]:
 
 async def receive(file: BinaryIO, pieces: AsyncIterator[bytes]) -> None:
     """Overwrite the file with an incoming backup, and verify its trailing digest. Raises: BackupUnreadable."""
-    seal = Seal()
+    seal = BackupDigestCheck()
 
     def write(piece: bytes) -> None:
         file.write(piece)

@@ -17,22 +17,22 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.database.node_backups import SEGMENTS, generation_of, next_name, retention_s, serial_of
-from cloudgrpc.core.database.timelines import Divergence, LogPoint, is_brief_failover, is_brief_loss
-from cloudgrpc.core.monitoring.concerns import DatabaseBehind, TimelineAbandoned, TimelineUnreadable
+from cloudgrpc.core.database.node_backups import SEGMENT_PREFIX, get_serial, latest_generation, next_name, retention_s
+from cloudgrpc.core.database.timelines import LogPoint, TimelineDivergence, is_brief_failover, is_brief_loss
+from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind, TimelineAbandonedWarning, TimelineUnreadable
 from cloudgrpc.errors import BackupUnreadable, CloudError
-from cloudgrpc.meta.database import abandoned_timelines, change_log, moving, node_backups, restore_mode, rollback
+from cloudgrpc.meta.database import abandoned_timelines, change_log, node_backups, restore_mode, rollback, server_move
 from cloudgrpc.meta.db import now
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.database.backup_reader import Found, Timeline
+    from cloudgrpc.actions.database.backup_reader import BackupTimeline, RestorePointListing
     from cloudgrpc.actions.database.backup_store import BackupStore
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.database.sealed_files import Keys, SealedFile
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.meta.database.models import AbandonedTimeline, ChangeLog
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
@@ -41,7 +41,7 @@ log = logging.getLogger(__name__)
 
 # The longest that requests wait after startup for a node that has the log. Remote nodes take a few seconds to
 # reconnect.
-START_PATIENCE_S = 10.0
+STARTUP_TIMEOUT_S = 10.0
 START_RETRY_S = 0.2
 
 # How long a probe waits for the remaining nodes after the first response. Later responses count towards the next probe.
@@ -49,7 +49,7 @@ STRAGGLER_S = 0.5
 
 # The page size for a probe. The page lists the segments after the database's last one, followed by the marks. Each
 # restore adds a mark.
-PROBE_IDS = 100
+PROBE_PAGE_SIZE = 100
 
 # The delay before retrying a timeline that couldn't be read. It's also retried when a node comes back online.
 RETRY_S = 600.0
@@ -59,7 +59,7 @@ UNKNOWN_WRITER = "unknown"
 
 
 @dataclass(frozen=True)
-class Protection:
+class TimelineProtection:
     """The names of the files that other timelines need, and of those that belong only to expired timelines."""
 
     kept: set[str]
@@ -68,9 +68,16 @@ class Protection:
 
 class Timelines:
     def __init__(
-        self, database: Database, store: BackupStore, nodes: Nodes, mode: RestoreMode, settings: Upkeep, *, keys: Keys
+        self,
+        database: Database,
+        store: BackupStore,
+        nodes: NodeRegistry,
+        mode: RestoreMode,
+        settings: Upkeep,
+        *,
+        keys: Keys,
     ) -> None:
-        # Set when a timeline was found, so that `round` replays it immediately.
+        # Set when a timeline was found, so that `run_once` replays it immediately.
         self.replay_wanted = asyncio.Event()
         self._db = database
         self._store = store
@@ -92,9 +99,9 @@ class Timelines:
         self._replaying = asyncio.Lock()
         # Why a timeline couldn't be replayed, by its position.
         self._replay_failures: dict[str, BackupUnreadable] = {}
-        # The nodes that responded to the last comparison in `round` and have stayed online since.
+        # The nodes that responded to the last comparison in `run_once` and have stayed online since.
         self._compared_ids: set[str] = set()
-        # The database's latest backup or log position name, as of the last call to `round`.
+        # The database's latest backup or log position name, as of the last call to `run_once`.
         self._last_name = ""
         self._replay_at_s = 0.0
 
@@ -119,8 +126,8 @@ class Timelines:
         """Probe the nodes, and run a full comparison if any is ahead. Return the IDs of those that responded."""
         view = await self._nodes.view()
         self._probes = {node_id: probe for node_id, probe in self._probes.items() if not probe.done()}
-        asked = [node for node in view.values() if node.is_online and node.node_id not in self._probes]
-        probes = {node.node_id: asyncio.create_task(self._probe(node)) for node in asked}
+        to_probe = [node for node in view.values() if node.is_online and node.node_id not in self._probes]
+        probes = {node.node_id: asyncio.create_task(self._probe(node)) for node in to_probe}
         self._probes |= probes
 
         waiting = set(probes.values() or self._probes.values())
@@ -133,25 +140,25 @@ class Timelines:
             await self.compare()
         return {node_id for node_id, probe in probes.items() if probe.done() and probe.result()}
 
-    async def round(self) -> None:
+    async def run_once(self) -> None:
         """Compare and replay if a node has come back online, the database has rolled back, or work is pending."""
         if not self._is_on:
             return
         await self.wait_for_first_check()
         online = [node for node in (await self._nodes.view()).values() if node.is_online]
         self._compared_ids &= {node.node_id for node in online}
-        answers = await asyncio.gather(
+        responses = await asyncio.gather(
             *(self._probe(node) for node in online if node.node_id not in self._compared_ids)
         )
-        last_name = (await self._db.read(change_log.state)).last_name
-        has_news = any(answers) or last_name < self._last_name or self._is_comparison_due
-        if online and (has_news or clock.monotonic() >= self._replay_at_s):
+        last_name = (await self._db.read(change_log.get_state)).last_name
+        has_changed = any(responses) or last_name < self._last_name or self._is_comparison_due
+        if online and (has_changed or clock.monotonic() >= self._replay_at_s):
             found = await self.compare()
             await self.replay(found)
             self._compared_ids = set(found.answered)
         self._last_name = last_name
 
-    async def compare(self) -> Found:
+    async def compare(self) -> RestorePointListing:
         """Search the nodes, record each timeline that this database doesn't follow, and return what was found."""
         finding_count = self._finding_count
         found = await self._store.find(is_quick=True)
@@ -159,33 +166,33 @@ class Timelines:
         self._covered_count = max(self._covered_count, finding_count)
         return found
 
-    async def record(self, found: Found) -> None:
+    async def record(self, found: RestorePointListing) -> None:
         # Read the database after the nodes, so that its history includes every file its gateways have written.
-        divergences = await self._db.read(_new_divergences, found, self._started_at)
+        divergences = await self._db.read(_find_new_divergences, found, self._started_at)
         # A file that can't be decrypted can't be proved genuine, so if there are several nodes, one node's word isn't
         # enough.
         if found.unreadable and len(found.answered) >= min(2, len(await self._nodes.view())):
-            divergences += await self._db.read(_sealed_with_newer_key, max(found.unreadable))
+            divergences += await self._db.read(_describe_unreadable_file, max(found.unreadable))
         for divergence in divergences:
             if await self._db.run(rollback.record, divergence, self._grace_us, self._retention_us):
                 log.warning(
                     "the nodes have changes up to %s that are missing from this database", divergence.point.position
                 )
-            self._mode.forget()
+            self._mode.invalidate()
             self._replay_at_s = 0.0
             self.replay_wanted.set()
 
-    async def replay(self, found: Found) -> dict[str, BackupUnreadable]:
+    async def replay(self, found: RestorePointListing) -> dict[str, BackupUnreadable]:
         """Replay the payments and revocations from the recorded timelines. Return the failures by position."""
         async with self._replaying:
             # If this is interrupted, or another timeline is recorded in the meantime, the next replay is due
             # immediately.
-            began_s = clock.monotonic()
-            self._replay_at_s = began_s
-            pending = await self._db.read(_unreplayed)
+            started_s = clock.monotonic()
+            self._replay_at_s = started_s
+            pending = await self._db.read(_list_unreplayed)
             failures = {}
             for timeline in found.timelines:
-                row = abandoned_timelines.including(timeline.point, pending)
+                row = abandoned_timelines.find_containing(timeline.point, pending)
                 try:
                     if row is not None:
                         await self._replay(timeline, row)
@@ -194,31 +201,35 @@ class Timelines:
                     failures[timeline.point.position] = error
             self._replay_failures = failures
             # A timeline whose nodes are offline isn't retried until they come back.
-            if self._replay_at_s == began_s:
+            if self._replay_at_s == started_s:
                 self._replay_at_s = clock.monotonic() + RETRY_S if failures else math.inf
             return failures
 
-    async def expiries(self, found: Found) -> dict[str, int]:
+    async def get_expiries(self, found: RestorePointListing) -> dict[str, int]:
         """Return when each restore point on an abandoned timeline will be deleted, by name."""
-        return await self._db.read(_expiries, found)
+        return await self._db.read(_compute_expiries, found)
 
-    async def protection(self, found: Found) -> Protection:
-        return await self._db.read(_protection, found)
+    async def get_protection(self, found: RestorePointListing) -> TimelineProtection:
+        return await self._db.read(_compute_protection, found)
 
-    async def concerns(self) -> list[Concern]:
-        reported = await self._db.read(_reported)
+    async def concerns(self) -> list[AdminWarning]:
+        reported = await self._db.read(_list_reported)
         if not reported:
             return []
         newest = reported[0]
         if undecided := [row for row in reported if row.expires_at is None]:
             return [DatabaseBehind(newer_at=max(row.made_at for row in undecided))]
         for row in reported:
-            if abandoned_timelines.point_of(row).writer == UNKNOWN_WRITER:
+            if abandoned_timelines.decode_point(row).writer == UNKNOWN_WRITER:
                 locked = BackupUnreadable(reason="it was encrypted with a master key that this gateway doesn't have")
                 return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(locked))]
             if error := self._replay_failures.get(row.position):
                 return [TimelineUnreadable(made_at=row.made_at, expires_at=row.expires_at or 0, error=str(error))]
-        return [TimelineAbandoned(made_at=newest.made_at, expires_at=newest.expires_at or 0, name=newest.restore_name)]
+        return [
+            TimelineAbandonedWarning(
+                made_at=newest.made_at, expires_at=newest.expires_at or 0, name=newest.restore_name
+            )
+        ]
 
     async def close(self) -> None:
         tasks = [*self._probes.values(), *filter(None, [self._first_check])]
@@ -227,21 +238,21 @@ class Timelines:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     async def _check_at_start(self) -> None:
-        deadline_s = clock.monotonic() + START_PATIENCE_S
-        # The database reports its own failures, and `round` compares as soon as it can.
+        deadline_s = clock.monotonic() + STARTUP_TIMEOUT_S
+        # The database reports its own failures, and `run_once` compares as soon as it can.
         with suppress(CloudError):
-            series = await self._db.read(node_backups.series)
+            series = await self._db.read(node_backups.get_series)
             node_ids = set(await self._nodes.view())
             holder_ids = (series.node_ids & node_ids) or node_ids
             while holder_ids and not await self._db.read(restore_mode.is_restored):
-                checking = asyncio.create_task(self.check())
+                task = asyncio.create_task(self.check())
                 try:
-                    await asyncio.wait([checking], timeout=max(0, deadline_s - clock.monotonic()))
+                    await asyncio.wait([task], timeout=max(0, deadline_s - clock.monotonic()))
                     # Once a node has shown that it's ahead, the comparison may take as long as it needs.
-                    answered_ids = await checking if checking.done() or any(self._unknown_ids.values()) else set()
+                    responded_ids = await task if task.done() or any(self._unknown_ids.values()) else set()
                 finally:
-                    checking.cancel()
-                if answered_ids & holder_ids or clock.monotonic() >= deadline_s:
+                    task.cancel()
+                if responded_ids & holder_ids or clock.monotonic() >= deadline_s:
                     break
                 await asyncio.sleep(START_RETRY_S)
             if any(self._unknown_ids.values()):
@@ -250,25 +261,25 @@ class Timelines:
     async def _probe(self, node: NodeState) -> bool:
         """Check a node for a later generation or later segments. Return whether it responded."""
         try:
-            own_serial = serial_of((await self._db.look(change_log.state)).last_name)
-            after = f"{SEGMENTS}{own_serial or '0' * 8}".ljust(32, "f")
-            chunk_ids = (await self._nodes.store(node).page(after, PROBE_IDS))[:PROBE_IDS]
-            state = await self._db.look(restore_mode.state)
-            generation = generation_of(chunk_ids, state.cluster_id, self._keys())
+            own_serial = get_serial((await self._db.quick_read(change_log.get_state)).last_name)
+            after = f"{SEGMENT_PREFIX}{own_serial or '0' * 8}".ljust(32, "f")
+            chunk_ids = (await self._nodes.store(node).page(after, PROBE_PAGE_SIZE))[:PROBE_PAGE_SIZE]
+            state = await self._db.quick_read(restore_mode.get_state)
+            generation = latest_generation(chunk_ids, state.cluster_id, self._keys())
             if generation > state.generation and not state.is_replaced:
-                await self._db.run(moving.hear, generation)
-                self._mode.forget()
+                await self._db.run(server_move.observe_generation, generation)
+                self._mode.invalidate()
         except CloudError as error:
             log.debug("%s didn't respond to a change log probe: %s", node.node_id, error)
             return False
-        unknown_ids = {chunk_id for chunk_id in chunk_ids if chunk_id.startswith(SEGMENTS)}
+        unknown_ids = {chunk_id for chunk_id in chunk_ids if chunk_id.startswith(SEGMENT_PREFIX)}
         if not unknown_ids <= self._unknown_ids.get(node.node_id, set()):
             self._finding_count += 1
         self._unknown_ids[node.node_id] = unknown_ids
         return True
 
-    async def _replay(self, timeline: Timeline, row: AbandonedTimeline) -> None:
-        history = await self._db.read(change_log.history_of, await self._db.read(change_log.state))
+    async def _replay(self, timeline: BackupTimeline, row: AbandonedTimeline) -> None:
+        history = await self._db.read(change_log.get_history, await self._db.read(change_log.get_state))
         lost = timeline.files_outside(history)
         if not lost:
             return
@@ -284,54 +295,58 @@ class Timelines:
 
         # An offline node may have the rest of the timeline, so replay it again whenever a node comes back online.
         if timeline.point.position != row.position or not timeline.end or timeline.end.after_gap:
-            await self._db.run(abandoned_timelines.note_partly_replayed, row.position, timeline.made_at)
+            await self._db.run(abandoned_timelines.mark_partly_replayed, row.position, timeline.made_at)
         else:
-            await self._db.run(abandoned_timelines.note_replayed, row.position, _restore_name(timeline, lost))
+            await self._db.run(abandoned_timelines.mark_replayed, row.position, _restore_name(timeline, lost))
 
 
-def _new_divergences(found: Found, running_since_at: int) -> list[Divergence]:
+def _find_new_divergences(found: RestorePointListing, running_since_at: int) -> list[TimelineDivergence]:
     """Describe the unrecorded timelines that have changes missing from this database."""
-    if restore_mode.awaits_backup():
+    if restore_mode.is_awaiting_backup():
         return []
-    state = change_log.state()
-    history = change_log.history_of(state)
-    recorded = abandoned_timelines.newest_first()
+    state = change_log.get_state()
+    history = change_log.get_history(state)
+    recorded = abandoned_timelines.list_newest_first()
     divergences = []
     for timeline in found.timelines:
         lost = timeline.files_outside(history)
-        if lost and not abandoned_timelines.including(timeline.point, recorded):
+        if lost and not abandoned_timelines.find_containing(timeline.point, recorded):
             shared = [file for file in timeline.files if file.point.is_in(history)]
-            divergences.append(_describe(timeline, lost, shared, state, running_since_at))
+            divergences.append(_describe_divergence(timeline, lost, shared, state, running_since_at))
     return divergences
 
 
-def _sealed_with_newer_key(name: str) -> list[Divergence]:
+def _describe_unreadable_file(name: str) -> list[TimelineDivergence]:
     """Describe an undecryptable file that's newer than the database, as after rolling back past a key rotation."""
-    state = change_log.state()
+    state = change_log.get_state()
     point = LogPoint(name, UNKNOWN_WRITER, {UNKNOWN_WRITER: name})
     is_later = name > max(state.last_name, next_name("", state.created_at // SECOND_US, ""))
     if (
         not is_later
-        or restore_mode.awaits_backup()
-        or abandoned_timelines.including(point, abandoned_timelines.newest_first())
+        or restore_mode.is_awaiting_backup()
+        or abandoned_timelines.find_containing(point, abandoned_timelines.list_newest_first())
     ):
         return []
     # A name starts with its creation time in seconds.
-    made_at = min(int(serial_of(name), 16) * SECOND_US, now())
-    return [Divergence(point, restore_mode.state().generation, made_at, restore_name="", forked_at=0, is_brief=False)]
+    made_at = min(int(get_serial(name), 16) * SECOND_US, now())
+    return [
+        TimelineDivergence(
+            point, restore_mode.get_state().generation, made_at, restore_name="", forked_at=0, is_brief=False
+        )
+    ]
 
 
-def _describe(
-    timeline: Timeline, lost: list[SealedFile], shared: list[SealedFile], state: ChangeLog, running_since_at: int
-) -> Divergence:
+def _describe_divergence(
+    timeline: BackupTimeline, lost: list[SealedFile], shared: list[SealedFile], state: ChangeLog, running_since_at: int
+) -> TimelineDivergence:
     end = timeline.end
     generation = timeline.generation
     # Release 0.6.0 didn't record generations, but each restore began a new series of backups.
     if not timeline.point.writer and end and state.first_name and end.base.name >= state.first_name:
-        generation = restore_mode.state().generation
+        generation = restore_mode.get_state().generation
     known_positions = {state.position, *(file.point.position for file in shared)}
-    is_failover = is_brief_failover(lost[-1], change_log.history_of(state), state.position_at, running_since_at)
-    return Divergence(
+    is_failover = is_brief_failover(lost[-1], change_log.get_history(state), state.position_at, running_since_at)
+    return TimelineDivergence(
         point=timeline.point,
         generation=generation,
         made_at=timeline.made_at,
@@ -341,44 +356,44 @@ def _describe(
     )
 
 
-def _restore_name(timeline: Timeline, lost: list[SealedFile]) -> str:
+def _restore_name(timeline: BackupTimeline, lost: list[SealedFile]) -> str:
     end = timeline.end
     return end.name if end and end.files[-1] in lost else ""
 
 
-def _protection(found: Found) -> Protection:
-    history = change_log.history_of(change_log.state())
-    recorded = abandoned_timelines.newest_first()
+def _compute_protection(found: RestorePointListing) -> TimelineProtection:
+    history = change_log.get_history(change_log.get_state())
+    recorded = abandoned_timelines.list_newest_first()
     kept = set[str]()
     expired = set[str]()
     for timeline in found.timelines:
         lost = timeline.files_outside(history)
-        row = abandoned_timelines.including(timeline.point, recorded)
+        row = abandoned_timelines.find_containing(timeline.point, recorded)
         if row and abandoned_timelines.has_expired(row):
             expired.update(file.name for file in lost)
         elif lost:
             kept.update(file.name for file in (*lost, *timeline.replayable_files))
-    return Protection(kept, expired - kept)
+    return TimelineProtection(kept, expired - kept)
 
 
-def _expiries(found: Found) -> dict[str, int]:
-    history = change_log.history_of(change_log.state())
-    recorded = abandoned_timelines.newest_first()
+def _compute_expiries(found: RestorePointListing) -> dict[str, int]:
+    history = change_log.get_history(change_log.get_state())
+    recorded = abandoned_timelines.list_newest_first()
     expiries = {}
     for backup in found.backups:
-        row = abandoned_timelines.including(backup.point, recorded)
+        row = abandoned_timelines.find_containing(backup.point, recorded)
         if row and row.expires_at and not backup.point.is_in(history):
             expiries[backup.name] = row.expires_at
     return expiries
 
 
-def _unreplayed() -> list[AbandonedTimeline]:
-    return [row for row in abandoned_timelines.newest_first() if not row.is_replayed]
+def _list_unreplayed() -> list[AbandonedTimeline]:
+    return [row for row in abandoned_timelines.list_newest_first() if not row.is_replayed]
 
 
-def _reported() -> list[AbandonedTimeline]:
+def _list_reported() -> list[AbandonedTimeline]:
     return [
         row
-        for row in abandoned_timelines.newest_first()
+        for row in abandoned_timelines.list_newest_first()
         if row.is_reported and not abandoned_timelines.has_expired(row)
     ]

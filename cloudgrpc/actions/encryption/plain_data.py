@@ -13,37 +13,37 @@ import random
 import secrets
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.nodes.nodes import Placing
-from cloudgrpc.actions.replication.chunk_copier import AT_ONCE, Throttle
-from cloudgrpc.chunks.base import expected
-from cloudgrpc.chunks.replicated import ReplicatedStore, first_whole
-from cloudgrpc.chunks.sealed import build_chunk
-from cloudgrpc.core.encryption.sealing import Seal
-from cloudgrpc.core.nodes.health import AMPLE_SHARE
+from cloudgrpc.actions.nodes.nodes import ChunkPlacement
+from cloudgrpc.actions.replication.chunk_copier import MAX_CONCURRENT_COPIES, Throttle
+from cloudgrpc.chunks.base import require_checksum
+from cloudgrpc.chunks.replicated import ReplicatedStore, get_first_intact
+from cloudgrpc.chunks.sealed_store import build_chunk
+from cloudgrpc.core.encryption.sealing import ContentCipher
+from cloudgrpc.core.nodes.health import LOW_SPACE_FRACTION
 from cloudgrpc.core.replication import placement
 from cloudgrpc.errors import CloudError, CopiesUnreachable, DatabaseUnavailable, QuorumMissed
 from cloudgrpc.meta.encryption import plain_data, sealing
-from cloudgrpc.meta.encryption.plain_data import Copies, Sealed
+from cloudgrpc.meta.encryption.plain_data import CopyRequirement, EncryptedChunk
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
-    from cloudgrpc.chunks.base import Chunk, ChunkStore
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.chunks.base import ChunkData, ChunkStore
     from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.encryption.plain_data import Plain
+    from cloudgrpc.meta.encryption.plain_data import UnencryptedChunk
 
 log = logging.getLogger(__name__)
 
-ROUND_S = 30.0
+MAX_RUN_S = 30.0
 
 # How long to pause after a run that made no progress, unless other nodes come online.
-REST_S = 60.0
+IDLE_PAUSE_S = 60.0
 
 # The number of versions that are assigned a data key concurrently.
-KEYS_AT_ONCE = 8
+KEY_BATCH_SIZE = 8
 
 # The maximum number of chunks per query.
 PAGE = 64
@@ -53,10 +53,10 @@ PAGE = 64
 MIN_COST = 256 << 10
 
 
-class Sealer:
+class BackgroundEncryptor:
     """Encrypts existing data in the background. `busy` returns the gateway's load from users, from 0 to 1."""
 
-    def __init__(self, database: Database, nodes: Nodes, config: Config, busy: Callable[[], float]) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry, config: Config, busy: Callable[[], float]) -> None:
         self._db = database
         self._nodes = nodes
         self._grace_us = int(config.upkeep.grace_s * 1_000_000)
@@ -73,46 +73,46 @@ class Sealer:
         self._failures: list[CloudError] = []
 
     async def round(self) -> None:
-        """Spend up to `ROUND_S` encrypting any remaining unencrypted data."""
-        if not sealing.seals_new():
+        """Spend up to `MAX_RUN_S` encrypting any remaining unencrypted data."""
+        if not sealing.is_encryption_enabled():
             return
-        todo = await self._db.read(plain_data.look)
-        if not todo.is_left:
-            if todo.is_begun and await self._db.run(plain_data.end):
+        progress = await self._db.read(plain_data.read_progress)
+        if not progress.is_left:
+            if progress.is_begun and await self._db.run(plain_data.record_completion):
                 log.info("all stored data is now encrypted")
             return
         online = frozenset(node.node_id for node in (await self._nodes.view()).values() if node.is_online)
         if clock.monotonic() < self._rest_until and online == self._online:
             return
         self._online = online
-        if not todo.is_begun:
-            await self._db.run(plain_data.begin)
+        if not progress.is_begun:
+            await self._db.run(plain_data.record_start)
             log.info("encrypting existing unencrypted data in the background")
-        done = await self._encrypt_until(clock.monotonic() + ROUND_S)
-        self._rest_until = 0.0 if done else clock.monotonic() + REST_S
+        done = await self._encrypt_until(clock.monotonic() + MAX_RUN_S)
+        self._rest_until = 0.0 if done else clock.monotonic() + IDLE_PAUSE_S
 
     async def _encrypt_until(self, until: float) -> int:
         """Continue each pass until the deadline, and return the number of items completed."""
         self._failures.clear()
-        self._last_version, given = await self._give_keys(
-            plain_data.versions, plain_data.give_key, self._last_version, until
+        self._last_version, version_count = await self._assign_keys(
+            plain_data.find_keyless_versions, plain_data.assign_data_key, self._last_version, until
         )
         # A finished upload's record contains the file's digest, which needs to be encrypted too.
-        self._last_answer, remembered = await self._give_keys(
-            plain_data.answers, plain_data.seal_answer, self._last_answer, until
+        self._last_answer, upload_count = await self._assign_keys(
+            plain_data.find_keyless_uploads, plain_data.encrypt_upload_digest, self._last_answer, until
         )
-        sealed = await self._seal_chunks(until)
+        chunk_count = await self._encrypt_chunks(until)
         if self._failures:
             log.warning("couldn't encrypt %d items yet; last error: %s", len(self._failures), self._failures[-1])
-        return given + remembered + sealed
+        return version_count + upload_count + chunk_count
 
-    async def _seal_chunks(self, until: float) -> int:
+    async def _encrypt_chunks(self, until: float) -> int:
         """Continue the pass over all chunks until it ends or time runs out. Return the number encrypted."""
         sealed = 0
         self._has_storage = True
         while self._may_continue(until):
-            page = await self._db.read(plain_data.chunks, self._last_chunk, PAGE)
-            sealed += await self._seal_all(page.chunks, until)
+            page = await self._db.read(plain_data.list_chunks, self._last_chunk, PAGE)
+            sealed += await self._encrypt_page(page.chunks, until)
             # Restart the pass, to retry the chunks that there wasn't enough space for.
             if not self._has_storage:
                 self._last_chunk = ""
@@ -123,42 +123,42 @@ class Sealer:
                 break
         return sealed
 
-    async def _give_keys(
+    async def _assign_keys(
         self,
         find: Callable[[str, int], list[str]],
-        give: Callable[[str], int],
+        assign: Callable[[str], int],
         after: str,
         until: float,
     ) -> tuple[str, int]:
-        """Call `give` on each row that `find` returns after the ID `after`, until the deadline.
+        """Call `assign` on each row that `find` returns after the ID `after`, until the deadline.
 
         Return the last ID ("" if no rows are left) and the number of rows changed.
         """
-        given = 0
+        changed = 0
         while clock.monotonic() < until:
-            found = await self._db.read(find, after, KEYS_AT_ONCE)
-            given += sum(await asyncio.gather(*(self._give_key(give, one) for one in found)))
-            if len(found) < KEYS_AT_ONCE:
-                return "", given
-            after = found[-1]
-        return after, given
+            row_ids = await self._db.read(find, after, KEY_BATCH_SIZE)
+            changed += sum(await asyncio.gather(*(self._assign_key(assign, row_id) for row_id in row_ids)))
+            if len(row_ids) < KEY_BATCH_SIZE:
+                return "", changed
+            after = row_ids[-1]
+        return after, changed
 
-    async def _give_key(self, give: Callable[[str], int], row_id: str) -> int:
-        """Call `give` on one row, subject to the rate limit, and return the number of rows changed.
+    async def _assign_key(self, assign: Callable[[str], int], row_id: str) -> int:
+        """Call `assign` on one row, subject to the rate limit, and return the number of rows changed.
 
         Errors are collected instead of raised, so that the other rows are still processed. Only a database outage
         aborts the run.
         """
-        await self._throttle.let(MIN_COST)
+        await self._throttle.acquire(MIN_COST)
         try:
-            return await self._db.run(give, row_id)
+            return await self._db.run(assign, row_id)
         except DatabaseUnavailable:
             raise
         except CloudError as error:
             self._failures.append(error)
             return 0
 
-    async def _seal_all(self, chunks: Sequence[Plain], until: float) -> int:
+    async def _encrypt_page(self, chunks: Sequence[UnencryptedChunk], until: float) -> int:
         """Encrypt the chunks, a few at a time, until the deadline. Return the number encrypted."""
         queue = iter(chunks)
         sealed = 0
@@ -170,12 +170,12 @@ class Sealer:
                 if not plain:
                     break
                 self._last_chunk = plain.chunk_id
-                if await self._try_to_seal(plain):
+                if await self._try_encrypt_chunk(plain):
                     sealed += 1
 
         try:
             async with asyncio.TaskGroup() as workers:
-                for _ in range(AT_ONCE):
+                for _ in range(MAX_CONCURRENT_COPIES):
                     workers.create_task(work())
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
@@ -184,39 +184,39 @@ class Sealer:
     def _may_continue(self, until: float) -> bool:
         return self._has_storage and clock.monotonic() < until
 
-    async def _try_to_seal(self, plain: Plain) -> bool:
+    async def _try_encrypt_chunk(self, plain: UnencryptedChunk) -> bool:
         try:
-            return await self._seal(plain)
+            return await self._encrypt_chunk(plain)
         except DatabaseUnavailable:
             raise
         except CloudError as error:
             self._failures.append(error)
             return False
 
-    async def _seal(self, plain: Plain) -> bool:
+    async def _encrypt_chunk(self, plain: UnencryptedChunk) -> bool:
         """Store an encrypted chunk in place of the unencrypted one. Return False if that isn't possible yet.
 
         Raises: CopiesUnreachable, NodeUnavailable, ChunkMissing, ChunkCorrupt, QuorumMissed, MasterKeyMissing,
         KeyDamaged.
         """
-        placing = await self._place(plain.sealed_length)
-        if placing is None:
+        target = await self._choose_nodes(plain.sealed_length)
+        if target is None:
             return False
-        await self._check_enough_nodes(plain, placing)
-        await self._throttle.let(max(plain.length, MIN_COST))
-        chunk = await self._read_and_seal(plain)
-        await self._db.run(plain_data.plan, chunk.chunk_id, len(chunk.data))
-        heard_at = {store.name: self._nodes.heard_at(store.name) for store in placing.stores}
-        replicated = ReplicatedStore(placing.stores, placing.wanted, placing.quorum, self._nodes.report)
+        await self._check_enough_nodes(plain, target)
+        await self._throttle.acquire(max(plain.length, MIN_COST))
+        chunk = await self._read_and_encrypt(plain)
+        await self._db.run(plain_data.plan_chunk, chunk.chunk_id, len(chunk.data))
+        heard_at = {store.name: self._nodes.last_heartbeat_at(store.name) for store in target.stores}
+        replicated = ReplicatedStore(target.stores, target.wanted, target.quorum, self._nodes.report)
         names = await replicated.put(chunk)
         for name in names:
-            self._nodes.note_placed(name, len(chunk.data), heard_at[name])
-        sealed = Sealed(chunk.chunk_id, chunk.checksum, names)
+            self._nodes.record_placement(name, len(chunk.data), heard_at[name])
+        sealed = EncryptedChunk(chunk.chunk_id, chunk.checksum, names)
         return await self._db.run(
-            plain_data.swap, plain, sealed, Copies(placing.wanted, placing.quorum), self._grace_us
+            plain_data.swap_chunk, plain, sealed, CopyRequirement(target.wanted, target.quorum), self._grace_us
         )
 
-    async def _check_enough_nodes(self, plain: Plain, placing: Placing) -> None:
+    async def _check_enough_nodes(self, plain: UnencryptedChunk, target: ChunkPlacement) -> None:
         """Check that the encrypted chunk can get as many copies as the original has on online nodes.
 
         With fewer copies it wouldn't replace the original, and every retry would use up more space on the nodes.
@@ -225,40 +225,42 @@ class Sealer:
         """
         view = await self._nodes.view()
         readable = sum(node_id in view and view[node_id].is_online for node_id in plain.holders)
-        minimum = min(placing.wanted, readable)
-        if len(placing.stores) < minimum:
-            raise QuorumMissed(stored=len(placing.stores), quorum=minimum)
+        minimum = min(target.wanted, readable)
+        if len(target.stores) < minimum:
+            raise QuorumMissed(stored=len(target.stores), quorum=minimum)
 
-    async def _read_and_seal(self, plain: Plain) -> Chunk:
+    async def _read_and_encrypt(self, plain: UnencryptedChunk) -> ChunkData:
         """Read an unencrypted chunk, trying suspect nodes last, and return it encrypted under a new ID."""
         view = await self._nodes.view()
         known = [view[node_id] for node_id in plain.holders if node_id in view]
-        online = sorted((node for node in known if node.is_online), key=lambda one: self._nodes.is_suspect(one.node_id))
+        online = sorted(
+            (node for node in known if node.is_online), key=lambda node: self._nodes.is_suspect(node.node_id)
+        )
         if not online:
             raise CopiesUnreachable(name=f"Chunk {plain.chunk_id}")
 
-        async def get(store: ChunkStore) -> Chunk:
-            return expected(await store.get(plain.chunk_id), plain.checksum)
+        async def get(store: ChunkStore) -> ChunkData:
+            return require_checksum(await store.get(plain.chunk_id), plain.checksum)
 
-        chunk = await first_whole(map(self._nodes.store, online), plain.chunk_id, get, self._nodes.report)
+        chunk = await get_first_intact(map(self._nodes.store, online), plain.chunk_id, get, self._nodes.report)
         return await asyncio.to_thread(
-            build_chunk, Seal(plain.data_key), secrets.token_hex(16), plain.position, [chunk.data]
+            build_chunk, ContentCipher(plain.data_key), secrets.token_hex(16), plain.position, [chunk.data]
         )
 
-    async def _place(self, length: int) -> Placing | None:
+    async def _choose_nodes(self, length: int) -> ChunkPlacement | None:
         """Choose nodes for an encrypted chunk, or return None if too few nodes have enough free space.
 
         Unencrypted chunks are kept for the grace period, and there must still be space for users' uploads during that
         time, so nearly full nodes are skipped. Encryption resumes as the unencrypted chunks are deleted.
         """
         view = await self._nodes.view()
-        wanted, quorum = await self._nodes.copies()
-        ample = [
-            one
-            for one in (await self._nodes.takers()).values()
-            if one.free_bytes - length >= AMPLE_SHARE * view[one.node_id].capacity_bytes
+        wanted, quorum = await self._nodes.copy_counts()
+        candidates = [
+            node
+            for node in (await self._nodes.writable_nodes()).values()
+            if node.free_bytes - length >= LOW_SPACE_FRACTION * view[node.node_id].capacity_bytes
         ]
-        ordered = placement.order(ample, length, [random.uniform(1e-9, 1) for _ in ample])  # noqa: S311 - no secret
+        ordered = placement.order(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
         if len(ordered) < quorum:
             if self._has_storage:
                 log.warning(
@@ -268,4 +270,4 @@ class Sealer:
                 )
             self._has_storage = False
             return None
-        return Placing([self._nodes.store(view[one.node_id]) for one in ordered], wanted, quorum)
+        return ChunkPlacement([self._nodes.store(view[node.node_id]) for node in ordered], wanted, quorum)

@@ -18,10 +18,10 @@ BATCH = 1000
 
 # The interval between scans of all accounts while the master key is unchanged. These scans are needed because a
 # restored backup may contain keys wrapped with an older master key.
-REST_S = 60.0
+SCAN_INTERVAL_S = 60.0
 
 
-class KeyRewrapping:
+class KeyRewrapper:
     def __init__(self, database: Database) -> None:
         self._db = database
         # The ID of the master key that was current at the last scan.
@@ -37,20 +37,21 @@ class KeyRewrapping:
         if not current or (current == self._last_key and clock.monotonic() < self._rest_until):
             return
         after = ""
-        done = 0
-        stuck = 0
-        while found := await self._db.read(master_keys.behind, after, BATCH):
-            after = found[-1]
-            rewrapped, left = await self._db.run(master_keys.rewrap, found)
-            done = done + rewrapped
-            stuck = stuck + left
-        if not stuck:
-            await self._db.run(sealing.follow, current)
+        total_rewrapped = 0
+        total_failed = 0
+        while account_ids := await self._db.read(master_keys.find_outdated_accounts, after, BATCH):
+            after = account_ids[-1]
+            rewrapped, failed = await self._db.run(master_keys.rewrap, account_ids)
+            total_rewrapped = total_rewrapped + rewrapped
+            total_failed = total_failed + failed
+        if not total_failed:
+            await self._db.run(sealing.record_rotation, current)
         else:
             log.error(
-                "keys for %d accounts are damaged or wrapped with a master key that this gateway doesn't have", stuck
+                "keys for %d accounts are damaged or wrapped with a master key that this gateway doesn't have",
+                total_failed,
             )
-        if done:
-            log.info("rewrapped keys for %d accounts with master key %s", done, current)
+        if total_rewrapped:
+            log.info("rewrapped keys for %d accounts with master key %s", total_rewrapped, current)
         self._last_key = current
-        self._rest_until = clock.monotonic() + REST_S
+        self._rest_until = clock.monotonic() + SCAN_INTERVAL_S

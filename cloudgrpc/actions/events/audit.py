@@ -11,10 +11,10 @@ import logging
 from itertools import islice
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.event_kinds import Refused as RefusedCall
+from cloudgrpc.core.event_kinds import RequestRejected as RefusedCall
 from cloudgrpc.core.event_kinds import is_recorded
-from cloudgrpc.core.nodes.node_registration import reason_line
-from cloudgrpc.core.nodes.peers import VISITOR, Visitor
+from cloudgrpc.core.nodes.node_registration import sanitise_line
+from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
 from cloudgrpc.errors import CATALOGUE, CloudError
 from cloudgrpc.meta.events import events
 from cloudgrpc.system import clock
@@ -22,30 +22,30 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.actions.nodes.refusals import Refused
+    from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
 
 # A rejection that repeats within this time is counted instead of recorded.
-QUIET_S = 60.0
+REPEAT_WINDOW_S = 60.0
 
-MAX_NAMES = 10_000
+MAX_TRACKED_KEYS = 10_000
 
-# The maximum number of rejections that a node may report per `QUIET_S`.
-MAX_REPORTED = 20
+# The maximum number of rejections that a node may report per `REPEAT_WINDOW_S`.
+MAX_REPORTS_PER_NODE = 20
 
 
-class Audit:
+class RequestAudit:
     def __init__(self, database: Database) -> None:
         self._db = database
         # Maps each error and host to the time of the last event and the number of repeats since then.
         self._recorded: dict[tuple[str, str], tuple[float, int]] = {}
-        # Maps each node to the start of its current `QUIET_S` window and the number of rejections since then.
+        # Maps each node to the start of its current `REPEAT_WINDOW_S` window and the number of rejections since then.
         self._reported: dict[str, tuple[float, int]] = {}
         self._writing: set[asyncio.Task[None]] = set()
 
-    def refused(self, method: str, error: CloudError, visitor: Visitor | None = None) -> None:
+    def record_rejection(self, method: str, error: CloudError, visitor: PeerInfo | None = None) -> None:
         """Record a rejection in the background, so that the caller doesn't have to wait.
 
         `visitor` is the peer of a rejected connection, or None for a rejected request.
@@ -54,44 +54,46 @@ class Audit:
             caller = visitor or VISITOR.get()
             # Rejected connections differ only in their reason, so include the reason in the key.
             key = (error.code, f"{caller.host}: {error}" if visitor else caller.host)
-            self._note(key, RefusedCall(error=error.code, method=method, reason=str(error), node_id=""), caller)
+            self._record_or_count(
+                key, RefusedCall(error=error.code, method=method, reason=str(error), node_id=""), caller
+            )
 
-    def reported(self, node_id: str, refused: Iterable[Refused]) -> None:
+    def reported(self, node_id: str, reports: Iterable[RejectedRequest]) -> None:
         """Record the rejections in a node's heartbeat. Validate every field, since a node can send anything."""
-        since, count = self._reported.get(node_id, (-QUIET_S, 0))
-        if clock.monotonic() - since >= QUIET_S:
+        since, count = self._reported.get(node_id, (-REPEAT_WINDOW_S, 0))
+        if clock.monotonic() - since >= REPEAT_WINDOW_S:
             since = clock.monotonic()
             count = 0
-        for one in islice(refused, MAX_REPORTED - count):
-            if one.error_code in CATALOGUE and is_recorded(CATALOGUE[one.error_code]):
-                method = reason_line(one.method)
-                reason = reason_line(one.message)
-                visitor = Visitor(host=reason_line(one.peer))
-                refusal = RefusedCall(error=one.error_code, method=method, reason=reason, node_id=node_id)
-                self._note((one.error_code, f"{visitor.host} at {refusal}"), refusal, visitor)
+        for report in islice(reports, MAX_REPORTS_PER_NODE - count):
+            if report.error_code in CATALOGUE and is_recorded(CATALOGUE[report.error_code]):
+                method = sanitise_line(report.method)
+                reason = sanitise_line(report.message)
+                visitor = PeerInfo(host=sanitise_line(report.peer))
+                rejection = RefusedCall(error=report.error_code, method=method, reason=reason, node_id=node_id)
+                self._record_or_count((report.error_code, f"{visitor.host} at {rejection}"), rejection, visitor)
                 count += 1
         self._reported[node_id] = since, count
 
-    def _note(self, key: tuple[str, str], refusal: RefusedCall, visitor: Visitor) -> None:
-        """Record a rejection in the background, or just count it if `key` was recorded within `QUIET_S`."""
-        moment = clock.monotonic()
-        recorded_at, repeats = self._recorded.get(key, (-QUIET_S, 0))
-        if moment - recorded_at < QUIET_S:
+    def _record_or_count(self, key: tuple[str, str], rejection: RefusedCall, visitor: PeerInfo) -> None:
+        """Record a rejection in the background, or just count it if `key` was recorded within `REPEAT_WINDOW_S`."""
+        now = clock.monotonic()
+        recorded_at, repeats = self._recorded.get(key, (-REPEAT_WINDOW_S, 0))
+        if now - recorded_at < REPEAT_WINDOW_S:
             self._recorded[key] = recorded_at, repeats + 1
             return
-        if len(self._recorded) >= MAX_NAMES:
+        if len(self._recorded) >= MAX_TRACKED_KEYS:
             self._recorded.clear()
-        self._recorded[key] = moment, 0
-        refusal.repeated = repeats
-        task = asyncio.create_task(self._write(refusal, visitor))
+        self._recorded[key] = now, 0
+        rejection.repeated = repeats
+        task = asyncio.create_task(self._write(rejection, visitor))
         self._writing.add(task)
         task.add_done_callback(self._writing.discard)
 
     async def close(self) -> None:
         await asyncio.gather(*self._writing)
 
-    async def _write(self, refusal: RefusedCall, visitor: Visitor) -> None:
+    async def _write(self, rejection: RefusedCall, visitor: PeerInfo) -> None:
         try:
-            await self._db.run(events.record, refusal, visitor=visitor)
+            await self._db.run(events.record, rejection, visitor=visitor)
         except CloudError as failure:
-            log.warning("couldn't record an event for a rejected %s request: %s", refusal.method, failure)
+            log.warning("couldn't record an event for a rejected %s request: %s", rejection.method, failure)

@@ -13,8 +13,8 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.event_kinds import kinds_of
-from cloudgrpc.core.units import micros_of
+from cloudgrpc.core.event_kinds import expand_type_filter
+from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CloudError, GatewayStopping, InvalidField, TooManyFollowers
 from cloudgrpc.meta.events import event_lists, events
 from cloudgrpc.meta.events.event_lists import EventFilter, EventRecord
@@ -31,19 +31,19 @@ log = logging.getLogger(__name__)
 
 MAX_FOLLOWERS = 100
 PAGE = 250
-NUMBERED_AT_ONCE = 1000
-SWEPT_AT_ONCE = 1000
+NUMBERING_BATCH_SIZE = 1000
+DELETE_BATCH_SIZE = 1000
 
 # The minimum interval between reads, so that thousands of events per second are batched into a few pages.
-GAP_S = 0.05
+MIN_READ_INTERVAL_S = 0.05
 
 # The maximum interval between reads, in case another gateway crashes before announcing its events.
-LONGEST_GAP_S = 2.0
+MAX_READ_INTERVAL_S = 2.0
 
 # How often to recheck a client's permission to follow events, in case its admin key has been revoked.
-CHECK_S = 2.0
+ACCESS_CHECK_INTERVAL_S = 2.0
 
-USER_LETTERS = 320
+MAX_USER_LENGTH = 320
 DAY_US = 86_400_000_000
 
 
@@ -77,7 +77,7 @@ class EventFeed:
         self.is_closed = False
 
     @contextlib.asynccontextmanager
-    async def follow(self, asked: FeedRequest, check: Check) -> AsyncIterator[Following]:
+    async def follow(self, request: FeedRequest, check: Check) -> AsyncIterator[EventSubscription]:
         """Open an event stream. `check` must raise an error if the caller is no longer allowed to read it.
 
         Raises: InvalidField, UserUnknown, TooManyFollowers, GatewayStopping.
@@ -88,47 +88,49 @@ class EventFeed:
             raise TooManyFollowers(most=MAX_FOLLOWERS)
         self._followers += 1
         try:
-            yield await self._begin(asked, check)
+            yield await self._open_stream(request, check)
         finally:
             self._followers -= 1
 
-    async def tidy(self) -> None:
+    async def clean_up(self) -> None:
         """Delete expired events, and number new ones so that they don't pile up when no one is following."""
-        await self._number()
-        while await self._db.run(events.sweep, self._keep_us, SWEPT_AT_ONCE) == SWEPT_AT_ONCE:
+        await self._assign_numbers()
+        while await self._db.run(events.delete_expired, self._keep_us, DELETE_BATCH_SIZE) == DELETE_BATCH_SIZE:
             pass
 
     async def close(self) -> None:
         """End all streams with an error that tells clients to resume on another gateway."""
         self.is_closed = True
         self._announce()
-        self._db.notifier.hear(None)
+        self._db.notifier.set_listener(None)
         if self._reading is not None:
             self._reading.cancel()
             await asyncio.gather(self._reading, return_exceptions=True)
 
-    async def _begin(self, asked: FeedRequest, check: Check) -> Following:
+    async def _open_stream(self, request: FeedRequest, check: Check) -> EventSubscription:
         """Validate a client's request and return its stream, positioned before the first requested event."""
-        kinds = kinds_of(asked.types) if asked.types else None
-        since = micros_of(asked.since, "since") if asked.since else 0
-        account_id = await self._account_id_of(asked.user) if asked.user else ""
+        kinds = expand_type_filter(request.types) if request.types else None
+        since = parse_timestamp_us(request.since, "since") if request.since else 0
+        account_id = await self._resolve_account_id(request.user) if request.user else ""
         # Start this task before reading the last number. Otherwise, events recorded in between would have to wait for
         # the next notification.
         if self._reading is None:
             self._reading = asyncio.create_task(self._read_new())
-        last = await self._number()
-        after = last if asked.after_id is None else asked.after_id
+        last = await self._assign_numbers()
+        after = last if request.after_id is None else request.after_id
         if not 0 <= after <= last:
             raise InvalidField(field="after_id", reason=f"isn't a valid event ID; the latest ID is {last}")
-        if since and asked.after_id is None:
-            after = await self._db.read(event_lists.before, since)
-        wanted = EventFilter(kinds, account_id, since)
-        return Following(self, self._db, wanted, check, after=after, end=last if asked.stop_at_end else None)
+        if since and request.after_id is None:
+            after = await self._db.read(event_lists.find_number_before, since)
+        event_filter = EventFilter(kinds, account_id, since)
+        return EventSubscription(
+            self, self._db, event_filter, check, after=after, end=last if request.stop_at_end else None
+        )
 
-    async def _account_id_of(self, user: str) -> str:
-        if len(user) > USER_LETTERS or not user.isprintable():
+    async def _resolve_account_id(self, user: str) -> str:
+        if len(user) > MAX_USER_LENGTH or not user.isprintable():
             raise InvalidField(field="user", reason="must be an account ID or an email address")
-        return await self._db.read(event_lists.account_id_of, user)
+        return await self._db.read(event_lists.resolve_account_id, user)
 
     async def _read_new(self) -> None:
         """Number and announce new events until no clients are following."""
@@ -139,14 +141,14 @@ class EventFeed:
             with contextlib.suppress(RuntimeError):
                 loop.call_soon_threadsafe(self._notified.set)
 
-        self._db.notifier.hear(wake)
+        self._db.notifier.set_listener(wake)
         try:
             while self._followers:
                 self._notified.clear()
                 await self._read_once()
-                await asyncio.sleep(GAP_S)
+                await asyncio.sleep(MIN_READ_INTERVAL_S)
                 with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(LONGEST_GAP_S):
+                    async with asyncio.timeout(MAX_READ_INTERVAL_S):
                         await self._notified.wait()
         finally:
             self._reading = None
@@ -154,7 +156,7 @@ class EventFeed:
     async def _read_once(self) -> None:
         """Number any new events and wake the streams. If this fails, the next read catches up."""
         try:
-            last = await self._number()
+            last = await self._assign_numbers()
         except CloudError as error:
             log.warning("event delivery delayed: %s", error)
         except Exception:
@@ -164,11 +166,11 @@ class EventFeed:
                 self.last = last
                 self._announce()
 
-    async def _number(self) -> int:
+    async def _assign_numbers(self) -> int:
         """Number all recorded events, and return the last number."""
         while True:
-            given, last = await self._db.run(events.number, NUMBERED_AT_ONCE)
-            if given < NUMBERED_AT_ONCE:
+            count, last = await self._db.run(events.assign_numbers, NUMBERING_BATCH_SIZE)
+            if count < NUMBERING_BATCH_SIZE:
                 return last
 
     def _announce(self) -> None:
@@ -177,7 +179,7 @@ class EventFeed:
         waiting.set()
 
 
-class Following:
+class EventSubscription:
     """One client's event stream.
 
     It buffers at most one page of events and only reads the next page once the client has consumed them all, so a slow
@@ -194,7 +196,7 @@ class Following:
         self._wanted = wanted
         self._end = end
         self._check = check
-        self._check_at = clock.monotonic() + CHECK_S
+        self._check_at = clock.monotonic() + ACCESS_CHECK_INTERVAL_S
 
     async def events(self) -> AsyncIterator[EventRecord]:
         """Yield the events. Raises: GatewayStopping, DatabaseUnavailable, and anything that the check raises."""
@@ -202,21 +204,21 @@ class Following:
             news = self._feed.news
             until = self._feed.last if self._end is None else self._end
             while self.after < until:
-                page, last_read = await self._db.read(event_lists.page, self._wanted, self.after, until, PAGE)
+                page, last_read = await self._db.read(event_lists.read_page, self._wanted, self.after, until, PAGE)
                 for event in page:
-                    await self._go_on()
+                    await self._check_can_continue()
                     yield event
                 self.after = last_read
             if self._end is not None:
                 return
-            await self._go_on()
+            await self._check_can_continue()
             with contextlib.suppress(TimeoutError):
                 async with asyncio.timeout(max(0.0, self._check_at - clock.monotonic())):
                     await news.wait()
 
-    async def _go_on(self) -> None:
+    async def _check_can_continue(self) -> None:
         if self._feed.is_closed:
             raise GatewayStopping
         if clock.monotonic() >= self._check_at:
             await self._check()
-            self._check_at = clock.monotonic() + CHECK_S
+            self._check_at = clock.monotonic() + ACCESS_CHECK_INTERVAL_S

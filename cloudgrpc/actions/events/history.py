@@ -10,29 +10,29 @@ from cloudgrpc.meta.events import folder_history, history
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.events.history import Happening
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.events.history import HistoryEvent
+    from cloudgrpc.meta.files.tree import Principal
 
 MAX_PAGE_SIZE = 1000
-PAGE_USUAL = 100
+DEFAULT_PAGE_SIZE = 100
 
 
-class History:
+class AccountHistory:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def happenings(
-        self, person: Person, page_size: int, page_token: str, folder_id: str = ""
-    ) -> tuple[list[Happening], str]:
+    async def list_events(
+        self, person: Principal, page_size: int, page_token: str, folder_id: str = ""
+    ) -> tuple[list[HistoryEvent], str]:
         """Return a page of events, newest first, and the next page's token ("" on the last page).
 
         Pass `folder_id` to list only the changes inside that folder, which may belong to someone else. Raises:
         InvalidField, Missing.
         """
-        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
-        (before,) = read_token(page_token, int) or (history.NEWEST,)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        (before,) = read_token(page_token, int) or (history.MAX_EVENT_ID,)
         if folder_id:
-            found, last = await self._db.read(folder_history.happenings, person, folder_id, before, limit)
+            page, last = await self._db.read(folder_history.list_events, person, folder_id, before, limit)
         else:
-            found, last = await self._db.read(history.happenings, person, before, limit)
-        return found, write_token(last) if last else ""
+            page, last = await self._db.read(history.list_events, person, before, limit)
+        return page, write_token(last) if last else ""

@@ -6,7 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.events import trimming
-from cloudgrpc.meta.files.tree import batches
+from cloudgrpc.meta.files.tree import split_batches
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 CHECKS_PER_LIMIT = 10
 
 
-class Trimming:
+class RecordTrimmer:
     def __init__(self, database: Database) -> None:
         self._db = database
         self._after_id: int | None = None
@@ -25,23 +25,23 @@ class Trimming:
     async def round(self) -> None:
         """Count each account's new events, and trim its records once the count reaches a tenth of its limit."""
         while True:
-            before = self._after_id
-            found, last_id = await self._db.read(trimming.activity, before)
+            previous_id = self._after_id
+            activities, last_id = await self._db.read(trimming.count_activity, previous_id)
             self._after_id = last_id
-            for one in found:
-                self._unchecked[one.account_id] += one.events
-                if self._unchecked[one.account_id] * CHECKS_PER_LIMIT >= one.limit:
-                    await self._trim(one.account_id, one.limit)
-                    del self._unchecked[one.account_id]
-            if before is None or last_id - before < trimming.EVENTS_AT_ONCE:
+            for activity in activities:
+                self._unchecked[activity.account_id] += activity.events
+                if self._unchecked[activity.account_id] * CHECKS_PER_LIMIT >= activity.limit:
+                    await self._trim(activity.account_id, activity.limit)
+                    del self._unchecked[activity.account_id]
+            if previous_id is None or last_id - previous_id < trimming.BATCH_SIZE:
                 return
 
     async def _trim(self, account_id: str, limit: int) -> None:
         # The limit applies separately to file events, other events, uploads that are no longer open, and vacated names.
-        for pile in trimming.PILES:
-            is_more = True
-            while is_more:
-                keys = await self._db.read(trimming.surplus, pile, account_id, limit)
-                for batch in batches(keys):
-                    await self._db.run(trimming.delete, pile, account_id, batch)
-                is_more = len(keys) == trimming.EVENTS_AT_ONCE
+        for category in trimming.CATEGORIES:
+            has_more = True
+            while has_more:
+                keys = await self._db.read(trimming.find_excess, category, account_id, limit)
+                for batch in split_batches(keys):
+                    await self._db.run(trimming.delete, category, account_id, batch)
+                has_more = len(keys) == trimming.BATCH_SIZE

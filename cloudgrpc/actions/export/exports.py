@@ -20,12 +20,12 @@ from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES, PIECE_BYTES, SMALL_F
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Sequence
 
-    from cloudgrpc.actions.transfers.fetches import Fetches
-    from cloudgrpc.actions.transfers.held_chunk import HeldChunk
+    from cloudgrpc.actions.transfers.download_buffer import DownloadBuffer
+    from cloudgrpc.actions.transfers.fetches import ChunkFetches
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
 
 
 @dataclass(frozen=True)
@@ -38,41 +38,43 @@ class ChunkPart:
 
 
 class Exports:
-    def __init__(self, database: Database, fetches: Fetches, small_downloads: SmallDownloads, digest_key: str) -> None:
+    def __init__(
+        self, database: Database, fetches: ChunkFetches, small_downloads: SmallDownloads, digest_key: str
+    ) -> None:
         self._db = database
         self._fetches = fetches
         self._small_downloads = small_downloads
         self._proof = server_proof.for_export(digest_key)
 
-    async def announce(self, operator: Operator, proof: str, account_ids: Sequence[str]) -> None:
+    async def announce(self, operator: AdminIdentity, proof: str, account_ids: Sequence[str]) -> None:
         """Notify these accounts' owners of the export. Raises: ExportNeedsSecrets, InvalidField."""
-        self._check(proof, "user_ids", len(account_ids))
+        self._check_request(proof, "user_ids", len(account_ids))
         for account_id in account_ids:
             await self._db.run(records.announce, account_id, operator.name)
 
     async def read(self, proof: str, chunk_ids: Sequence[str]) -> AsyncGenerator[ChunkPart, None]:
         """Yield the parts of these chunks in order. Raises: ExportNeedsSecrets, InvalidField."""
-        self._check(proof, "chunk_ids", len(chunk_ids))
+        self._check_request(proof, "chunk_ids", len(chunk_ids))
         pieces = await self._db.read(records.stored_pieces, [check_id(chunk_id) for chunk_id in chunk_ids])
-        small_chunks = await self._small_downloads.fetch(_small_batch(pieces.values()))
+        small_chunks = await self._small_downloads.fetch(_select_small_pieces(pieces.values()))
         for chunk_id in chunk_ids:
             if chunk_id in small_chunks:
                 yield ChunkPart(small_chunks[chunk_id])
             elif chunk_id in pieces:
-                async with aclosing(self._parts_of(pieces[chunk_id])) as parts:
+                async with aclosing(self._stream_chunk(pieces[chunk_id])) as parts:
                     async for part in parts:
                         yield part
             else:
                 yield ChunkPart(error_code=ChunkMissing.code)
 
-    async def _parts_of(self, piece: Piece) -> AsyncGenerator[ChunkPart, None]:
+    async def _stream_chunk(self, piece: VersionChunk) -> AsyncGenerator[ChunkPart, None]:
         """Yield the parts of one chunk, refetching it if the gateway evicted it because the caller was slow."""
         offset = 0
         while offset < piece.length:
             # `is_proof` avoids sharing a fetch with a download, whose bytes would be decrypted.
             #
             # Only a read-ahead can be rejected, and this isn't one.
-            held = cast("HeldChunk", await self._fetches.hold(piece, priority=None, is_proof=True, earlier=0))
+            held = cast("DownloadBuffer", await self._fetches.hold(piece, priority=None, is_proof=True, earlier=0))
             try:
                 while offset < piece.length:
                     data = await held.read(offset, PIECE_BYTES)
@@ -86,14 +88,14 @@ class Exports:
             finally:
                 self._fetches.release(piece, held)
 
-    def _check(self, proof: str, field: str, count: int) -> None:
+    def _check_request(self, proof: str, field: str, count: int) -> None:
         if not hmac.compare_digest(proof.encode(), self._proof.encode()):
             raise ExportNeedsSecrets
         if count > BATCH_FILES:
             raise InvalidField(field=field, reason=f"must have at most {BATCH_FILES} items")
 
 
-def _small_batch(pieces: Iterable[Piece]) -> list[Piece]:
+def _select_small_pieces(pieces: Iterable[VersionChunk]) -> list[VersionChunk]:
     """Return as many of the small pieces as a node can deliver in one response."""
     batch = []
     free_bytes = BATCH_BYTES

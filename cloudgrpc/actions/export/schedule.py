@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.monitoring.concerns import Concern, ExportOverdue
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ExportOverdue
 from cloudgrpc.system import clock
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-RECORD = "nightly-export.json"
+RECORD_FILE = "nightly-export.json"
 # The subfolder that contains an export's index. It also identifies a folder as an export.
 STATE_FOLDER = ".cloudgrpc-export"
 EARLIER_FOLDER = "earlier"
@@ -28,26 +28,26 @@ INCOMPLETE_FOLDER = "incomplete"
 OVERDUE_US = 8 * DAY_US
 
 
-class Schedule(msgspec.Struct, frozen=True):
+class ExportSchedule(msgspec.Struct, frozen=True):
     """The nightly export's folder. `since_at` is the time of its last success, or of its setup if there was none."""
 
     folder: str
     since_at: int
 
 
-def read(data_folder: Path) -> Schedule | None:
+def read(data_folder: Path) -> ExportSchedule | None:
     try:
-        return msgspec.json.decode((data_folder / RECORD).read_bytes(), type=Schedule)
+        return msgspec.json.decode((data_folder / RECORD_FILE).read_bytes(), type=ExportSchedule)
     except (OSError, msgspec.DecodeError):
         return None
 
 
 def renew(data_folder: Path, folder: Path) -> None:
     """Restart the countdown to the overdue warning. Raises: LocalFile."""
-    private_files.write(data_folder / RECORD, msgspec.json.encode(Schedule(str(folder), clock.wall_us())))
+    private_files.write(data_folder / RECORD_FILE, msgspec.json.encode(ExportSchedule(str(folder), clock.wall_us())))
 
 
-async def concerns(data_folder: Path) -> list[Concern]:
+async def get_warnings(data_folder: Path) -> list[AdminWarning]:
     schedule = read(data_folder)
     if schedule is None or clock.wall_us() - schedule.since_at < OVERDUE_US:
         return []

@@ -6,44 +6,46 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import by_size, duplicates
+from cloudgrpc.meta.files import duplicates, largest_files
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.deletion_effects import DeletableFile
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # Small enough for a page to fit in one response, even with the longest possible paths.
 MAX_PAGE_SIZE = 200
 DEFAULT_PAGE_SIZE = 50
 
 
-class Cleanup:
+class StorageCleanup:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def largest(
-        self, person: Person, page_size: int, page_token: str, *, only_videos: bool
+    async def list_largest(
+        self, person: Principal, page_size: int, page_token: str, *, only_videos: bool
     ) -> tuple[list[DeletableFile], str]:
         """Return a page of the largest files, and the next page token ("" at the end). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        start = _position_of(page_token)
-        files, following = await self._db.read(by_size.largest, person, start, limit, only_videos=only_videos)
-        return files, write_token(*following) if following else ""
+        start = _parse_page_token(page_token)
+        files, next_position = await self._db.read(
+            largest_files.list_largest, person, start, limit, only_videos=only_videos
+        )
+        return files, write_token(*next_position) if next_position else ""
 
-    async def duplicates(
-        self, person: Person, page_size: int, page_token: str
+    async def list_duplicates(
+        self, person: Principal, page_size: int, page_token: str
     ) -> tuple[list[list[DeletableFile]], str]:
-        """Return a page of duplicate groups, paginated like `largest`. A page can be empty even if more follow."""
+        """Return a page of duplicate groups, paginated like `list_largest`. A page can be empty even if more follow."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
-        groups, following = await self._db.read(duplicates.page, person, _position_of(page_token), limit)
-        return groups, write_token(*following) if following else ""
+        groups, next_position = await self._db.read(duplicates.list_page, person, _parse_page_token(page_token), limit)
+        return groups, write_token(*next_position) if next_position else ""
 
-    async def trash_duplicate(self, person: Person, file_id: str, kept_file_id: str) -> None:
+    async def trash_duplicate(self, person: Principal, file_id: str, kept_file_id: str) -> None:
         """Move a file to the trash if the kept file has the same content. Raises: Missing, OwnerOnly, LastCopy."""
         await self._db.run(duplicates.trash, person, file_id, kept_file_id)
 
 
-def _position_of(page_token: str) -> by_size.Position:
+def _parse_page_token(page_token: str) -> largest_files.SizeCursor:
     values = read_token(page_token, int, int)
-    return by_size.Position(*values) if values else by_size.START
+    return largest_files.SizeCursor(*values) if values else largest_files.START

@@ -7,41 +7,41 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.core import jobs
-from cloudgrpc.core.files.rewind_changes import Amount
-from cloudgrpc.core.files.rewinding import CAUTIOUS
+from cloudgrpc.core.files.rewind_changes import RewindAmount
+from cloudgrpc.core.files.rewind_planner import DEFAULT_OPTIONS
 from cloudgrpc.errors import Missing, RewindSuperseded
-from cloudgrpc.meta.files import former_states, holds, mass_changes, rewinding
+from cloudgrpc.meta.files import holds, mass_changes, rewinding, undo_log
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.config import Drive
-    from cloudgrpc.core.files.rewind_changes import Change
-    from cloudgrpc.core.files.rewinding import Options
+    from cloudgrpc.core.files.rewind_changes import RewindChange
+    from cloudgrpc.core.files.rewind_planner import RewindOptions
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.rewinding import Job, Plan
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.rewinding import RewindJob, RewindPlan
+    from cloudgrpc.meta.files.tree import Principal
 
 # A transaction blocks other writers, so each one applies only a few steps.
-STEPS_AT_ONCE = 25
+STEPS_PER_TRANSACTION = 25
 
 # A request or maintenance run returns after this many steps. The next one has to make a new plan.
 STEPS_PER_CALL = 10_000
 
 SHOWN_CHANGES_PER_ACTION = 100
-SWEPT_AT_ONCE = 1000
+SWEEP_BATCH_SIZE = 1000
 
 
 @dataclass(frozen=True)
-class Preview:
-    job: Job
+class RewindPreview:
+    job: RewindJob
     # When the drive's most recent rewind began, or 0 if there hasn't been one.
     last_began_at: int
     # The first changes for each action. `counts` and `amounts` cover all changes, grouped by action.
-    changes: list[Change]
+    changes: list[RewindChange]
     counts: dict[str, int]
-    amounts: dict[str, Amount]
+    amounts: dict[str, RewindAmount]
     # Whether the rewind restores a file or folder to a link or share.
     reaches_others: bool
     change_token: str
@@ -53,7 +53,7 @@ class Preview:
 
 
 @dataclass(frozen=True)
-class Outcome:
+class RewindResult:
     """The state of a rewind after one request."""
 
     # The time the rewind began, which serves as its ID.
@@ -64,7 +64,7 @@ class Outcome:
 
 
 @dataclass
-class _Work:
+class _RewindWork:
     """The progress made so far in one call."""
 
     taken_count: int = 0
@@ -75,77 +75,84 @@ class Rewinds:
     def __init__(self, database: Database, settings: Drive, job_runner: Jobs) -> None:
         self._db = database
         self._jobs = job_runner
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
 
-    async def preview(self, person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Preview:
+    async def preview(
+        self, person: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
+    ) -> RewindPreview:
         """Return what a rewind would change. If `moment` is None, preview undoing the drive's last rewind.
 
-        Raises: see `rewinding.job_for`.
+        Raises: see `rewinding.prepare_job`.
         """
-        job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
+        job = await self._db.read(rewinding.prepare_job, person, folder_id, moment, options)
         changes, reaches_others, change_token = await self._db.read(rewinding.preview, job)
         shown = []
         counts = Counter[str]()
-        amounts = defaultdict[str, Amount](Amount)
+        amounts = defaultdict[str, RewindAmount](RewindAmount)
         for change in changes:
             counts[change.action] += 1
             amounts[change.action] += change.amount
             if counts[change.action] <= SHOWN_CHANGES_PER_ACTION:
                 shown.append(change)
-        last_began_at = await self._db.read(rewinding.last_began_at, person)
-        return Preview(job, last_began_at, shown, counts, amounts, reaches_others, change_token)
+        last_began_at = await self._db.read(rewinding.get_last_start_time, person)
+        return RewindPreview(job, last_began_at, shown, counts, amounts, reaches_others, change_token)
 
     async def rewind(
-        self, person: Person, folder_id: str, moment: int, options: Options = CAUTIOUS, if_match: str = ""
-    ) -> Outcome:
+        self,
+        person: Principal,
+        folder_id: str,
+        moment: int,
+        options: RewindOptions = DEFAULT_OPTIONS,
+        if_match: str = "",
+    ) -> RewindResult:
         """Begin a rewind, or continue an unfinished one with the same target.
 
-        Raises: RewindSuperseded, PreconditionFailed, and see `rewinding.job_for`.
+        Raises: RewindSuperseded, PreconditionFailed, and see `rewinding.prepare_job`.
         """
-        job = await self._db.read(rewinding.job_for, person, folder_id, moment, options)
-        return await self._work_on(job, if_match)
+        job = await self._db.read(rewinding.prepare_job, person, folder_id, moment, options)
+        return await self._run_job(job, if_match)
 
-    async def resume(self, person: Person, rewind_id: int) -> Outcome:
+    async def resume(self, person: Principal, rewind_id: int) -> RewindResult:
         """Continue the rewind that an earlier request returned, without ever starting a new one.
 
         A phone may sleep between two requests while the job queue finishes its rewind. Starting a new rewind would then
         move anything saved in the meantime to the trash.
 
-        Raises: see `rewinding.begun_job`.
+        Raises: see `rewinding.get_started_job`.
         """
-        job, is_finished = await self._db.read(rewinding.begun_job, person, rewind_id)
+        job, is_finished = await self._db.read(rewinding.get_started_job, person, rewind_id)
         if not is_finished:
-            return await self._work_on(job)
-        left_count = await self._db.read(rewinding.count_left, job)
-        return Outcome(rewind_id, left_count, is_finished=True)
+            return await self._run_job(job)
+        left_count = await self._db.read(rewinding.count_remaining, job)
+        return RewindResult(rewind_id, left_count, is_finished=True)
 
-    async def dismiss(self, person: Person, key_id: str) -> None:
+    async def dismiss(self, person: Principal, key_id: str) -> None:
         """Dismiss a mass change report because the change was intentional."""
         await self._db.run(mass_changes.dismiss, person, key_id)
 
-    async def round(self) -> None:
+    async def run_maintenance(self) -> None:
         """Report mass changes, resume interrupted rewinds, and delete expired holds and undo log rows.
 
         Called on each maintenance run.
         """
         await self._jobs.run_due(jobs.MASS_CHANGE, self._count_changes)
-        await self._jobs.run_due(jobs.REWIND, self._continue)
-        await self._db.run(holds.end_expired)
-        while await self._db.run(former_states.sweep, SWEPT_AT_ONCE) == SWEPT_AT_ONCE:
+        await self._jobs.run_due(jobs.REWIND, self._resume_interrupted)
+        await self._db.run(holds.release_expired)
+        while await self._db.run(undo_log.sweep, SWEEP_BATCH_SIZE) == SWEEP_BATCH_SIZE:
             pass
 
     async def _count_changes(self, subject: str) -> None:
-        await self._db.run(mass_changes.check_subject, subject)
+        await self._db.run(mass_changes.run_check_job, subject)
 
-    async def _continue(self, account_id: str) -> None:
-        if job := await self._db.run(rewinding.abandoned, account_id):
+    async def _resume_interrupted(self, account_id: str) -> None:
+        if job := await self._db.run(rewinding.get_interrupted_job, account_id):
             # If a later rewind has superseded this one, it has also taken over the queued job.
             with suppress(RewindSuperseded):
-                await self._work_on(job)
+                await self._run_job(job)
 
-    async def _work_on(self, job: Job, if_match: str = "") -> Outcome:
+    async def _run_job(self, job: RewindJob, if_match: str = "") -> RewindResult:
         """Plan and take steps, up to the limit of one call. Raises: RewindSuperseded, PreconditionFailed."""
-        work = _Work()
+        work = _RewindWork()
         left_count = 0
         is_complete = False
         try:
@@ -153,28 +160,28 @@ class Rewinds:
                 plan = await self._db.read(rewinding.plan, job, work.failed_ids, if_match)
                 if job.is_undo and plan.was_rewinding and not plan.steps:
                     # There's nothing to undo yet, but the running rewind must still be stopped.
-                    progress = await self._db.run(rewinding.take, plan, [], self._limits)
+                    progress = await self._db.run(rewinding.apply_steps, plan, [], self._limits)
                     if progress.needs_new_plan:
                         continue
-                left_count = await self._carry_out(plan, work)
+                left_count = await self._apply_plan(plan, work)
                 if left_count == 0:
                     # A plan withholds changes that would reveal something new to a share or link.
                     is_complete = not plan.withholds and not work.failed_ids
                     break
                 if work.taken_count >= STEPS_PER_CALL:
-                    return Outcome(job.began_at, left_count, is_finished=False)
+                    return RewindResult(job.began_at, left_count, is_finished=False)
         except Missing:
             # The folder has since been deleted, so the rewind is over.
             pass
         await self._db.run(rewinding.finish, job, is_complete=is_complete)
-        return Outcome(job.began_at, left_count + len(work.failed_ids), is_finished=True)
+        return RewindResult(job.began_at, left_count + len(work.failed_ids), is_finished=True)
 
-    async def _carry_out(self, plan: Plan, work: _Work) -> int:
+    async def _apply_plan(self, plan: RewindPlan, work: _RewindWork) -> int:
         """Apply a plan's steps until it needs replanning or the call's limit is reached. Return how many remain."""
         position = 0
         while position < len(plan.steps) and work.taken_count < STEPS_PER_CALL:
-            steps = plan.steps[position : position + STEPS_AT_ONCE]
-            progress = await self._db.run(rewinding.take, plan, steps, self._limits)
+            steps = plan.steps[position : position + STEPS_PER_TRANSACTION]
+            progress = await self._db.run(rewinding.apply_steps, plan, steps, self._limits)
             position += progress.taken_count
             work.taken_count += progress.taken_count
             if progress.failed_id:

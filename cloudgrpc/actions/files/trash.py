@@ -6,7 +6,7 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.large_operations import finish_deletions
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
@@ -20,21 +20,21 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.trash import Emptied, Restored, RestoreTarget, Trashed
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.trash import EmptyTrashResult, RestoreTarget, TrashRecord, TrashRestoreResult
+    from cloudgrpc.meta.files.tree import Principal
 
 log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
 
 # Entries deleted per transaction. Kept small because each entry may be a large folder.
-TAKEN_AT_ONCE = 100
+DELETE_BATCH_SIZE = 100
 
 # Entries restored per transaction. Kept small because the transaction blocks other writers.
-RESTORED_AT_ONCE = 25
+RESTORE_BATCH_SIZE = 25
 
 # Rows removed per transaction, so that other writers get a turn between batches.
-SWEPT_AT_ONCE = 250
+SWEEP_BATCH_SIZE = 250
 
 DAY_US = 86_400_000_000
 
@@ -43,80 +43,80 @@ DAY_US = 86_400_000_000
 class TrashedEntry:
     """An entry in the trash, and when it will be permanently deleted (in microseconds since 1970)."""
 
-    trashed: Trashed
+    trashed: TrashRecord
     ends_at: int
 
 
 class Trash:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
         self._age_us = int(settings.trash_days * DAY_US)
 
     async def list(
-        self, person: Person, page_size: int, page_token: str, folder_id: str = ""
+        self, person: Principal, page_size: int, page_token: str, folder_id: str = ""
     ) -> tuple[list[TrashedEntry], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
-        found, last = await self._db.read(
-            trash.page, person, read_token(page_token, int, str), limit, folder_id=folder_id
+        trashed_entries, last = await self._db.read(
+            trash.list_page, person, read_token(page_token, int, str), limit, folder_id=folder_id
         )
-        entries = [TrashedEntry(one, one.trashed_at + self._age_us) for one in found]
+        entries = [TrashedEntry(entry, entry.trashed_at + self._age_us) for entry in trashed_entries]
         return entries, write_token(*last) if last else ""
 
-    async def restore(self, person: Person, entry_id: str, place: RestoreTarget) -> str:
+    async def restore(self, person: Principal, entry_id: str, target: RestoreTarget) -> str:
         """Restore an entry, and return its new path. Raises: InvalidField, and see `trash.restore`."""
-        if place.name:
-            paths.check_name(place.name, "new_name")
-        return await self._db.run(trash.restore, person, entry_id, place, self._limits)
+        if target.name:
+            paths.check_name(target.name, "new_name")
+        return await self._db.run(trash.restore, person, entry_id, target, self._limits)
 
-    async def restore_since(self, person: Person, since: int, key_id: str = "") -> Restored:
+    async def restore_since(self, person: Principal, since: int, key_id: str = "") -> TrashRestoreResult:
         """Restore everything that was deleted at or after the timestamp `since`, in batches.
 
         If `key_id` is given, restore only what was deleted with that access key.
         """
-        total = trash.Restored()
+        total = trash.TrashRestoreResult()
         after = None
         while True:
             restored, after = await self._db.run(
-                trash.restore_since, person, since, after, RESTORED_AT_ONCE, self._limits, key_id=key_id
+                trash.restore_since, person, since, after, RESTORE_BATCH_SIZE, self._limits, key_id=key_id
             )
             total += restored
             if after is None:
                 return total
 
-    async def purge(self, person: Person, entry_id: str) -> None:
+    async def purge(self, person: Principal, entry_id: str) -> None:
         """Permanently delete one entry from the trash. Raises: NotInTrash."""
         await self._db.run(trash.purge, person, entry_id)
         await finish_deletions(self._db, person.account_id)
 
-    async def preview_purge(self, person: Person, entry_ids: Sequence[str]) -> Sequence[Loss]:
+    async def preview_purge(self, person: Principal, entry_ids: Sequence[str]) -> Sequence[Loss]:
         """Count what permanently deleting each entry would destroy, in the trash or not. Raises: InvalidField."""
         if len(entry_ids) > MAX_PAGE_SIZE:
             raise InvalidField(field="file_ids", reason=f"has more than {MAX_PAGE_SIZE} IDs")
         return await self._db.read(losses.preview_entries, person, entry_ids)
 
-    async def preview_empty(self, person: Person) -> Loss:
+    async def preview_empty(self, person: Principal) -> Loss:
         return await self._db.read(losses.preview_trash, person)
 
-    async def empty(self, person: Person, if_match: str = "") -> Emptied:
+    async def empty(self, person: Principal, if_match: str = "") -> EmptyTrashResult:
         """Permanently delete everything that is in the trash now, in batches. Raises: PreconditionFailed."""
-        until = await self._db.read(trash.last_trashed_at, person, if_match)
+        until = await self._db.read(trash.get_last_trashed_at, person, if_match)
         entries = 0
         size = 0
-        while (emptied := await self._db.run(trash.empty, person, until, TAKEN_AT_ONCE)).entries:
+        while (emptied := await self._db.run(trash.empty, person, until, DELETE_BATCH_SIZE)).entries:
             entries += emptied.entries
             size += emptied.size_bytes
         await finish_deletions(self._db, person.account_id)
-        return trash.Emptied(entries, size)
+        return trash.EmptyTrashResult(entries, size)
 
-    async def end_old(self) -> None:
+    async def delete_expired(self) -> None:
         """Permanently delete expired entries from the trash. Called on every maintenance run."""
-        ended = 0
-        while due := await self._db.read(trash.due, self._age_us, TAKEN_AT_ONCE):
-            ended += await self._db.run(trash.end, due, self._age_us)
-        if ended:
-            log.info("permanently deleted %d expired items from the trash", ended)
+        deleted_count = 0
+        while due := await self._db.read(trash.find_expired, self._age_us, DELETE_BATCH_SIZE):
+            deleted_count += await self._db.run(trash.purge_expired, due, self._age_us)
+        if deleted_count:
+            log.info("permanently deleted %d expired items from the trash", deleted_count)
 
     async def sweep(self, owner_id: str = "") -> None:
         """Remove the rows of permanently deleted entries, in one drive or all drives.
@@ -124,5 +124,5 @@ class Trash:
         Called on every maintenance run.
         """
         await finish_deletions(self._db, owner_id)
-        while await self._db.run(purging.sweep, SWEPT_AT_ONCE, owner_id):
+        while await self._db.run(purging.sweep, SWEEP_BATCH_SIZE, owner_id):
             pass

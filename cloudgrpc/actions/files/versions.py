@@ -14,24 +14,24 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.files.versions import Content, Deleted
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.files.versions import ListedVersion, VersionDeletionResult
 
 log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
 
 # Files pruned per transaction.
-PRUNED_AT_ONCE = 100
+PRUNE_BATCH_SIZE = 100
 
 # Versions examined per maintenance run.
 EXAMINED_AT_ONCE = 5000
 
-# How long `end_old` pauses after a full scan of all files.
-CHECK_EVERY_S = 3600.0
+# How long `prune_excess` pauses after a full scan of all files.
+SCAN_INTERVAL_S = 3600.0
 
 
-class Versions:
+class FileVersions:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._keep = settings.keep_versions
@@ -39,46 +39,50 @@ class Versions:
         self._examined_id = ""
         self._rest_until = 0.0
 
-    async def list(self, person: Person, file_id: str, page_size: int, page_token: str) -> tuple[list[Content], str]:
+    async def list(
+        self, person: Principal, file_id: str, page_size: int, page_token: str
+    ) -> tuple[list[ListedVersion], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: Missing, InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (before,) = read_token(page_token, int) or (None,)
-        found, last = await self._db.read(versions.page, person, file_id, before, limit)
-        return found, write_token(last) if last is not None else ""
+        page, last = await self._db.read(versions.list_page, person, file_id, before, limit)
+        return page, write_token(last) if last is not None else ""
 
-    async def restore(self, person: Person, file_id: str, number: int, expected_version: int | None) -> int:
+    async def restore(self, person: Principal, file_id: str, number: int, expected_version: int | None) -> int:
         """Make a previous version current again and return its new number. Raises: see `versions.restore`."""
         return await self._db.run(versions.restore, person, file_id, number, expected_version, self._keep)
 
-    async def delete(self, person: Person, file_id: str, number: int, if_match: str = "") -> None:
+    async def delete(self, person: Principal, file_id: str, number: int, if_match: str = "") -> None:
         """Delete one version of a file. Raises: see `versions.delete`."""
         await self._db.run(versions.delete, person, file_id, number, if_match)
 
-    async def preview_delete_older(self, person: Person, entry_id: str) -> Loss:
+    async def preview_delete_older(self, person: Principal, entry_id: str) -> Loss:
         return await self._db.read(losses.preview_previous_versions, person, entry_id)
 
-    async def delete_older(self, person: Person, entry_id: str, if_match: str = "") -> Deleted:
+    async def delete_previous(self, person: Principal, entry_id: str, if_match: str = "") -> VersionDeletionResult:
         """Delete the older versions of a file, or of all files below a folder.
 
         Raises: Missing, OwnerOnly, PreconditionFailed.
         """
-        found = await self._db.read(versions.files_with_older, person, entry_id, if_match)
+        file_ids = await self._db.read(versions.find_files_with_previous, person, entry_id, if_match)
         batches = [
-            await self._db.run(versions.delete_older, person, entry_id, found[start : start + PRUNED_AT_ONCE])
-            for start in range(0, len(found), PRUNED_AT_ONCE)
+            await self._db.run(versions.delete_previous, person, entry_id, file_ids[start : start + PRUNE_BATCH_SIZE])
+            for start in range(0, len(file_ids), PRUNE_BATCH_SIZE)
         ]
-        return versions.Deleted(sum(one.versions for one in batches), sum(one.freed_bytes for one in batches))
+        return versions.VersionDeletionResult(
+            sum(batch.versions for batch in batches), sum(batch.freed_bytes for batch in batches)
+        )
 
     async def drop_extra(self) -> None:
         """Delete extra versions that no longer fit in their owner's unused quota.
 
         Called on every maintenance run.
         """
-        for owner_id in await self._db.read(versions.short_of_storage):
-            while await self._db.run(versions.drop_extra, owner_id, PRUNED_AT_ONCE) == PRUNED_AT_ONCE:
+        for owner_id in await self._db.read(versions.find_accounts_with_excess):
+            while await self._db.run(versions.drop_extra, owner_id, PRUNE_BATCH_SIZE) == PRUNE_BATCH_SIZE:
                 pass
 
-    async def end_old(self) -> None:
+    async def prune_excess(self) -> None:
         """Delete versions that exceed the configured limit. Called on every maintenance run.
 
         Each upload already prunes its own file, so excess versions exist only after the limit has been lowered. That's
@@ -86,12 +90,14 @@ class Versions:
         """
         if clock.monotonic() < self._rest_until:
             return
-        found, last = await self._db.read(versions.overfull, self._examined_id, self._keep, EXAMINED_AT_ONCE)
-        ended = 0
-        for start in range(0, len(found), PRUNED_AT_ONCE):
-            ended += await self._db.run(versions.prune_overfull, found[start : start + PRUNED_AT_ONCE], self._keep)
+        file_ids, last = await self._db.read(versions.find_over_limit, self._examined_id, self._keep, EXAMINED_AT_ONCE)
+        deleted_count = 0
+        for start in range(0, len(file_ids), PRUNE_BATCH_SIZE):
+            deleted_count += await self._db.run(
+                versions.prune_over_limit, file_ids[start : start + PRUNE_BATCH_SIZE], self._keep
+            )
         self._examined_id = last
         if not last:
-            self._rest_until = clock.monotonic() + CHECK_EVERY_S
-        if ended:
-            log.info("deleted %d previous versions, keeping the newest %d of each file", ended, self._keep)
+            self._rest_until = clock.monotonic() + SCAN_INTERVAL_S
+        if deleted_count:
+            log.info("deleted %d previous versions, keeping the newest %d of each file", deleted_count, self._keep)

@@ -8,10 +8,10 @@ import secrets
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.parties import wrong_guesses
-from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
-from cloudgrpc.core.files.link_secrets import hash_password, is_password, normalized
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
+from cloudgrpc.core.files.link_secrets import hash_password, normalize_password, verify_password
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, LinkPasswordWrong, TooManyTries
 from cloudgrpc.meta.accounts import rate_limits
@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.meta.db import Database
 
-MAX_LETTERS = 200
+MAX_PASSWORD_CHARS = 200
 
 # The number of clients that would have to guess at full speed to lock everyone out of a link.
-GUESSERS = 100
+GUESSERS_TO_LOCK_OUT = 100
 
 # The limit per account. This many hashes take two minutes on one core.
 HASHES_PER_HOUR = 600
@@ -33,10 +33,10 @@ HASHES_PER_HOUR = 600
 # The limit per client on password checks that require hashing.
 CHECKS_PER_HOUR = 120
 
-MAX_REMEMBERED = 10_000
+MAX_CACHED_PASSWORDS = 10_000
 
 
-class Passwords:
+class LinkPasswords:
     """Hashes and checks link passwords. `tries_per_hour` limits wrong passwords per link and client."""
 
     def __init__(self, database: Database, tries_per_hour: int) -> None:
@@ -52,38 +52,41 @@ class Passwords:
         """Return the password's hash, or "" for an empty password. Raises: InvalidField, TooManyTries."""
         if not password:
             return ""
-        if len(password) > MAX_LETTERS or password.isspace():
-            raise InvalidField(field="password", reason=faults.BadPassword(maximum=MAX_LETTERS))
-        await self._take([per_hour(f"link passwords of {account_id}", HASHES_PER_HOUR)])
+        if len(password) > MAX_PASSWORD_CHARS or password.isspace():
+            raise InvalidField(field="password", reason=field_errors.BadPassword(maximum=MAX_PASSWORD_CHARS))
+        await self._consume_limits([per_hour(f"link passwords of {account_id}", HASHES_PER_HOUR)])
         async with self._turn:
             return await asyncio.to_thread(hash_password, password, secrets.token_bytes(16))
 
     async def check(self, link_id: str, password: str, stored: str) -> None:
         """Check the password that a visitor entered. Raises: LinkPasswordWrong, TooManyTries."""
-        what = f"link {link_id} tries"
-        guesses = [*wrong_guesses(what, VISITOR.get(), self._tries), per_hour(what, self._tries * GUESSERS)]
+        limit_name = f"link {link_id} tries"
+        guess_limits = [
+            *wrong_guess_limits(limit_name, VISITOR.get(), self._tries),
+            per_hour(limit_name, self._tries * GUESSERS_TO_LOCK_OUT),
+        ]
         # Without this lock, concurrent guesses could exceed the limit.
         async with self._link_turns.setdefault(link_id, asyncio.Lock()):
-            if wait_us := await self._db.read(rate_limits.wait, guesses):
-                raise TooManyTries(seconds=in_seconds(wait_us))
-            if not await self._is_right(password, stored):
-                await self._take(guesses)
+            if wait_us := await self._db.read(rate_limits.get_wait_us, guess_limits):
+                raise TooManyTries(seconds=ceil_seconds(wait_us))
+            if not await self._is_correct(password, stored):
+                await self._consume_limits(guess_limits)
                 raise LinkPasswordWrong
 
-    async def _is_right(self, password: str, stored: str) -> bool:
+    async def _is_correct(self, password: str, stored: str) -> bool:
         """Compare a password with its stored hash, or with a cheap keyed digest once the correct one is known."""
-        digest = hmac.digest(self._key, normalized(password), "sha256")
+        digest = hmac.digest(self._key, normalize_password(password), "sha256")
         if stored in self._remembered:
             return hmac.compare_digest(digest, self._remembered[stored])
-        await self._take(wrong_guesses("link passwords", VISITOR.get(), CHECKS_PER_HOUR))
+        await self._consume_limits(wrong_guess_limits("link passwords", VISITOR.get(), CHECKS_PER_HOUR))
         async with self._turn:
-            if not await asyncio.to_thread(is_password, password, stored):
+            if not await asyncio.to_thread(verify_password, password, stored):
                 return False
-        if len(self._remembered) >= MAX_REMEMBERED:
+        if len(self._remembered) >= MAX_CACHED_PASSWORDS:
             self._remembered.clear()
         self._remembered[stored] = digest
         return True
 
-    async def _take(self, rules: Sequence[RateLimit]) -> None:
+    async def _consume_limits(self, rules: Sequence[RateLimit]) -> None:
         if wait_us := await self._db.run(rate_limits.take, rules):
-            raise TooManyTries(seconds=in_seconds(wait_us))
+            raise TooManyTries(seconds=ceil_seconds(wait_us))

@@ -1,6 +1,7 @@
 """Decide what a public link's visitors may do.
 
-Visitors refer to files by their path within the link, never by ID, and act as a `Guest` whose root is the linked entry.
+Visitors refer to files by their path within the link, never by ID, and act as a `VisitorPrincipal` whose root is the
+linked entry.
 """
 
 from __future__ import annotations
@@ -12,11 +13,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core.accounts.parties import wrong_guesses
+from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.link_policy import name_visitor_upload
 from cloudgrpc.core.files.link_secrets import token_digest
-from cloudgrpc.core.files.link_terms import dropped_name
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import (
     DatabaseUnavailable,
@@ -29,39 +30,39 @@ from cloudgrpc.errors import (
     TooManyItems,
 )
 from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.links import contents, drops, reports, visits
-from cloudgrpc.meta.links.visits import Downloader
+from cloudgrpc.meta.links import contents, reports, visitor_uploads, visits
+from cloudgrpc.meta.links.visits import VisitorFingerprint
 from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.system.turns import ACCOUNT, guests_of
+from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.links.passwords import Passwords
-    from cloudgrpc.actions.transfers.intake import Read
+    from cloudgrpc.actions.links.passwords import LinkPasswords
+    from cloudgrpc.actions.transfers.upload_receiver import Read
     from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.core.files.link_downloads import Portion
+    from cloudgrpc.core.files.link_downloads import DownloadPortion
     from cloudgrpc.core.files.link_secrets import LinkKey
-    from cloudgrpc.core.transfers.checksums import Stated
+    from cloudgrpc.core.transfers.checksums import DeclaredChecksums
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.links.contents import Item
-    from cloudgrpc.meta.links.visits import Guest, OpenLink
+    from cloudgrpc.meta.links.contents import LinkItem
+    from cloudgrpc.meta.links.visits import OpenLink, VisitorPrincipal
 
 UNLOCKED_DAYS = 7
 REPORTS_PER_HOUR = 5
-NOTE_LETTERS = 800
+MAX_NOTE_CHARS = 800
 
 # The length of the random part of a visitor's cookie, and also of its signature.
-BROWSER_LETTERS = 32
+COOKIE_PART_CHARS = 32
 
 # Bytes are counted in steps before they're sent, so a crash or dropped connection costs a download one step.
-STEPS = 64
+COUNTING_STEPS = 64
 MIN_STEP_BYTES = 1 << 20
 
 
 @dataclass(frozen=True)
-class Visit:
+class LinkVisit:
     """An authorised request. `browser` is the visitor's cookie, or "" if they have none issued by this link."""
 
     link: OpenLink
@@ -82,7 +83,7 @@ class Visit:
 
 
 @dataclass(frozen=True)
-class DroppedFile:
+class VisitorFile:
     """A visitor's description of an uploaded file. `request_id` makes retries idempotent, and may be ""."""
 
     sender: str
@@ -92,9 +93,9 @@ class DroppedFile:
     request_id: str = ""
 
 
-class Visits:
+class LinkVisits:
     def __init__(
-        self, database: Database, key: LinkKey, passwords: Passwords, uploads: Uploads, *, is_enabled: bool
+        self, database: Database, key: LinkKey, passwords: LinkPasswords, uploads: Uploads, *, is_enabled: bool
     ) -> None:
         self._db = database
         self._key = key
@@ -106,97 +107,101 @@ class Visits:
         """Return the link for a token, without checking its password. Raises: LinkEnded."""
         if not self._is_enabled:
             raise LinkEnded
-        link_id, until_at = self._key.reviewed(token)
+        link_id, until_at = self._key.parse_review_token(token)
         link = await (
-            self._db.look(visits.find_to_review, link_id)
+            self._db.quick_read(visits.find_for_review, link_id)
             if link_id
-            else self._db.look(visits.find, token_digest(token))
+            else self._db.quick_read(visits.find, token_digest(token))
         )
         if link_id and link.asked_at > until_at:
             raise LinkEnded
-        ACCOUNT.set(guests_of(link.guest.account_id))
+        ACCOUNT.set(visitor_queue_name(link.guest.account_id))
         return link
 
     async def report(self, token: str, path: str, note: str) -> None:
         """Report a path within a link to the admins. No password is needed. Raises: LinkEnded, TooManyCalls."""
-        line = " ".join("".join(one if one.isprintable() else " " for one in note[:NOTE_LETTERS]).split())
-        limits = wrong_guesses("reports", VISITOR.get(), REPORTS_PER_HOUR)
+        line = " ".join("".join(char if char.isprintable() else " " for char in note[:MAX_NOTE_CHARS]).split())
+        limits = wrong_guess_limits("reports", VISITOR.get(), REPORTS_PER_HOUR)
         await self._db.run(reports.add, token_digest(token), path, line, limits)
 
-    async def cover(self, visit: Visit, tiles: list[Item]) -> Item | None:
-        """Return the picture to use in link previews. See `contents.cover`."""
-        return await self._db.read(contents.cover, visit.link.guest, tiles) if tiles else None
+    async def choose_cover(self, visit: LinkVisit, tiles: list[LinkItem]) -> LinkItem | None:
+        """Return the picture to use in link previews. See `contents.choose_cover`."""
+        return await self._db.read(contents.choose_cover, visit.link.guest, tiles) if tiles else None
 
-    async def given(self, visit: Visit, items: list[Item]) -> list[Item]:
+    async def filter_allowed(self, visit: LinkVisit, items: list[LinkItem]) -> list[LinkItem]:
         """Filter out the files that the link won't serve."""
-        withheld = await self._db.read(contents.withheld, visit.link.guest, [item.entry for item in items])
+        withheld = await self._db.read(contents.find_withheld, visit.link.guest, [item.entry for item in items])
         return [item for item in items if item.entry not in withheld]
 
     async def unlock(self, link: OpenLink, password: str) -> str:
         """Check a password and return the proof to pass to `enter`. Raises: LinkPasswordWrong, TooManyTries."""
         if link.terms.password_hash:
             await self._passwords.check(link.link_id, password, link.terms.password_hash)
-        return self._proof(link, 0)
+        return self._make_proof(link, 0)
 
-    async def enter(self, link: OpenLink, path: str, proof: str, browser: str) -> Visit:
+    async def enter(self, link: OpenLink, path: str, proof: str, browser: str) -> LinkVisit:
         """Check the visitor's access and look up the requested path. Raises: LinkLocked, Missing, InvalidField."""
-        valid = (self._proof(link, age_days).encode() for age_days in range(UNLOCKED_DAYS + 1))
-        if link.terms.password_hash and not any(hmac.compare_digest(proof.encode(), one) for one in valid):
+        valid_proofs = (self._make_proof(link, age_days).encode() for age_days in range(UNLOCKED_DAYS + 1))
+        if link.terms.password_hash and not any(
+            hmac.compare_digest(proof.encode(), expected) for expected in valid_proofs
+        ):
             raise LinkLocked
         names = paths.split_path(f"/{path}")
         if names and not link.terms.may_read:
             raise Missing(what=path)
         entry = await self._db.read(contents.resolve, link.guest, names)
-        is_ours = hmac.compare_digest(browser.encode(), self._signed(link, browser[:BROWSER_LETTERS]).encode())
-        return Visit(link, names, entry, browser if is_ours else "")
+        is_ours = hmac.compare_digest(browser.encode(), self._sign_cookie(link, browser[:COOKIE_PART_CHARS]).encode())
+        return LinkVisit(link, names, entry, browser if is_ours else "")
 
-    async def album_page(self, visit: Visit, page_token: str, limit: int) -> tuple[list[Item], str]:
+    async def list_album_page(self, visit: LinkVisit, page_token: str, limit: int) -> tuple[list[LinkItem], str]:
         """Return a page of album members and the next page's token ("" after the last). Raises: InvalidField."""
         (after,) = read_token(page_token, int) or (0,)
-        found, last = await self._db.read(contents.album_page, visit.link.guest, after, limit)
-        return found, write_token(last) if last else ""
+        items, last = await self._db.read(contents.list_album_page, visit.link.guest, after, limit)
+        return items, write_token(last) if last else ""
 
-    async def above(self, visit: Visit) -> str:
+    async def get_parent_name(self, visit: LinkVisit) -> str:
         """Return the name of the entry's parent folder, or the link's name for a top-level entry."""
         if len(visit.names) == 2 and visit.link.guest.is_of_album:
             return (await self._db.read(contents.resolve, visit.link.guest, visit.names[:1])).name
         return [visit.link.name, *visit.names][:-1][-1] if visit.names else ""
 
-    async def neighbour(self, visit: Visit, file: File, *, backwards: bool) -> str:
+    async def find_neighbour(self, visit: LinkVisit, file: File, *, backwards: bool) -> str:
         """Return the last URL segment of the next or previous picture or video, or "" if there is none."""
         # A link to a single file doesn't expose the files next to it.
         if not visit.names:
             return ""
-        return await self._db.read(contents.neighbour, visit.link.guest, visit.names, file, backwards=backwards)
+        return await self._db.read(contents.find_neighbour, visit.link.guest, visit.names, file, backwards=backwards)
 
-    def new_browser(self, link: OpenLink) -> str:
+    def issue_cookie(self, link: OpenLink) -> str:
         """Return the cookie for a new visitor."""
-        return self._signed(link, secrets.token_hex(BROWSER_LETTERS // 2))
+        return self._sign_cookie(link, secrets.token_hex(COOKIE_PART_CHARS // 2))
 
-    async def count_visit(self, visit: Visit) -> None:
+    async def count_visit(self, visit: LinkVisit) -> None:
         if not visit.link.guest.is_operator:
             # The count is only a statistic, so a full disk must not keep a visitor out.
             with suppress(DatabaseUnavailable):
                 await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
 
-    async def check_not_used_up(self, visit: Visit) -> None:
+    async def check_not_used_up(self, visit: LinkVisit) -> None:
         """Check that the link has downloads left, or that this browser already started one. Raises: LinkUsedUp."""
         link = visit.link
-        if link.is_used_up and not await self._db.read(visits.has_begun, link.link_id, self._downloader(visit)):
+        if link.is_used_up and not await self._db.read(
+            visits.has_recent_download, link.link_id, self._identify_downloader(visit)
+        ):
             raise LinkUsedUp(most=link.terms.max_downloads)
 
-    async def check_may_download(self, visit: Visit, *, has_tag: bool) -> None:
+    async def check_may_download(self, visit: LinkVisit, *, has_tag: bool) -> None:
         """Check that the link has downloads left, or that the visitor may resume one. Raises: LinkUsedUp.
 
         `has_tag` means that the request includes the file's ETag, which can only be known from an earlier download.
         """
         link = visit.link
-        who = self._downloader(visit, has_tag=has_tag)
-        if link.is_used_up and not await self._db.read(visits.may_continue, link.link_id, who):
+        downloader = self._identify_downloader(visit, has_tag=has_tag)
+        if link.is_used_up and not await self._db.read(visits.can_resume, link.link_id, downloader):
             raise LinkUsedUp(most=link.terms.max_downloads)
 
     async def begin_download(
-        self, visit: Visit, portion: Portion, *, has_tag: bool, is_preview: bool
+        self, visit: LinkVisit, portion: DownloadPortion, *, has_tag: bool, is_preview: bool
     ) -> Callable[[int], Awaitable[None]]:
         """Count a download, and return a callback to call with each piece's length before sending it.
 
@@ -206,16 +211,18 @@ class Visits:
         Both this method and the callback raise: LinkEnded, LinkUsedUp.
         """
         link = visit.link
-        step = max(MIN_STEP_BYTES, portion.length // STEPS)
+        step = max(MIN_STEP_BYTES, portion.length // COUNTING_STEPS)
         limited_bytes = portion.length if link.terms.max_downloads else 0
-        name = ""
+        row_key = ""
         sent_bytes = 0
         counted_bytes = min(step, limited_bytes)
         if link.terms.max_downloads or not (is_preview or link.guest.is_operator):
-            who = self._downloader(visit, has_tag=has_tag)
+            downloader = self._identify_downloader(visit, has_tag=has_tag)
             host = VISITOR.get().host
             try:
-                name = await self._db.run(visits.count_download, link.link_id, who, portion, host, counted_bytes)
+                row_key = await self._db.run(
+                    visits.count_download, link.link_id, downloader, portion, host, counted_bytes
+                )
             except DatabaseUnavailable:
                 # Without a limit, the count is only a statistic, so a full disk must not stop the download.
                 if link.terms.max_downloads:
@@ -226,37 +233,45 @@ class Visits:
             sent_bytes += piece_bytes
             if counted_bytes < min(sent_bytes, limited_bytes):
                 more_bytes = min(max(sent_bytes, counted_bytes + step), limited_bytes) - counted_bytes
-                await self._db.run(visits.count_sent, link.link_id, name, more_bytes, portion.size_bytes)
+                await self._db.run(visits.count_sent, link.link_id, row_key, more_bytes, portion.size_bytes)
                 counted_bytes += more_bytes
 
         return check
 
-    async def check_may_upload(self, visit: Visit) -> None:
+    async def check_may_upload(self, visit: LinkVisit) -> None:
         """Check that the visitor may upload here. Raises: LinkEnded, LinkUsedUp."""
         if not visit.may_upload:
             raise LinkEnded
         await self.check_not_used_up(visit)
 
-    async def drop(self, visit: Visit, file: DroppedFile, read: Read, stated: Stated | None = None) -> None:
+    async def upload_file(
+        self, visit: LinkVisit, file: VisitorFile, read: Read, stated: DeclaredChecksums | None = None
+    ) -> None:
         """Store a visitor's file. Raises: LinkEnded, LinkFull, and see `Uploads.upload`."""
         await self.check_may_upload(visit)
         try:
-            await self._uploads.upload(await self.upload_request(visit, file, stated), read)
+            await self._uploads.upload(await self.build_upload_request(visit, file, stated), read)
         except (QuotaExceeded, TooManyItems) as error:
             raise LinkFull from error
 
-    async def sender(self, visit: Visit) -> Guest:
-        """Return the `Guest` that the visitor acts as when continuing an upload. Raises: LinkEnded, LinkUsedUp."""
+    async def get_uploader(self, visit: LinkVisit) -> VisitorPrincipal:
+        """Return the `VisitorPrincipal` that the visitor acts as when continuing an upload. Raises: LinkEnded,
+        LinkUsedUp.
+        """
         await self.check_may_upload(visit)
-        return await self._db.read(drops.sender, visit.link.guest)
+        return await self._db.read(visitor_uploads.get_uploader, visit.link.guest)
 
-    async def upload_request(self, visit: Visit, file: DroppedFile, stated: Stated | None) -> UploadRequest:
-        """Build the upload request for a visitor's file, as the link's guest and with a name from `dropped_name`."""
+    async def build_upload_request(
+        self, visit: LinkVisit, file: VisitorFile, stated: DeclaredChecksums | None
+    ) -> UploadRequest:
+        """Build the upload request for a visitor's file, as the link's guest and with a name from
+        `name_visitor_upload`.
+        """
         link = visit.link
         guest = visit.link.guest
-        name = dropped_name(file.sender, file.name)
+        name = name_visitor_upload(file.sender, file.name)
         if visit.is_album:
-            guest = await self._db.run(drops.album_sender, guest, self._uploads.limits)
+            guest = await self._db.run(visitor_uploads.prepare_album_uploader, guest, self._uploads.limits)
         # Many people may share an IP address and choose the same `request_id`.
         sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
         return UploadRequest(
@@ -271,14 +286,16 @@ class Visits:
             stated_checksums=stated,
         )
 
-    def _proof(self, link: OpenLink, age_days: int) -> str:
+    def _make_proof(self, link: OpenLink, age_days: int) -> str:
         day = link.asked_at // DAY_US - age_days
         return self._key.sign("unlocked", link.link_id, link.terms.password_hash, str(day))
 
-    def _signed(self, link: OpenLink, browser_id: str) -> str:
-        return browser_id + self._key.sign("visitor", link.link_id, browser_id)[:BROWSER_LETTERS]
+    def _sign_cookie(self, link: OpenLink, browser_id: str) -> str:
+        return browser_id + self._key.sign("visitor", link.link_id, browser_id)[:COOKIE_PART_CHARS]
 
-    def _downloader(self, visit: Visit, *, has_tag: bool = False) -> Downloader:
+    def _identify_downloader(self, visit: LinkVisit, *, has_tag: bool = False) -> VisitorFingerprint:
         content = visit.entry.folder_id if isinstance(visit.entry, Folder) else visit.entry.version_id
-        who = ("browser", visit.browser) if visit.browser else ("address", VISITOR.get().host)
-        return Downloader(visit.browser and self._key.sign(*who), self._key.sign(*who, content), content, has_tag)
+        identity = ("browser", visit.browser) if visit.browser else ("address", VISITOR.get().host)
+        return VisitorFingerprint(
+            visit.browser and self._key.sign(*identity), self._key.sign(*identity, content), content, has_tag
+        )

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring import alerts
+from cloudgrpc.core.monitoring.admin_warnings import DatabaseFailing
 from cloudgrpc.core.monitoring.alerts import AlertState
-from cloudgrpc.core.monitoring.cluster_health import RISK_WORDS
-from cloudgrpc.core.monitoring.concerns import DatabaseFails
+from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
 from cloudgrpc.core.payments.money import format_money
-from cloudgrpc.core.units import Count, Size, minute
+from cloudgrpc.core.units import CountFact, SizeFact, format_minute
 from cloudgrpc.errors import CloudError, DatabaseUnavailable
 from cloudgrpc.languages import Phrase
 from cloudgrpc.meta.monitoring import alert_logs
@@ -21,19 +21,19 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from cloudgrpc.actions.monitoring.overview import Overviews, Status
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.actions.monitoring.overview import ClusterStatus, StatusCollector
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.meta.db import Database
 
     # Raises CloudError if sending fails.
-    Send = Callable[[alerts.Message], Awaitable[None]]
+    Send = Callable[[alerts.AlertMessage], Awaitable[None]]
 
 log = logging.getLogger(__name__)
 
-LOOKS_PER_DELAY = 2
+CHECKS_PER_DELAY = 2
 
 
-class Alerts:
+class AlertSender:
     """Sends alerts and weekly reports to the admin.
 
     `channels` is keyed by a stable name. `probe` checks external services for the status report. `ping` tells an
@@ -43,7 +43,7 @@ class Alerts:
     def __init__(
         self,
         database: Database,
-        overviews: Overviews,
+        overviews: StatusCollector,
         channels: Mapping[str, Send],
         probe: Callable[[], Awaitable[None]],
         *,
@@ -61,42 +61,44 @@ class Alerts:
         self._next_s = 0.0
         self._resumed_at = 0
         # The warnings from the last successful status check.
-        self._concerns: list[Concern] = []
+        self._concerns: list[AdminWarning] = []
         # An in-memory copy of each channel's state, used while the database is unavailable.
         self._states: dict[str, AlertState] = {}
         self._unsaved: set[str] = set()
 
-    async def round(self, failure: DatabaseUnavailable | None) -> None:
+    async def run_once(self, failure: DatabaseUnavailable | None) -> None:
         """Send any alerts that are due, even if the database is unavailable.
 
         `failure` is the error from a write that the caller has just attempted, or None if it succeeded.
         """
         if not (self._channels or self._ping) or clock.monotonic() < self._next_s:
             return
-        self._next_s = clock.monotonic() + self._delay_s / LOOKS_PER_DELAY
+        self._next_s = clock.monotonic() + self._delay_s / CHECKS_PER_DELAY
         if self._channels:
             await self._probe()
         now = clock.wall_us()
-        facts = []
+        report_lines = []
         try:
             status = await self._overviews.status()
-            facts = _facts(status) + await self._figures()
+            report_lines = _build_report_lines(status) + await self._figures()
             self._concerns = status.concerns
             self._resumed_at = status.figures.resumed_at
             now = status.figures.asked_at
         except DatabaseUnavailable as error:
             failure = error
-        concerns = [DatabaseFails(error=str(failure)), *self._concerns] if failure else self._concerns
+        warnings = [DatabaseFailing(error=str(failure)), *self._concerns] if failure else self._concerns
         for channel, send in self._channels.items():
             try:
-                await self._tell(channel, send, concerns, facts, now)
+                await self._update_channel(channel, send, warnings, report_lines, now)
             except CloudError as error:
                 log.warning("couldn't send an alert by %s: %s", channel, error)
         # Don't ping while moving to another server, because that would hide an outage of the new server.
         if self._ping and not failure and status.mode != "moving":
             await self._ping()
 
-    async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:
+    async def _update_channel(
+        self, channel: str, send: Send, warnings: list[AdminWarning], facts: list[str], now: int
+    ) -> None:
         """Update a channel's record of problems, and send the alert or weekly report if one is due.
 
         A message is only marked as sent after sending succeeds, so failed messages are retried.
@@ -104,14 +106,16 @@ class Alerts:
         if channel not in self._unsaved:
             with suppress(DatabaseUnavailable):
                 self._states[channel] = await self._db.read(alert_logs.read, channel)
-        before = self._states.get(channel, AlertState())
-        state = alerts.observe(before, concerns, now, self._resumed_at)
-        if state != before or channel in self._unsaved:
+        old_state = self._states.get(channel, AlertState())
+        state = alerts.observe(old_state, warnings, now, self._resumed_at)
+        if state != old_state or channel in self._unsaved:
             await self._save(channel, state)
-        if found := alerts.due(state, now, int(self._delay_s * SECOND_US)) or alerts.report(state, facts, now):
-            message, after = found
+        if pending := alerts.get_due_message(state, now, int(self._delay_s * SECOND_US)) or alerts.get_due_report(
+            state, facts, now
+        ):
+            message, new_state = pending
             await send(message)
-            await self._save(channel, after)
+            await self._save(channel, new_state)
 
     async def _save(self, channel: str, state: AlertState) -> None:
         self._states[channel] = state
@@ -121,42 +125,42 @@ class Alerts:
             self._unsaved.remove(channel)
 
 
-def _facts(status: Status) -> list[str]:
+def _build_report_lines(status: ClusterStatus) -> list[str]:
     """Return the cluster summary lines for the weekly report."""
     figures = status.figures
     made_at = status.figures.backups.made_at
     revenue = {status.currency: 0} | status.count.revenue
     amounts = [format_money(amount, currency) for currency, amount in revenue.items()]
     taken_bytes = figures.used_bytes if status.has_shared_space else figures.promised_bytes
-    left = Size(size_bytes=max(0, status.promisable_bytes - taken_bytes))
+    available = SizeFact(size_bytes=max(0, status.promisable_bytes - taken_bytes))
     if not status.has_no_sales:
         space = [
-            Phrase("Available to sell: {size}", size=left),
+            Phrase("Available to sell: {size}", size=available),
             Phrase("Revenue to date: {sum}", sum=" + ".join(amounts)),
         ]
     elif status.has_shared_space:
-        space = [Phrase("Available for files: {size}", size=left)]
+        space = [Phrase("Available for files: {size}", size=available)]
     else:
-        space = [Phrase("Available for quotas: {size}", size=left)]
+        space = [Phrase("Available for quotas: {size}", size=available)]
 
     online = sum(node.status != "offline" for node in status.nodes)
     backup = Phrase("Latest backup on nodes: none")
     if made_at:
-        backup = Phrase("Latest backup on nodes: {time}", time=minute(made_at))
+        backup = Phrase("Latest backup on nodes: {time}", time=format_minute(made_at))
     return [
         Phrase(
             "Accounts: {accounts}, files: {files} ({size})",
-            accounts=Count(value=figures.users),
-            files=Count(value=status.count.files),
-            size=Size(size_bytes=figures.used_bytes),
+            accounts=CountFact(value=figures.users),
+            files=CountFact(value=status.count.files),
+            size=SizeFact(size_bytes=figures.used_bytes),
         ),
         Phrase("Nodes online: {online} of {total}", online=online, total=len(status.nodes)),
         Phrase(
             "Disks: {used} of {capacity} used",
-            used=Size(size_bytes=status.disk_used_bytes),
-            capacity=Size(size_bytes=figures.capacity_bytes),
+            used=SizeFact(size_bytes=status.disk_used_bytes),
+            capacity=SizeFact(size_bytes=figures.capacity_bytes),
         ),
         *space,
         backup,
-        *([RISK_WORDS[status.accepted_risk]] if status.accepted_risk else []),
+        *([RISK_MESSAGES[status.accepted_risk]] if status.accepted_risk else []),
     ]

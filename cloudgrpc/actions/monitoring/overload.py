@@ -13,22 +13,22 @@ import asyncio
 import math
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring.concerns import GatewayOverloaded
+from cloudgrpc.core.monitoring.admin_warnings import GatewayOverloaded
 from cloudgrpc.errors import Overloaded
 from cloudgrpc.meta.monitoring import overload_warnings
 from cloudgrpc.system import clock
-from cloudgrpc.system.turns import PATIENCE, Patience, Turns
+from cloudgrpc.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.system.turns import Share
+    from cloudgrpc.system.fair_semaphore import Share
 
 # The maximum number of requests started per event loop iteration. A request takes about ten iterations.
-CALLS_PER_ROUND = 16
+REQUESTS_PER_ITERATION = 16
 
 # While the database queue is longer than this, admitted requests don't release their slots.
-LONG_QUEUE = 100
+MAX_DB_QUEUE_LENGTH = 100
 QUEUE_POLL_INTERVAL_S = 0.01
 
 MAX_WAIT_S = 4.0
@@ -36,67 +36,68 @@ MAX_WAIT_S = 4.0
 # Rejections rotate through these retry delays, so that clients don't all retry at the same time.
 RETRY_AFTER_S = (2, 3, 4, 5)
 
-# The number of rejections that triggers an admin warning. The count resets after `WARNING_S` without a rejection.
-WARNING_REFUSALS = 50
-WARNING_S = 900.0
+# The number of rejections that triggers an admin warning. The count resets after `REJECTION_RESET_S` without a
+# rejection.
+WARN_AFTER_REJECTIONS = 50
+REJECTION_RESET_S = 900.0
 
 
-class Overload:
+class AdmissionControl:
     """Controls request admission for one gateway, and warns the admin when many requests are rejected."""
 
     def __init__(self, database: Database) -> None:
         self._db = database
-        self.turns = Turns(capacity=CALLS_PER_ROUND, of_one=CALLS_PER_ROUND)
+        self.turns = FairSemaphore(capacity=REQUESTS_PER_ITERATION, of_one=REQUESTS_PER_ITERATION)
         self._refusals = 0
         self._last_refused_at = -math.inf
 
     async def admit(self, address: str) -> None:
         """Wait until a request from this IP address can start. Raises: Overloaded."""
         # Give this request a lower priority than more urgent ones in the database queue too.
-        PATIENCE.set(Patience.FILES)
-        turn = self.turns.try_take(account=address)
-        if turn is None:
-            turn = await self._wait_for_turn(address)
-        self._release_soon(turn)
+        PATIENCE.set(QueueDelay.FILES)
+        slot = self.turns.try_take(account=address)
+        if slot is None:
+            slot = await self._wait_for_slot(address)
+        self._release_soon(slot)
 
     async def renew_warning(self, warning_us: int) -> None:
         """Renew the warning in the database if this gateway is overloaded."""
-        if self._recent_refusals >= WARNING_REFUSALS:
+        if self._recent_rejections >= WARN_AFTER_REJECTIONS:
             await self._db.run(overload_warnings.renew, warning_us)
 
-    async def concerns(self) -> list[Concern]:
+    async def concerns(self) -> list[AdminWarning]:
         """Return an admin warning if any gateway is overloaded."""
         if await self._db.read(overload_warnings.is_active):
             return [GatewayOverloaded()]
         return []
 
     @property
-    def _recent_refusals(self) -> int:
-        calm_s = clock.monotonic() - self._last_refused_at
-        return self._refusals if calm_s < WARNING_S else 0
+    def _recent_rejections(self) -> int:
+        since_rejection_s = clock.monotonic() - self._last_refused_at
+        return self._refusals if since_rejection_s < REJECTION_RESET_S else 0
 
-    async def _wait_for_turn(self, address: str) -> Share:
+    async def _wait_for_slot(self, address: str) -> Share:
         """Wait up to `MAX_WAIT_S` for a slot. On timeout, count a rejection and raise Overloaded.
 
-        `Turns` shares its capacity fairly between accounts, so the IP address is passed as the account.
+        `FairSemaphore` shares its capacity fairly between accounts, so the IP address is passed as the account.
         """
         try:
             async with asyncio.timeout(MAX_WAIT_S):
                 return await self.turns.take(account=address)
         except TimeoutError:
-            self._refusals = self._recent_refusals + 1
+            self._refusals = self._recent_rejections + 1
             self._last_refused_at = clock.monotonic()
             retry_after_s = RETRY_AFTER_S[self._refusals % len(RETRY_AFTER_S)]
             raise Overloaded(seconds=retry_after_s) from None
 
-    def _release_soon(self, turn: Share) -> None:
+    def _release_soon(self, slot: Share) -> None:
         """Release the slot on the next event loop iteration, or once the database queue is short again.
 
         A request doesn't keep its slot while it runs: slots limit the rate at which requests start, not their
         concurrency.
         """
         loop = asyncio.get_running_loop()
-        if self._db.queued > LONG_QUEUE:
-            loop.call_later(QUEUE_POLL_INTERVAL_S, self._release_soon, turn)
+        if self._db.queued > MAX_DB_QUEUE_LENGTH:
+            loop.call_later(QUEUE_POLL_INTERVAL_S, self._release_soon, slot)
         else:
-            loop.call_soon(turn.release)
+            loop.call_soon(slot.release)

@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.monitoring import cluster_health, trends
-from cloudgrpc.core.monitoring.cluster_health import Facts, NodeFacts, Risk
-from cloudgrpc.core.monitoring.concerns import Moving, Replaced
-from cloudgrpc.core.monitoring.trends import Sample
+from cloudgrpc.core.monitoring.admin_warnings import ServerMoveInProgress, ServerReplaced
+from cloudgrpc.core.monitoring.cluster_health import AcceptedRisk, ClusterHealthInputs, NodeHealthInputs
+from cloudgrpc.core.monitoring.trends import ProgressSample
 from cloudgrpc.core.replication.placement import promised_copies
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.accounts import overcommit, site
@@ -22,24 +22,24 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
     from cloudgrpc import config
-    from cloudgrpc.actions.monitoring.census import Census
+    from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
     from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
     from cloudgrpc.actions.nodes.local_disks import LocalDisks
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.core.monitoring.concerns import Concern
-    from cloudgrpc.core.nodes.health import Health
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.nodes.health import NodeHealth
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.monitoring.census import Count
-    from cloudgrpc.meta.monitoring.overview import NodeRecord, Overview
+    from cloudgrpc.meta.monitoring.cluster_totals import ClusterTotals
+    from cloudgrpc.meta.monitoring.overview import ClusterOverview, NodeRecord
 
 # The number of possible values for the first 8 hex digits of a chunk ID. IDs are random and a scrub reads chunks in ID
 # order, so the first digits of the last ID it read show its progress.
-SCRUB_IDS = 1 << 32
+CHUNK_ID_PREFIX_COUNT = 1 << 32
 
 # An honest node has maintenance hours every day, so it will provide a proof well within this time.
-UNPROVEN_US = 3 * DAY_US
+PROOF_OVERDUE_US = 3 * DAY_US
 
 
 @dataclass(frozen=True)
@@ -47,11 +47,11 @@ class NodeView:
     """A node as shown to admins.
 
     `copies_left` is the number of copies that still have to be moved off a draining node. `drain_seconds_left` is
-    negative if unknown. See `Nodes.speeds` and `Nodes.earned` for the corresponding fields.
+    negative if unknown. See `NodeRegistry.speeds` and `NodeRegistry.earned_share` for the corresponding fields.
     """
 
     record: NodeRecord
-    health: Health
+    health: NodeHealth
     copies_left: int
     drain_seconds_left: float
     speeds: tuple[float, float]
@@ -71,15 +71,15 @@ class NodeView:
     def scrub_progress(self) -> float:
         """Return the progress of the current scrub from 0 to 1, or 0 if no scrub is running."""
         row = self.record.row
-        return int(row.scrub_after[:8] or "0", 16) / SCRUB_IDS if row.scrub_began_at is not None else 0.0
+        return int(row.scrub_after[:8] or "0", 16) / CHUNK_ID_PREFIX_COUNT if row.scrub_began_at is not None else 0.0
 
 
 @dataclass(frozen=True)
-class Status:
-    """The cluster status. See `cluster_health.health` for how the health score is calculated."""
+class ClusterStatus:
+    """The cluster status. See `cluster_health.compute_score` for how the health score is calculated."""
 
-    figures: Overview
-    count: Count
+    figures: ClusterOverview
+    count: ClusterTotals
     # The currency that storage is currently sold in.
     currency: str
     # True if the server doesn't sell storage and has no past payments or vouchers.
@@ -96,11 +96,11 @@ class Status:
     can_write: bool
     encrypts: bool
     health: float
-    concerns: list[Concern]
+    concerns: list[AdminWarning]
     database: str
     disk_used_bytes: int
     copies_promised: int
-    accepted_risk: Risk | None
+    accepted_risk: AcceptedRisk | None
 
     @property
     def disk(self) -> dict[str, int]:
@@ -117,7 +117,7 @@ class Status:
         return "open" if self.figures.restored_at is None else "restored"
 
 
-class Overviews:
+class StatusCollector:
     """Collects the cluster status.
 
     `started_at` is when this gateway started, in microseconds since the Unix epoch. For `is_key_unsaved`, see
@@ -127,15 +127,15 @@ class Overviews:
     def __init__(
         self,
         database: Database,
-        nodes: Nodes,
-        census: Census,
+        nodes: NodeRegistry,
+        census: ClusterTotalsReader,
         promise: OvercommitPolicy,
         *,
         endings: CertificateExpiry,
         is_key_unsaved: Callable[[], bool],
         settings: config.Database,
         configured_site: SiteSettings,
-        watchers: Sequence[Callable[[], Awaitable[list[Concern]]]] = (),
+        watchers: Sequence[Callable[[], Awaitable[list[AdminWarning]]]] = (),
         local_disks: LocalDisks | None = None,
         has_other_gateways: Callable[[], bool] = bool,
     ) -> None:
@@ -152,20 +152,20 @@ class Overviews:
         self.is_key_unsaved = is_key_unsaved
         self.started_at = clock.wall_us()
         # Recent samples of the number of copies left on each draining node.
-        self._drains: dict[str, list[Sample]] = {}
+        self._drains: dict[str, list[ProgressSample]] = {}
 
-    async def status(self) -> Status:
+    async def status(self) -> ClusterStatus:
         """Return the cluster status. Raises: DatabaseUnavailable."""
-        figures = await self._db.read(overview.overview)
+        totals = await self._db.read(overview.overview)
         count = await self._census.latest()
-        site_settings = await self._db.read(site.current, self._configured_site)
+        site_settings = await self._db.read(site.get_current, self._configured_site)
         nodes = await self.nodes()
-        _, quorum = await self._nodes.copies()
+        _, quorum = await self._nodes.copy_counts()
         promisable = await self._db.read(overcommit.limit_bytes, self._promise)
-        staying = [node.record.state for node in nodes if node.record.state.draining_at is None]
-        is_all_here = all(one.machine in {"", clock_id()} for one in staying)
-        others = [concern for watcher in self._watchers for concern in await watcher()]
-        facts = Facts(
+        remaining = [node.record.state for node in nodes if node.record.state.draining_at is None]
+        is_all_local = all(state.machine in {"", clock_id()} for state in remaining)
+        other_warnings = [warning for watcher in self._watchers for warning in await watcher()]
+        facts = ClusterHealthInputs(
             whole=count.whole,
             missing=count.missing,
             lost=count.lost,
@@ -173,32 +173,32 @@ class Overviews:
             copies_missing=count.copies_missing,
             bytes_missing=count.bytes_missing,
             quorum=quorum,
-            promised_bytes=figures.promised_bytes,
+            promised_bytes=totals.promised_bytes,
             promisable_bytes=promisable,
-            payments_attention=figures.payments_attention,
-            restored_at=figures.restored_at,
+            payments_attention=totals.payments_attention,
+            restored_at=totals.restored_at,
             is_key_unsaved=self.is_key_unsaved(),
-            endings=await self._endings.look(),
-            nodes=[await self._node_facts(node) for node in nodes],
+            endings=await self._endings.list_expiring(),
+            nodes=[await self._collect_node_facts(node) for node in nodes],
             has_other_gateways=self._has_other_gateways(),
             together=count.together,
-            zones=0 if is_all_here else len({one.failure_zone or one.node_id for one in staying}),
-            others=[*others, *connection.concerns(self._settings)],
-            awaits_backup=figures.awaits_backup,
+            zones=0 if is_all_local else len({state.failure_zone or state.node_id for state in remaining}),
+            others=[*other_warnings, *connection.get_warnings(self._settings)],
+            awaits_backup=totals.awaits_backup,
             disk=count.disk,
             copies_wanted=count.copies_wanted,
-            copies_promised=promised_copies(self._promise.copies, len(staying), self._promise.accepted_copies),
+            copies_promised=promised_copies(self._promise.copies, len(remaining), self._promise.accepted_copies),
             copies_accepted=self._promise.accepted_copies,
             sells=site_settings.sells,
             has_shared_quotas=self._promise.has_shared_quotas,
         )
         # Nodes are expected to leave a stopped server, so don't report that as a node problem.
-        stopped = Replaced() if figures.is_replaced else Moving()
-        return Status(
-            figures=figures,
+        stopped_warning = ServerReplaced() if totals.is_replaced else ServerMoveInProgress()
+        return ClusterStatus(
+            figures=totals,
             count=count,
             currency=site_settings.currency,
-            has_no_sales=not (site_settings.sells or await self._db.read(overview.has_sold)),
+            has_no_sales=not (site_settings.sells or await self._db.read(overview.has_sales_history)),
             nodes=nodes,
             quorum=quorum,
             promisable_bytes=promisable,
@@ -206,19 +206,19 @@ class Overviews:
             zone_safe_bytes=await self._db.read(overcommit.safe_across_zones_bytes, self._promise),
             repair_bytes_s=self._census.repair_bytes_s,
             repair_seconds_left=self._census.repair_seconds_left,
-            can_write=facts.can_write and not figures.is_stopped,
-            encrypts=sealing.seals_new(),
-            health=cluster_health.health(facts),
-            concerns=[stopped] if figures.is_stopped else cluster_health.warnings(facts),
+            can_write=facts.can_write and not totals.is_stopped,
+            encrypts=sealing.is_encryption_enabled(),
+            health=cluster_health.compute_score(facts),
+            concerns=[stopped_warning] if totals.is_stopped else cluster_health.list_warnings(facts),
             disk_used_bytes=facts.used_bytes,
             copies_promised=facts.copies_promised,
-            accepted_risk=cluster_health.accepted_risk(facts),
-            database=f"PostgreSQL, {connection.protection(self._settings)}" if self._settings.host else "SQLite",
+            accepted_risk=cluster_health.get_accepted_risk(facts),
+            database=f"PostgreSQL, {connection.describe_security(self._settings)}" if self._settings.host else "SQLite",
         )
 
     async def nodes(self) -> list[NodeView]:
         """Return all nodes, sorted by ID. Raises: DatabaseUnavailable."""
-        return [self._view(record) for record in await self._db.read(overview.node_records)]
+        return [self._build_node_view(record) for record in await self._db.read(overview.node_records)]
 
     def probe_nodes_soon(self) -> None:
         self._nodes.probe_soon()
@@ -227,14 +227,14 @@ class Overviews:
         """Return the node with this ID, or None if it doesn't exist."""
         return next((node for node in await self.nodes() if node.record.state.node_id == node_id), None)
 
-    async def _node_facts(self, node: NodeView) -> NodeFacts:
-        facts = _facts(node, has_proofs=self._nodes.settings.proof_s > 0)
+    async def _collect_node_facts(self, node: NodeView) -> NodeHealthInputs:
+        facts = _to_node_facts(node, has_proofs=self._nodes.settings.proof_s > 0)
         # Don't touch a healthy node's disk, so that it can spin down.
         if self._local_disks and facts.problem:
-            return replace(facts, disk=await self._local_disks.examine(facts.node_id))
+            return replace(facts, disk=await self._local_disks.check_disk(facts.node_id))
         return facts
 
-    def _view(self, record: NodeRecord) -> NodeView:
+    def _build_node_view(self, record: NodeRecord) -> NodeView:
         """Build a node's view. If it's draining, also sample its progress to estimate the time remaining."""
         state = record.state
         left = record.copies_left
@@ -242,18 +242,24 @@ class Overviews:
         if state.draining_at is None:
             self._drains.pop(state.node_id, None)
         else:
-            samples = trends.recent(self._drains.get(state.node_id, []), Sample(clock.monotonic(), left))
+            samples = trends.add_sample(self._drains.get(state.node_id, []), ProgressSample(clock.monotonic(), left))
             self._drains[state.node_id] = samples
             seconds_left = trends.seconds_left(samples)
         nodes = self._nodes
         return NodeView(
-            record, nodes.health(state), left, seconds_left, nodes.speeds(state), nodes.way(state), nodes.earned(state)
+            record,
+            nodes.health(state),
+            left,
+            seconds_left,
+            nodes.speeds(state),
+            nodes.get_route(state),
+            nodes.earned_share(state),
         )
 
 
-def _facts(node: NodeView, *, has_proofs: bool) -> NodeFacts:
+def _to_node_facts(node: NodeView, *, has_proofs: bool) -> NodeHealthInputs:
     state = node.record.state
-    return NodeFacts(
+    return NodeHealthInputs(
         node_id=state.node_id,
         is_online=state.is_online,
         is_draining=state.draining_at is not None,
@@ -267,6 +273,6 @@ def _facts(node: NodeView, *, has_proofs: bool) -> NodeFacts:
         is_unreachable=node.health.is_unreachable,
         is_distrusted=state.distrusted_at is not None,
         is_long_gone=node.record.silent_us > DAY_US,
-        is_unproven=has_proofs and node.record.unproven_us > UNPROVEN_US,
+        is_unproven=has_proofs and node.record.unproven_us > PROOF_OVERDUE_US,
         registered_at=state.registered_at,
     )

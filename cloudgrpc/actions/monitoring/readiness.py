@@ -6,18 +6,18 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.single_flight import SingleFlight
-from cloudgrpc.core.monitoring.concerns import NoWrites
+from cloudgrpc.core.monitoring.admin_warnings import WriteQuorumLost
 from cloudgrpc.errors import CloudError
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
 
 # How long the readiness check waits for the database.
 PATIENCE_S = 3.0
 
 
 @dataclass(frozen=True)
-class Ready:
+class ReadinessResult:
     """The result of a readiness check.
 
     `troubles` lists the reasons why the gateway can't respond or write. It's empty if the gateway can do both.
@@ -28,28 +28,28 @@ class Ready:
     troubles: list[str] = field(default_factory=list)
 
 
-class Readiness:
-    def __init__(self, nodes: Nodes) -> None:
+class ReadinessCheck:
+    def __init__(self, nodes: NodeRegistry) -> None:
         self._nodes = nodes
-        self._asking = SingleFlight(self._look, PATIENCE_S)
+        self._asking = SingleFlight(self._run_check, PATIENCE_S)
 
-    async def look(self) -> Ready:
+    async def check(self) -> ReadinessResult:
         """Check readiness, returning within `PATIENCE_S` even if the database hangs."""
         try:
-            return await self._asking.ask()
+            return await self._asking.get_result()
         except TimeoutError:
-            return Ready(False, False, [f"The database didn't respond within {PATIENCE_S:g} s."])
+            return ReadinessResult(False, False, [f"The database didn't respond within {PATIENCE_S:g} s."])
 
     async def close(self) -> None:
         await self._asking.close()
 
-    async def _look(self) -> Ready:
+    async def _run_check(self) -> ReadinessResult:
         """Check that the database responds and that enough nodes accept new chunks for a write quorum."""
         try:
-            takers = len(await self._nodes.takers())
-            (_, quorum) = await self._nodes.copies()
+            writable_nodes = len(await self._nodes.writable_nodes())
+            (_, quorum) = await self._nodes.copy_counts()
         except CloudError as error:
-            return Ready(False, False, [str(error)])
-        if takers < quorum:
-            return Ready(True, False, [str(NoWrites(takers=takers, quorum=quorum))])
-        return Ready(True, True)
+            return ReadinessResult(False, False, [str(error)])
+        if writable_nodes < quorum:
+            return ReadinessResult(True, False, [str(WriteQuorumLost(takers=writable_nodes, quorum=quorum))])
+        return ReadinessResult(True, True)

@@ -10,23 +10,23 @@ from typing import TYPE_CHECKING
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.traffic import Moved, Traffic
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.actions.monitoring.traffic import TrafficLog, TransferredBytes
+    from cloudgrpc.system.meters import ProcessMetrics
 
 # The interval that each recorded speed is averaged over.
-SPAN_S = 5.0
+AVERAGING_WINDOW_S = 5.0
 
 # The number of speeds kept, covering the last five minutes.
-SPANS = 60
+HISTORY_LENGTH = 60
 
-EVERY_S = 1.0
+SAMPLE_INTERVAL_S = 1.0
 
 # How often traffic statistics are saved. A crash loses at most one interval.
-SAVE_S = 60.0
+SAVE_INTERVAL_S = 60.0
 
 
 @dataclass(frozen=True)
-class Speed:
+class TransferSpeed:
     """Users' upload (`up`) and download (`down`) speeds in bytes per second, averaged over `span_s` seconds."""
 
     up: float
@@ -35,60 +35,60 @@ class Speed:
 
 
 @dataclass(frozen=True)
-class _Reading:
+class _SpeedSample:
     at_s: float
     up: float
     down: float
 
-    def since(self, earlier: _Reading) -> Speed:
+    def since(self, earlier: _SpeedSample) -> TransferSpeed:
         span_s = max(self.at_s - earlier.at_s, 1e-3)
-        return Speed((self.up - earlier.up) / span_s, (self.down - earlier.down) / span_s, span_s)
+        return TransferSpeed((self.up - earlier.up) / span_s, (self.down - earlier.down) / span_s, span_s)
 
 
-class Speeds:
-    def __init__(self, meters: Meters, traffic: Traffic) -> None:
+class SpeedMonitor:
+    def __init__(self, meters: ProcessMetrics, traffic: TrafficLog) -> None:
         self._traffic = traffic
         self._meters = meters
         first = self._read()
-        self._newest = collections.deque([first], maxlen=int(SPAN_S / EVERY_S) + 1)
+        self._newest = collections.deque([first], maxlen=int(AVERAGING_WINDOW_S / SAMPLE_INTERVAL_S) + 1)
         self._span_began = first
         self._saved_s = first.at_s
-        self._spans: collections.deque[Speed] = collections.deque(maxlen=SPANS)
+        self._spans: collections.deque[TransferSpeed] = collections.deque(maxlen=HISTORY_LENGTH)
 
     @property
-    def now(self) -> Speed:
+    def now(self) -> TransferSpeed:
         """Return the speed over the last few seconds."""
         return self._read().since(self._newest[0])
 
     @property
-    def spans(self) -> list[Speed]:
+    def spans(self) -> list[TransferSpeed]:
         """Return the speeds for the last few minutes, oldest first."""
         return list(self._spans)
 
     @property
-    def day(self) -> dict[int, Moved]:
+    def day(self) -> dict[int, TransferredBytes]:
         return self._traffic.day(clock.wall_s())
 
-    async def round(self) -> None:
+    async def run_once(self) -> None:
         """Sample the counters, and save the traffic statistics if a save is due."""
-        self.look()
-        if clock.monotonic() - self._saved_s >= SAVE_S:
+        self.take_sample()
+        if clock.monotonic() - self._saved_s >= SAVE_INTERVAL_S:
             self._saved_s = clock.monotonic()
             await asyncio.to_thread(self._traffic.save)
 
     def close(self) -> None:
-        self.look()
+        self.take_sample()
         self._traffic.save()
 
-    def look(self) -> None:
+    def take_sample(self) -> None:
         reading = self._read()
         last = self._newest[-1]
         self._traffic.add(clock.wall_s(), int(reading.up - last.up), int(reading.down - last.down))
         self._newest.append(reading)
-        if reading.at_s - self._span_began.at_s >= SPAN_S:
+        if reading.at_s - self._span_began.at_s >= AVERAGING_WINDOW_S:
             self._spans.append(reading.since(self._span_began))
             self._span_began = reading
 
-    def _read(self) -> _Reading:
+    def _read(self) -> _SpeedSample:
         up, down = self._meters.transferred()
-        return _Reading(clock.monotonic(), up, down)
+        return _SpeedSample(clock.monotonic(), up, down)

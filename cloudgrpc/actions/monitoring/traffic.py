@@ -15,14 +15,14 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-SPAN_S = 1800
-SPANS = 48
+BUCKET_S = 1800
+BUCKETS_PER_DAY = 48
 
 # Bytes uploaded and bytes downloaded.
-Moved = tuple[int, int]
+TransferredBytes = tuple[int, int]
 
 
-class Traffic:
+class TrafficLog:
     """Traffic statistics for one of the gateways that use a data folder. `now_s` is always a Unix timestamp in
     seconds.
     """
@@ -32,43 +32,46 @@ class Traffic:
         self._saved = _read(self._path)
         self._moved = self._saved
 
-    def day(self, now_s: float) -> dict[int, Moved]:
+    def day(self, now_s: float) -> dict[int, TransferredBytes]:
         """Return traffic per half hour, keyed by start time, including what other gateways have saved.
 
         The current half hour comes last.
         """
         others = [_read(path) for path in self._path.parent.glob("traffic*.json") if path != self._path]
-        return _day([self._moved, *others], now_s)
+        return _sum_last_day([self._moved, *others], now_s)
 
     def add(self, now_s: float, up_bytes: int, down_bytes: int) -> None:
         if up_bytes or down_bytes:
-            day = _day([self._moved], now_s)
+            day = _sum_last_day([self._moved], now_s)
             start, (up, down) = day.popitem()
             self._moved = day | {start: (up + up_bytes, down + down_bytes)}
 
     def save(self) -> None:
         """Write the file if there is new traffic. Errors are logged, not raised."""
-        moved = self._moved
-        fresh = self._path.with_suffix(".new")
-        if moved is self._saved:
+        transferred = self._moved
+        temp_path = self._path.with_suffix(".new")
+        if transferred is self._saved:
             return
         try:
-            fresh.write_bytes(msgspec.json.encode(moved))
-            fresh.replace(self._path)
+            temp_path.write_bytes(msgspec.json.encode(transferred))
+            temp_path.replace(self._path)
         except OSError as error:
             log.warning("couldn't save traffic statistics for the last 24 hours: %s", error)
-        self._saved = moved
+        self._saved = transferred
 
 
-def _day(records: list[dict[int, Moved]], now_s: float) -> dict[int, Moved]:
-    last = int(now_s) // SPAN_S * SPAN_S
-    starts = range(last - (SPANS - 1) * SPAN_S, last + 1, SPAN_S)
-    spans = {start: [one[start] for one in records if start in one] for start in starts}
-    return {start: (sum(up for up, _ in moved), sum(down for _, down in moved)) for start, moved in spans.items()}
+def _sum_last_day(records: list[dict[int, TransferredBytes]], now_s: float) -> dict[int, TransferredBytes]:
+    last = int(now_s) // BUCKET_S * BUCKET_S
+    starts = range(last - (BUCKETS_PER_DAY - 1) * BUCKET_S, last + 1, BUCKET_S)
+    buckets = {start: [record[start] for record in records if start in record] for start in starts}
+    return {
+        start: (sum(up for up, _ in transferred), sum(down for _, down in transferred))
+        for start, transferred in buckets.items()
+    }
 
 
-def _read(path: Path) -> dict[int, Moved]:
+def _read(path: Path) -> dict[int, TransferredBytes]:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=dict[int, Moved])
+        return msgspec.json.decode(path.read_bytes(), type=dict[int, TransferredBytes])
     except (OSError, ValueError, msgspec.DecodeError):
         return {}

@@ -15,26 +15,26 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
+    from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.meta.nodes.nodes import NodeState
 
-FRESH_S = 5.0
+CACHE_TTL_S = 5.0
 
 # How long a caller waits for a node to respond before falling back to its previous response.
 PATIENCE_S = 1.0
 
 
 @dataclass
-class _Known:
+class _DirectNodeState:
     # Replaced when the node registers again.
-    store: NodeStore
+    store: NodeClient
     access: DirectAccess | None = None
     asking: asyncio.Task[None] | None = None
     waited_until: float = 0.0
-    answered_at: float = -FRESH_S
+    answered_at: float = -CACHE_TTL_S
 
-    async def ask(self) -> None:
+    async def refresh(self) -> None:
         try:
             self.access = await self.store.direct_access()
         except CloudError:
@@ -44,37 +44,37 @@ class _Known:
 
 
 class DirectNodes:
-    def __init__(self, nodes: Nodes) -> None:
+    def __init__(self, nodes: NodeRegistry) -> None:
         self._nodes = nodes
-        self._known: dict[str, _Known] = {}
+        self._known: dict[str, _DirectNodeState] = {}
 
     async def online(self) -> list[NodeState]:
         return [node for node in (await self._nodes.view()).values() if node.is_online]
 
     async def current(self) -> dict[str, DirectAccess]:
         """Return the online nodes that serve clients directly, by ID. Nodes that need a tunnel are excluded."""
-        online = [node for node in await self.online() if self._nodes.way(node) == INBOUND]
-        found = await asyncio.gather(*map(self._access, online))
-        return {node.node_id: access for node, access in zip(online, found, strict=True) if access}
+        online = [node for node in await self.online() if self._nodes.get_route(node) == INBOUND]
+        results = await asyncio.gather(*map(self._get_access, online))
+        return {node.node_id: access for node, access in zip(online, results, strict=True) if access}
 
-    async def _access(self, node: NodeState) -> DirectAccess | None:
+    async def _get_access(self, node: NodeState) -> DirectAccess | None:
         """Return a node's client-facing address and ticket keys, or None if they aren't known.
 
         Concurrent callers share one request, and stop waiting for it `PATIENCE_S` after it started. The node's clock
         reading in the result is advanced by the age of the response.
         """
         store = self._nodes.store(node)
-        known = self._known.get(node.node_id)
+        cached = self._known.get(node.node_id)
         now = clock.monotonic()
-        if known is None or known.store is not store:
-            known = _Known(store)
-            self._known[node.node_id] = known
-        if known.asking is None or (known.asking.done() and now - known.answered_at > FRESH_S):
-            known.asking = asyncio.create_task(known.ask())
-            known.waited_until = now + PATIENCE_S
-        if not known.asking.done():
-            await asyncio.wait({known.asking}, timeout=max(0.0, known.waited_until - now))
-        if known.access is None:
+        if cached is None or cached.store is not store:
+            cached = _DirectNodeState(store)
+            self._known[node.node_id] = cached
+        if cached.asking is None or (cached.asking.done() and now - cached.answered_at > CACHE_TTL_S):
+            cached.asking = asyncio.create_task(cached.refresh())
+            cached.waited_until = now + PATIENCE_S
+        if not cached.asking.done():
+            await asyncio.wait({cached.asking}, timeout=max(0.0, cached.waited_until - now))
+        if cached.access is None:
             return None
-        clock_ms = known.access.clock_ms + int((clock.monotonic() - known.answered_at) * 1000)
-        return replace(known.access, host=known.access.host or node.host, clock_ms=clock_ms)
+        clock_ms = cached.access.clock_ms + int((clock.monotonic() - cached.answered_at) * 1000)
+        return replace(cached.access, host=cached.access.host or node.host, clock_ms=clock_ms)

@@ -38,7 +38,7 @@ class GatewayList:
         """Renew this gateway's entry in the list, and fetch the other gateways."""
         if not self._address:
             return
-        self.others, has_older = await self._db.run(nodes.list_gateway, self._address, lease_us)
+        self.others, has_older = await self._db.run(nodes.announce_gateway, self._address, lease_us)
         if has_older:
             # Remember this for a full lease period, because a single check may miss an older gateway with the same
             # address.

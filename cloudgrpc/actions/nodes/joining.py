@@ -10,16 +10,16 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.cached import Cached
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.parties import wrong_guesses
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
+from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
 from cloudgrpc.core.nodes import join_code
-from cloudgrpc.core.nodes.certificate_expiry import REJOIN_US
+from cloudgrpc.core.nodes.certificate_expiry import REJOIN_GRACE_US
 from cloudgrpc.core.nodes.join_code import JoinCode
-from cloudgrpc.core.nodes.node_registration import HOST, NODE_ID, check_limit
+from cloudgrpc.core.nodes.node_registration import HOST, NODE_ID, check_capacity_limit
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.units import minute
+from cloudgrpc.core.units import format_minute
 from cloudgrpc.errors import (
     AuthorityMissing,
     CertificateRevoked,
@@ -39,9 +39,9 @@ from cloudgrpc.meta.nodes import certificates
 from cloudgrpc.meta.nodes.certificates import NewCertificate
 from cloudgrpc.system import clock
 from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.authority import request_digest
 from cloudgrpc.trust.ca_bundle import bundle_digest
-from cloudgrpc.trust.identity import NODE, RESERVED, node_identity
+from cloudgrpc.trust.certificate_authority import csr_key_digest
+from cloudgrpc.trust.identity import NODE, RESERVED_NODE_IDS, node_identity
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -49,32 +49,32 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.certificates import Found
-    from cloudgrpc.trust.authority import Authority, Issued, Known
+    from cloudgrpc.meta.nodes.certificates import CertificateListing
+    from cloudgrpc.trust.certificate_authority import CertificateAuthority, SignedCertificate, TrustedCa
     from cloudgrpc.trust.identity import PresentedCertificate
 
 log = logging.getLogger(__name__)
 
 # How long a join code is valid.
-CODE_S = 15 * 60
+CODE_LIFETIME_S = 15 * 60
 
 CODE_ERRORS = (JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed)
 MICROS = 1_000_000
 
 # How long the list of revoked certificates is cached.
-REVOKED_S = 1.0
+REVOKED_CACHE_TTL_S = 1.0
 
 # How long to assume that a certificate is on record before checking the database again.
-RECORDED_S = 60.0
+RECORDED_CACHE_TTL_S = 60.0
 
-MAX_RECORDED = 10_000
-REQUEST_BYTES = 16 << 10
+RECORDED_CACHE_SIZE = 10_000
+MAX_CSR_BYTES = 16 << 10
 # The rate limit on new certificates per node: a burst of 20, then one an hour or six per certificate lifetime,
 # whichever is more frequent. A node that renews on time only needs one every two thirds of a lifetime, plus a few more
 # while the CA is being replaced.
-CERTIFICATES_AT_ONCE = 20
-CERTIFICATE_EVERY_S = 3600.0
-RENEWALS_IN_A_LIFE = 6
+CERTIFICATE_BURST = 20
+CERTIFICATE_INTERVAL_S = 3600.0
+RENEWALS_PER_LIFETIME = 6
 
 
 @dataclass(frozen=True)
@@ -92,7 +92,7 @@ class JoinEndpoint:
 
 
 @dataclass(frozen=True)
-class Invitation:
+class NodeInvitation:
     code: str
     host: str
     port: int
@@ -108,19 +108,19 @@ class IssuedCertificate:
 
 
 @dataclass(frozen=True)
-class Overview:
+class CertificateOverview:
     """All certificates, join codes and CAs.
 
     `behind` is the sorted IDs of nodes that have a valid certificate but haven't reported that they trust the current
     CAs.
     """
 
-    found: Found
-    authorities: list[Known]
+    found: CertificateListing
+    authorities: list[TrustedCa]
     behind: list[str]
 
 
-class Joining:
+class NodeCertificates:
     """Issues and revokes node certificates.
 
     `authority` signs the certificates, and is None if this gateway has no CA. `entrance` returns the current join
@@ -131,7 +131,7 @@ class Joining:
     def __init__(
         self,
         database: Database,
-        authority: Authority | None,
+        authority: CertificateAuthority | None,
         entrance: Callable[[], JoinEndpoint],
         secret: AnySecret,
         *,
@@ -146,11 +146,13 @@ class Joining:
         self._tries_per_hour = tries_per_hour
         # The digest of the CA bundle that each node last reported.
         self._trusted: dict[str, str] = {}
-        self._revoked = Cached[list[str]](partial(database.read, certificates.revoked_serials), REVOKED_S, initial=[])
+        self._revoked = ReadCache[list[str]](
+            partial(database.read, certificates.revoked_serials), REVOKED_CACHE_TTL_S, initial=[]
+        )
         # When each certificate was last confirmed to be in the database, by serial number.
         self._recorded_at: dict[str, float] = {}
 
-    async def invite(self, operator: str, node_id: str, address: str = "", limit_bytes: int = 0) -> Invitation:
+    async def invite(self, operator: str, node_id: str, address: str = "", limit_bytes: int = 0) -> NodeInvitation:
         """Create a join code for a node.
 
         `address` is the HOST:PORT that the other machine uses to reach this gateway, or "" to let the gateway choose.
@@ -159,19 +161,19 @@ class Joining:
         Raises: InvalidField, AuthorityMissing.
         """
         _check_node_id(node_id)
-        check_limit(limit_bytes)
+        check_capacity_limit(limit_bytes)
         if self._authority is None:
             raise AuthorityMissing
-        entrance = await asyncio.to_thread(self._entrance)
-        host, port = _host_and_port(address) if address else (entrance.host, entrance.port)
+        endpoint = await asyncio.to_thread(self._entrance)
+        host, port = _parse_address(address) if address else (endpoint.host, endpoint.port)
         secret = secrets.token_urlsafe(32)
-        until = await self._db.run(
-            certificates.invite, _digest(secret), node_id, CODE_S * MICROS, operator, limit_bytes
+        expires_at = await self._db.run(
+            certificates.create_join_code, _digest(secret), node_id, CODE_LIFETIME_S * MICROS, operator, limit_bytes
         )
-        cluster_id = (await self._db.read(restore_mode.state)).cluster_id
-        for_nodes = self._cluster_place[0] or host, self._cluster_place[1]
-        code = JoinCode(node_id, cluster_id, host, port, entrance.name, entrance.root, secret, for_nodes)
-        return Invitation(join_code.encoded(code), host, port, until)
+        cluster_id = (await self._db.read(restore_mode.get_state)).cluster_id
+        cluster_address = self._cluster_place[0] or host, self._cluster_place[1]
+        code = JoinCode(node_id, cluster_id, host, port, endpoint.name, endpoint.root, secret, cluster_address)
+        return NodeInvitation(join_code.encode(code), host, port, expires_at)
 
     async def join(
         self, secret: str, node_id: str, request: bytes
@@ -186,24 +188,24 @@ class Joining:
             raise AuthorityMissing
         _check_node_id(node_id)
         key_digest = await _key_digest(request)
-        rules = wrong_guesses("join tries", VISITOR.get(), self._tries_per_hour)
-        if wait := await self._db.read(rate_limits.wait, rules):
-            raise TooManyTries(seconds=in_seconds(wait))
+        rules = wrong_guess_limits("join tries", VISITOR.get(), self._tries_per_hour)
+        if wait := await self._db.read(rate_limits.get_wait_us, rules):
+            raise TooManyTries(seconds=ceil_seconds(wait))
         digest = _digest(secret)
         try:
             # Mark the code as used before signing anything. A crash after this point is harmless, because a machine
             # with the same key can reuse the code.
-            await self._db.run(certificates.use, digest, node_id, key_digest)
-            await self._count_certificate(node_id)
+            await self._db.run(certificates.redeem_join_code, digest, node_id, key_digest)
+            await self._enforce_rate_limit(node_id)
             issued = await self._issue(node_id, request)
-            await self._db.run(certificates.record_joined, digest, key_digest, _new(issued, node_id))
+            await self._db.run(certificates.record_joined, digest, key_digest, _to_record(issued, node_id))
         except CODE_ERRORS as error:
             log.warning("rejected a request to join as %s from %s: %s", node_id, VISITOR.get().host, error)
             await self._db.run(rate_limits.take, rules)
             raise
         log.info("%s joined from %s and was issued certificate %s", node_id, VISITOR.get().host, issued.serial)
-        given = IssuedCertificate(issued.certificate, self._authority.bundle)
-        return given, self._cluster_place, list(self._secret.accepted)
+        result = IssuedCertificate(issued.certificate, self._authority.bundle)
+        return result, self._cluster_place, list(self._secret.accepted)
 
     async def renew(self, node_id: str, serial: str, request: bytes) -> IssuedCertificate:
         """Issue a new certificate to the node that presented the certificate with this serial number.
@@ -215,9 +217,9 @@ class Joining:
         _check_node_id(node_id)
         await _key_digest(request)
         await self._db.read(certificates.check, serial, node_id)
-        await self._count_certificate(node_id)
+        await self._enforce_rate_limit(node_id)
         issued = await self._issue(node_id, request)
-        await self._db.run(certificates.record_renewed, serial, _new(issued, node_id))
+        await self._db.run(certificates.record_renewed, serial, _to_record(issued, node_id))
         log.info("%s was issued a new certificate: %s", node_id, issued.serial)
         return IssuedCertificate(issued.certificate, self._authority.bundle)
 
@@ -233,8 +235,8 @@ class Joining:
             raise AuthorityMissing
         presented = await asyncio.to_thread(key_proof.verify, certificate, request, signature, authority.bundle)
         node_id = presented.identity.name
-        moment = authority.now()
-        if presented.issued_at <= moment <= presented.expires_at:
+        now_s = authority.now()
+        if presented.issued_at <= now_s <= presented.expires_at:
             raise InvalidField(
                 field="certificate", reason="is still valid according to the gateway's clock; check the node's clock"
             )
@@ -244,9 +246,9 @@ class Joining:
         # A time limit would protect nothing for a node on the server itself, where a thief could also take the CA's
         # key.
         has_limit = not authority.shares_folder_with(presented.identity, certificate)
-        is_too_late = has_limit and (moment - presented.expires_at) * MICROS > REJOIN_US
+        is_too_late = has_limit and (now_s - presented.expires_at) * MICROS > REJOIN_GRACE_US
         if is_too_late or not await self._db.read(certificates.is_last_used, presented.serial):
-            raise PapersExpired(node_id=node_id, when=minute(presented.expires_at * MICROS))
+            raise PapersExpired(node_id=node_id, when=format_minute(presented.expires_at * MICROS))
         return await self.renew(node_id, presented.serial, request)
 
     async def revoke(self, operator: str, node_id: str) -> tuple[list[str], int]:
@@ -258,11 +260,11 @@ class Joining:
         """
         _check_node_id(node_id)
         revoked = await self._db.run(certificates.revoke, node_id, operator)
-        self._revoked.forget()
+        self._revoked.invalidate()
         log.warning("certificates for %s were revoked by %s", node_id, operator)
         return revoked
 
-    async def revoked(self) -> Sequence[str]:
+    async def revoked_serials(self) -> Sequence[str]:
         """Return the serial numbers of certificates that must be rejected even though they haven't expired."""
         return await self._revoked.get()
 
@@ -270,7 +272,7 @@ class Joining:
         """Return the error to reject an unexpired certificate with, or None if the certificate is accepted."""
         if presented.identity.role == NODE:
             await self._record_if_unknown(presented)
-        if presented.serial not in await self.revoked():
+        if presented.serial not in await self.revoked_serials():
             return None
         if presented.identity.role == NODE and await self._db.read(certificates.is_removed, presented.serial):
             return NodeRemoved(node_id=presented.identity.name)
@@ -281,82 +283,84 @@ class Joining:
 
         A restored backup doesn't contain any certificates that were issued after it was made.
         """
-        if clock.monotonic() - self._recorded_at.get(presented.serial, -RECORDED_S) < RECORDED_S:
+        if clock.monotonic() - self._recorded_at.get(presented.serial, -RECORDED_CACHE_TTL_S) < RECORDED_CACHE_TTL_S:
             return
         if not await self._db.read(certificates.is_known, presented.serial):
-            found = NewCertificate(
+            certificate = NewCertificate(
                 presented.serial,
                 presented.identity.name,
                 presented.authority,
                 presented.issued_at * MICROS,
                 presented.expires_at * MICROS,
             )
-            await self._db.run(certificates.record_found, found)
+            await self._db.run(certificates.record_if_unknown, certificate)
             log.warning(
                 "%s presented a certificate that wasn't on record: %s", presented.identity.name, presented.serial
             )
-        if len(self._recorded_at) >= MAX_RECORDED:
+        if len(self._recorded_at) >= RECORDED_CACHE_SIZE:
             self._recorded_at.clear()
         self._recorded_at[presented.serial] = clock.monotonic()
 
-    def news(self, node_id: str, trusted: str) -> bytes:
+    def get_ca_update(self, node_id: str, trusted_digest: str) -> bytes:
         """Return the PEM CA bundle that a node should trust, or b"" if it already does or reported none.
 
-        `trusted` is the digest of the CA bundle that the node currently trusts, or "" if it didn't report one.
+        `trusted_digest` is the digest of the CA bundle that the node currently trusts, or "" if it didn't report one.
         """
-        self._trusted[node_id] = trusted
-        if self._authority is None or not trusted:
+        self._trusted[node_id] = trusted_digest
+        if self._authority is None or not trusted_digest:
             return b""
         bundle = self._authority.bundle
-        return b"" if trusted == bundle_digest(bundle) else bundle
+        return b"" if trusted_digest == bundle_digest(bundle) else bundle
 
-    async def look(self) -> Overview:
+    async def get_overview(self) -> CertificateOverview:
         """Return all certificates, join codes and CAs."""
-        known, digest = (self._authority.known, bundle_digest(self._authority.bundle)) if self._authority else ([], "")
-        found = await self._db.read(certificates.look)
-        certified = {each.node_id for each in found.certificates if found.is_good(each)}
-        behind = sorted(each for each in certified if self._authority and self._trusted.get(each) != digest)
-        return Overview(found, known, behind)
+        known, digest = (
+            (self._authority.trusted_cas, bundle_digest(self._authority.bundle)) if self._authority else ([], "")
+        )
+        listing = await self._db.read(certificates.list_all)
+        certified = {item.node_id for item in listing.certificates if listing.is_valid(item)}
+        behind = sorted(item for item in certified if self._authority and self._trusted.get(item) != digest)
+        return CertificateOverview(listing, known, behind)
 
-    async def tidy(self) -> None:
+    async def delete_expired(self) -> None:
         """Delete certificates and join codes that expired long ago."""
-        await self._db.run(certificates.sweep)
+        await self._db.run(certificates.delete_expired)
 
-    async def _count_certificate(self, node_id: str) -> None:
+    async def _enforce_rate_limit(self, node_id: str) -> None:
         """Count a certificate against the node's rate limit, so that a stolen node can't flood the database.
 
         Raises: TooManyCertificates.
         """
         assert self._authority is not None  # noqa: S101 - the callers checked it
-        every_s = min(CERTIFICATE_EVERY_S, self._authority.life_s / RENEWALS_IN_A_LIFE)
-        rule = RateLimit(certificates.turns_of(node_id), int(every_s * MICROS), CERTIFICATES_AT_ONCE)
+        interval_s = min(CERTIFICATE_INTERVAL_S, self._authority.lifetime_s / RENEWALS_PER_LIFETIME)
+        rule = RateLimit(certificates.rate_limit_key(node_id), int(interval_s * MICROS), CERTIFICATE_BURST)
         if wait := await self._db.run(rate_limits.take, [rule]):
-            raise TooManyCertificates(node_id=node_id, seconds=in_seconds(wait))
+            raise TooManyCertificates(node_id=node_id, seconds=ceil_seconds(wait))
 
-    async def _issue(self, node_id: str, request: bytes) -> Issued:
+    async def _issue(self, node_id: str, request: bytes) -> SignedCertificate:
         assert self._authority is not None  # noqa: S101 - the callers checked it
         return await asyncio.to_thread(self._authority.issue, request, node_identity(node_id))
 
 
-def _new(issued: Issued, node_id: str) -> NewCertificate:
+def _to_record(issued: SignedCertificate, node_id: str) -> NewCertificate:
     return NewCertificate(issued.serial, node_id, issued.issuer, issued.issued_at * MICROS, issued.expires_at * MICROS)
 
 
 def _check_node_id(node_id: str) -> None:
     if not NODE_ID.match(node_id):
-        raise InvalidField(field="node_id", reason=faults.BadNodeId())
-    if node_id in RESERVED:
+        raise InvalidField(field="node_id", reason=field_errors.BadNodeId())
+    if node_id in RESERVED_NODE_IDS:
         raise InvalidField(field="node_id", reason=f"can't be {node_id}, which is reserved for the cluster's own files")
 
 
 async def _key_digest(request: bytes) -> str:
     """Return the digest of the public key in a certificate request. Raises: InvalidField."""
-    if len(request) > REQUEST_BYTES:
+    if len(request) > MAX_CSR_BYTES:
         raise InvalidField(field="csr", reason="is too long")
-    return await asyncio.to_thread(request_digest, request)
+    return await asyncio.to_thread(csr_key_digest, request)
 
 
-def _host_and_port(address: str) -> tuple[str, int]:
+def _parse_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
     if not HOST.match(host) or not (port.isascii() and port.isdigit() and len(port) <= 9 and 1 <= int(port) <= 65535):
         raise InvalidField(field="address", reason="must be in the format HOST:PORT")

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 # A failing disk may never respond.
-READ_S = 3.0
+READ_TIMEOUT_S = 3.0
 
 
 class LocalDisks:
@@ -26,7 +26,7 @@ class LocalDisks:
         # Callers share one read per disk, so that a hung disk only blocks one thread.
         self._reads: dict[str, SingleFlight[bytes]] = {}
 
-    async def examine(self, node_id: str) -> LocalDisk | None:
+    async def check_disk(self, node_id: str) -> LocalDisk | None:
         """Return the state of a node's disk, or None if it isn't one of this machine's data disks."""
         link = self._data_folder / f"node_storage_{node_id}"
         if not link.is_symlink():
@@ -34,7 +34,7 @@ class LocalDisks:
         folder = str(link.readlink().parent)
         read = partial(asyncio.to_thread, (link / "identity.json").read_bytes)
         try:
-            await self._reads.setdefault(node_id, SingleFlight(read, READ_S)).ask()
+            await self._reads.setdefault(node_id, SingleFlight(read, READ_TIMEOUT_S)).get_result()
         except TimeoutError:
             # The disk may just be spinning up, so rely on the node's own state instead.
             return LocalDisk(folder, is_readable=None)

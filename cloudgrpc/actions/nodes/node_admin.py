@@ -5,55 +5,55 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.nodes.node_registration import check_limit
+from cloudgrpc.core.nodes.node_registration import check_capacity_limit
 from cloudgrpc.errors import NodeNotOffline
-from cloudgrpc.meta.monitoring import census
+from cloudgrpc.meta.monitoring import cluster_totals
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.replication import scrubs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.nodes.node_admin import Draining, Loss
+    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 log = logging.getLogger(__name__)
 
 
 class NodeAdmin:
-    def __init__(self, database: Database, nodes: Nodes) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry) -> None:
         self._db = database
         self._nodes = nodes
 
-    async def drain(self, operator: Operator, node_id: str, *, is_back: bool = False) -> Draining:
+    async def drain(self, operator: AdminIdentity, node_id: str, *, is_back: bool = False) -> DrainResult:
         """Start draining a node, or stop if `is_back` is set. Raises: NodeUnknown, LastNode."""
         change = node_admin.undrain if is_back else node_admin.drain
         draining = await self._db.run(change, node_id, self._nodes.settings.replication_factor, operator.name)
-        self._wake_upkeep()
+        self._wake_maintenance()
         return draining
 
     async def change(
-        self, operator: Operator, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
+        self, operator: AdminIdentity, node_id: str, limit_bytes: int | None, *, trusts: bool, upgrade: bool | None
     ) -> None:
         """Change a node's capacity limit, trust or upgrade state. Raises: InvalidField, NodeUnknown."""
-        check_limit(limit_bytes or 0)
-        await self._db.run(node_admin.change, node_id, limit_bytes, operator.name, trusts=trusts, upgrade=upgrade)
-        self._wake_upkeep()
+        check_capacity_limit(limit_bytes or 0)
+        await self._db.run(node_admin.update_node, node_id, limit_bytes, operator.name, trusts=trusts, upgrade=upgrade)
+        self._wake_maintenance()
 
-    async def loss(self, node_id: str, *, is_lost: bool) -> Loss:
+    async def calculate_loss(self, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
         """Return what would be lost if the node were removed. Raises: NodeUnknown, NodeNotOffline.
 
         `is_lost` means the admin has said that the node won't come back, in which case it must be offline.
         """
-        self._nodes.forget_view()
+        self._nodes.invalidate_view()
         node = (await self._nodes.view()).get(node_id)
         if is_lost and node is not None and node.is_online:
             raise NodeNotOffline(node_id=node_id)
-        return await self._db.read(node_admin.loss, node_id)
+        return await self._db.read(node_admin.calculate_loss, node_id)
 
-    async def remove(self, operator: Operator, node_id: str, *, is_lost: bool) -> Loss:
+    async def remove(self, operator: AdminIdentity, node_id: str, *, is_lost: bool) -> NodeRemovalLoss:
         """Remove a node, and return what was lost with it.
 
         `is_lost` means that the node won't come back, in which case it must be offline. Otherwise it must be empty.
@@ -64,29 +64,29 @@ class NodeAdmin:
         after = ""
         # First delete the rows for copies that other nodes also have, in batches, outside the final transaction.
         while is_lost:
-            count, after = await self._db.run(node_admin.forget_spare, node_id, after)
+            count, after = await self._db.run(node_admin.delete_redundant_copies, node_id, after)
             forgotten += count
             if not after:
                 break
         lost = await self._db.run(node_admin.remove, node_id, operator.name, is_lost=is_lost, forgotten=forgotten)
         log.warning("%s was removed by %s, along with %d copies", node_id, operator.name, lost.copies)
-        self._wake_upkeep()
+        self._wake_maintenance()
         return lost
 
-    async def repair(self, operator: Operator, *, is_now: bool) -> tuple[int, int]:
+    async def repair(self, operator: AdminIdentity, *, is_now: bool) -> tuple[int, int]:
         """Request a repair, and return the number of under-replicated chunks and the number of lost chunks.
 
         If `is_now` is set, the repair doesn't wait for offline nodes to come back.
         """
-        await self._db.run(node_admin.ask_for_repair, operator.name, is_now=is_now)
-        self._wake_upkeep()
-        count = await self._db.read(census.count, self._nodes.settings.replication_factor)
+        await self._db.run(node_admin.request_repair, operator.name, is_now=is_now)
+        self._wake_maintenance()
+        count = await self._db.read(cluster_totals.count, self._nodes.settings.replication_factor)
         return count.missing, count.lost
 
-    async def scrub(self, operator: Operator, node_id: str) -> Sequence[str]:
+    async def scrub(self, operator: AdminIdentity, node_id: str) -> Sequence[str]:
         """Start a scrub on a node, or on all nodes if `node_id` is "". Return their IDs. Raises: NodeUnknown."""
-        return await self._db.run(scrubs.ask, node_id, operator.name)
+        return await self._db.run(scrubs.request_pass, node_id, operator.name)
 
-    def _wake_upkeep(self) -> None:
-        self._nodes.forget_view()
+    def _wake_maintenance(self) -> None:
+        self._nodes.invalidate_view()
         self._nodes.repair_wanted.set()

@@ -17,23 +17,23 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 # Each relayed copy holds a chunk in the gateway's memory.
-RELAYS_AT_ONCE = 4
+MAX_CONCURRENT_RELAYS = 4
 
 # After a target fails to reach a source, how long to wait before asking it to try again.
-APART_S = 600.0
+DIRECT_RETRY_DELAY_S = 600.0
 
 
-class Copying(ChunkStore, Protocol):
+class CopyingStore(ChunkStore, Protocol):
     """A node's chunk store that can fetch chunks from other nodes."""
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
 
 
 class NodeCopies:
-    def __init__(self, store: Callable[[NodeState], Copying], way: Callable[[NodeState], str]) -> None:
+    def __init__(self, store: Callable[[NodeState], CopyingStore], way: Callable[[NodeState], str]) -> None:
         self._store = store
         self._way = way
-        self._relays = asyncio.Semaphore(RELAYS_AT_ONCE)
+        self._relays = asyncio.Semaphore(MAX_CONCURRENT_RELAYS)
         self._apart_until: dict[tuple[str, str], float] = {}
 
     async def copy(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
@@ -53,7 +53,7 @@ class NodeCopies:
             if not error.is_told:
                 raise
             await self._relay(chunk_id, checksum, source, target)
-            self._apart_until[pair] = clock.monotonic() + APART_S
+            self._apart_until[pair] = clock.monotonic() + DIRECT_RETRY_DELAY_S
 
     async def _relay(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
         """Read a chunk from the source, verify it, and write it to the target.

@@ -7,18 +7,18 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.actions.nodes.copy_sources import CopySources, Source
-from cloudgrpc.chunks.base import check_after, check_chunk, check_id
+from cloudgrpc.actions.nodes.copy_sources import CopySource, CopySources
+from cloudgrpc.chunks.base import check_chunk, check_id, check_page_token
+from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits, is_within_hours
 from cloudgrpc.core.nodes.node_registration import NODE_ID
-from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits, is_within
-from cloudgrpc.core.replication.scrub import Verified
+from cloudgrpc.core.replication.scrub import VerificationResult
 from cloudgrpc.errors import ChunkCorrupt, CloudError, DiskFailed, InvalidField, ListTooLong, NodeUnavailable
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.chunks.base import Chunk, NodeStore
+    from cloudgrpc.chunks.base import ChunkData, NodeStore
 
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000
@@ -30,11 +30,11 @@ MAX_GET_BYTES = 3 << 20
 MAX_PUT = 1000
 
 # The number of IDs that fit in a 4 MiB response. Each ID takes 34 bytes, and 64 bytes are reserved for other fields.
-MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
+MAX_UNPAGED_IDS = ((4 << 20) - 64) // 34
 
 
 @dataclass(frozen=True)
-class IdPage:
+class ChunkIdPage:
     chunk_ids: Sequence[str]
     total: int
     # Empty on the last page.
@@ -48,30 +48,30 @@ class NodeDisk:
     """
 
     def __init__(
-        self, store: NodeStore, reach: Callable[[str, str, int], Source], settings: config.Node | None = None
+        self, store: NodeStore, reach: Callable[[str, str, int], CopySource], settings: config.Node | None = None
     ) -> None:
         self.store = store
         self._settings = settings or config.Node()
         self._sources = CopySources(reach)
 
-    def upkeep_limits(self) -> UpkeepLimits:
-        is_paused = not is_within(self._settings.upkeep_hours, clock.utc_now().astimezone().hour)
-        return UpkeepLimits(is_paused, self._settings.repair_mib_s, self._settings.scrub_mib_s)
+    def upkeep_limits(self) -> MaintenanceLimits:
+        is_paused = not is_within_hours(self._settings.upkeep_hours, clock.utc_now().astimezone().hour)
+        return MaintenanceLimits(is_paused, self._settings.repair_mib_s, self._settings.scrub_mib_s)
 
-    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+    async def put_each(self, chunks: Sequence[ChunkData]) -> list[CloudError | None]:
         """Store several chunks independently. For each chunk, return None on success or the error on failure.
 
         Raises: InvalidField if there are too many chunks, in which case nothing is stored.
         """
         if len(chunks) > MAX_PUT:
             raise InvalidField(field="chunks", reason=f"must have at most {MAX_PUT} items per request")
-        firsts = {chunk.chunk_id: chunk for chunk in reversed(chunks)}
-        outcomes = dict(zip(firsts, await self.store.put_each(list(firsts.values())), strict=True))
-        for duplicate in (chunk for chunk in chunks if chunk is not firsts[chunk.chunk_id]):
+        unique = {chunk.chunk_id: chunk for chunk in reversed(chunks)}
+        outcomes = dict(zip(unique, await self.store.put_each(list(unique.values())), strict=True))
+        for duplicate in (chunk for chunk in chunks if chunk is not unique[chunk.chunk_id]):
             (outcomes[duplicate.chunk_id],) = await self.store.put_each([duplicate])
         return [outcomes[chunk.chunk_id] for chunk in chunks]
 
-    async def get_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+    async def get_each(self, chunk_ids: Sequence[str]) -> list[ChunkData | CloudError]:
         """Return the chunk or an error for each ID.
 
         Raises: InvalidField if there are too many chunks or they are too large.
@@ -80,7 +80,7 @@ class NodeDisk:
             raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_GET} items per request")
         return await self.store.get_each(chunk_ids, MAX_GET_BYTES)
 
-    async def verify(self, claims: Sequence[tuple[str, str]]) -> Verified:
+    async def verify(self, claims: Sequence[tuple[str, str]]) -> VerificationResult:
         """Read chunks, and verify each against both its own checksum and the expected checksum.
 
         `claims` contains pairs of chunk ID and expected checksum ("" for none). The store quarantines damaged files. A
@@ -95,38 +95,38 @@ class NodeDisk:
             check_id(chunk_id)
         outcomes: list[CloudError | None] = []
         bytes_read = 0
-        at_once = self.store.reads_at_once
-        for start in range(0, len(claims), at_once):
-            reads = [self._verify_one(*claim) for claim in claims[start : start + at_once]]
+        batch_size = self.store.reads_at_once
+        for start in range(0, len(claims), batch_size):
+            reads = [self._verify_one(*claim) for claim in claims[start : start + batch_size]]
             for outcome, length in await asyncio.gather(*reads):
                 if isinstance(outcome, NodeUnavailable):
                     # Fail the whole request. Otherwise, a scrub would skip chunks that it hasn't read.
                     raise outcome
                 outcomes.append(outcome)
                 bytes_read += length
-        return Verified(outcomes, bytes_read)
+        return VerificationResult(outcomes, bytes_read)
 
-    async def _verify_one(self, chunk_id: str, claimed: str) -> tuple[CloudError | None, int]:
+    async def _verify_one(self, chunk_id: str, expected: str) -> tuple[CloudError | None, int]:
         try:
             checksum, length = await self.store.get_as(chunk_id, lambda chunk: (chunk.checksum, len(chunk.data)))
         except CloudError as error:
             return error, 0
-        return None if claimed in {"", checksum} else ChunkCorrupt(chunk_id=chunk_id), length
+        return None if expected in {"", checksum} else ChunkCorrupt(chunk_id=chunk_id), length
 
-    async def list_ids(self, node_id: str, page_size: int, page_token: str) -> IdPage:
+    async def list_ids(self, node_id: str, page_size: int, page_token: str) -> ChunkIdPage:
         """Return a page of chunk IDs, or all of them if `page_size` is 0. Raises: InvalidField, ListTooLong."""
-        check_after(page_token)
+        check_page_token(page_token)
         if node_id not in {"", self.store.name}:
             raise InvalidField(field="node_id", reason=f"doesn't match this node, which is {self.store.name}")
         if not 0 <= page_size <= MAX_PAGE:
             raise InvalidField(field="page_size", reason=f"must be between 0 and {MAX_PAGE}")
-        limit = page_size or MAX_WHOLE_LIST
+        limit = page_size or MAX_UNPAGED_IDS
         ids = await self.store.page(page_token, limit + 1)
         if len(ids) <= limit:
-            return IdPage(ids, self.store.chunk_count, "")
+            return ChunkIdPage(ids, self.store.chunk_count, "")
         if not page_size:
             raise ListTooLong
-        return IdPage(ids[:limit], self.store.chunk_count, ids[limit - 1])
+        return ChunkIdPage(ids[:limit], self.store.chunk_count, ids[limit - 1])
 
     async def delete_one(self, chunk_id: str) -> None:
         """Delete a chunk. Raises: DiskFailed if it couldn't be deleted."""
@@ -139,7 +139,7 @@ class NodeDisk:
             raise InvalidField(field="chunk_ids", reason=f"must have at most {MAX_DELETE} items per request")
         return await self.store.delete(chunk_ids)
 
-    async def copy_here(self, wanted: Chunk, source_id: str, host: str, port: int) -> int:
+    async def copy_from_node(self, wanted: ChunkData, source_id: str, host: str, port: int) -> int:
         """Fetch a chunk from the node at `host:port`, store it on this node, and return its length.
 
         `wanted` has the chunk's ID and checksum, but no data.

@@ -8,17 +8,17 @@ import random
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.actions.nodes.node_copies import Copying, NodeCopies
-from cloudgrpc.actions.nodes.reachability import Reachability
-from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
+from cloudgrpc.actions.nodes.node_copies import CopyingStore, NodeCopies
+from cloudgrpc.actions.nodes.reachability import ReachabilityMonitor
+from cloudgrpc.chunks.base import ChunkData, ChunkStore, FetchingStore
 from cloudgrpc.core.nodes import health, problems
-from cloudgrpc.core.nodes.disk_rest import DiskRest
-from cloudgrpc.core.nodes.health import Vitals
-from cloudgrpc.core.nodes.node_registration import INBOUND, INSTANCE_ID, could_be_a_node
+from cloudgrpc.core.nodes.disk_spindown import DiskSpindown
+from cloudgrpc.core.nodes.health import NodeVitals
+from cloudgrpc.core.nodes.node_registration import INBOUND, INSTANCE_ID, has_valid_ids
 from cloudgrpc.core.replication import placement
-from cloudgrpc.core.replication.placement import Candidate
+from cloudgrpc.core.replication.placement import PlacementCandidate
 from cloudgrpc.core.replication.pool import outgrown_node_ids
-from cloudgrpc.core.replication.scrub import FULL_PROOFS
+from cloudgrpc.core.replication.scrub import PROOFS_FOR_FULL_SHARE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import (
     ChunkCorrupt,
@@ -39,19 +39,19 @@ from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.system import clock
-from cloudgrpc.system.turns import ACCOUNT
+from cloudgrpc.system.fair_semaphore import ACCOUNT
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from cloudgrpc.actions.nodes.node_watch import NodeWatch
-    from cloudgrpc.actions.nodes.ways import Ways
-    from cloudgrpc.chunks.line import Line
+    from cloudgrpc.actions.nodes.node_routing import NodeRouter
+    from cloudgrpc.actions.nodes.node_stats import NodeStats
+    from cloudgrpc.chunks.connection_monitor import ConnectionMonitor
     from cloudgrpc.config import Cluster
-    from cloudgrpc.core.nodes.health import Health
+    from cloudgrpc.core.nodes.health import NodeHealth
+    from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
-    from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
-    from cloudgrpc.core.replication.scrub import Claim, Verified
+    from cloudgrpc.core.replication.scrub import ExpectedChunk, VerificationResult
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
@@ -61,31 +61,31 @@ log = logging.getLogger(__name__)
 # How long the node list is cached. A stale list can cause a retry, but never the loss of a chunk.
 VIEW_S = 1.0
 
-PROBE_S = 5.0
+PROBE_INTERVAL_S = 5.0
 
 # How long a node is tried last after a failure.
 SUSPECT_S = 30.0
 
 
-class NodeStore(Fetching, Copying, Protocol):
+class NodeClient(FetchingStore, CopyingStore, Protocol):
     """A chunk store on a node. It can also fetch chunks from other nodes, and verify its own without sending them."""
 
     @property
-    def line(self) -> Line: ...
+    def line(self) -> ConnectionMonitor: ...
 
-    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]: ...
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[ChunkData | CloudError]: ...
 
-    async def verify(self, claims: Sequence[Claim]) -> Verified: ...
+    async def verify(self, claims: Sequence[ExpectedChunk]) -> VerificationResult: ...
 
     async def direct_access(self) -> DirectAccess | None: ...
 
-    async def upkeep_limits(self) -> UpkeepLimits: ...
+    async def upkeep_limits(self) -> MaintenanceLimits: ...
 
     async def close(self) -> None: ...
 
 
 @dataclass(frozen=True)
-class Placing:
+class ChunkPlacement:
     """The nodes to try for a new chunk, in order, with the target and minimum number of copies."""
 
     stores: list[ChunkStore]
@@ -93,7 +93,7 @@ class Placing:
     quorum: int
 
 
-class Nodes:
+class NodeRegistry:
     """Tracks all storage nodes and chooses among them.
 
     `connect(node)` opens a chunk store on a node, set up to report its requests to `watch`. `cluster_id` is this
@@ -105,22 +105,22 @@ class Nodes:
         database: Database,
         settings: Cluster,
         cluster_id: str,
-        watch: NodeWatch,
-        connect: Callable[[NodeState], NodeStore],
+        watch: NodeStats,
+        connect: Callable[[NodeState], NodeClient],
         *,
-        ways: Ways | None = None,
+        ways: NodeRouter | None = None,
     ) -> None:
         self.settings = settings
         self.cluster_id = cluster_id
         self.repair_wanted = asyncio.Event()
         self._db = database
         self._watch = watch
-        self._reachability = Reachability(database, settings, watch, self._reach_changed)
-        self._disk_rest = DiskRest()
+        self._reachability = ReachabilityMonitor(database, settings, watch, self._on_reachability_change)
+        self._disk_rest = DiskSpindown()
         self._connect = connect
         self._ways = ways
-        self.copy = NodeCopies(self.store, self.way).copy
-        self._stores: dict[tuple[str, str, int], NodeStore] = {}
+        self.copy = NodeCopies(self.store, self.get_route).copy
+        self._stores: dict[tuple[str, str, int], NodeClient] = {}
         self._view: dict[str, NodeState] = {}
         self._viewed_at = -VIEW_S
         self._read_at = -VIEW_S
@@ -140,21 +140,21 @@ class Nodes:
 
         Raises: NodeForeign, NodeIdTaken, NodeRemoved.
         """
-        await self.take_cluster_id()
+        await self.reload_cluster_id()
         # An empty database adopts the node's cluster ID, so that the backups on the nodes can be restored.
         if cluster_id != self.cluster_id and INSTANCE_ID.match(cluster_id):
             await self._db.run(restore_mode.await_backup, cluster_id)
-            await self.take_cluster_id()
+            await self.reload_cluster_id()
         if cluster_id and cluster_id != self.cluster_id:
             log.warning("rejected %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
         if opens_tunnels and self._ways:
             intro = replace(intro, way=await self._ways.find(intro))
-        pool = await self._record(intro)
+        pool = await self._save_registration(intro)
         if self._ways:
             self._ways.forget(intro.node_id)
         await self._reconnect(intro.node_id)
-        self._welcome_back(intro.node_id)
+        self._on_node_recovered(intro.node_id)
         log.info(
             "%s registered at %s:%d%s with %s of storage; pool capacity is now %s",
             intro.node_id,
@@ -166,7 +166,7 @@ class Nodes:
         )
         return pool, intro.way
 
-    async def _record(self, intro: NodeRegistration) -> int:
+    async def _save_registration(self, intro: NodeRegistration) -> int:
         """Save a registration and return the pool's total capacity.
 
         A node doesn't serve chunks until it has joined, so a known node may join even if the write fails because the
@@ -177,14 +177,14 @@ class Nodes:
             return await self._db.run(nodes.register, intro, int(self.settings.offline_after_s * 1_000_000))
         except DatabaseUnavailable:
             known = (await self.view()).get(intro.node_id)
-            if known is None or not known.is_registered_as(intro):
+            if known is None or not known.matches_registration(intro):
                 raise
         return await self._db.read(nodes.pool_capacity)
 
-    async def take_cluster_id(self) -> None:
+    async def reload_cluster_id(self) -> None:
         """Reload the cluster ID from the database. It changes when any gateway restores a backup."""
-        self.cluster_id = (await self._db.read(restore_mode.state)).cluster_id
-        self.forget_view()
+        self.cluster_id = (await self._db.read(restore_mode.get_state)).cluster_id
+        self.invalidate_view()
 
     async def heartbeat(
         self,
@@ -199,10 +199,10 @@ class Nodes:
         offered_bytes: int,
     ) -> None:
         """Record a node's heartbeat. Raises: NodeUnknown."""
-        if not could_be_a_node(node_id, instance_id):
+        if not has_valid_ids(node_id, instance_id):
             raise NodeUnknown(node_id=node_id)
         is_back = await self._db.run(
-            nodes.heartbeat,
+            nodes.record_heartbeat,
             node_id,
             instance_id,
             used_bytes,
@@ -215,55 +215,59 @@ class Nodes:
         )
         if is_back:
             log.info("%s is back online", node_id)
-            self._welcome_back(node_id)
+            self._on_node_recovered(node_id)
 
     async def view(self) -> dict[str, NodeState]:
         """Return all registered nodes by ID, cached for up to `VIEW_S` seconds."""
         if clock.monotonic() - self._viewed_at >= VIEW_S:
-            asked = self._forgotten
+            generation = self._forgotten
             # A transfer must not queue behind its account's long reads. Other callers do use a reader thread, because
             # the readiness check has to notice when all reader threads are stuck.
-            query = self._db.look if ACCOUNT.get() else self._db.read
+            query = self._db.quick_read if ACCOUNT.get() else self._db.read
             self._view = {node.node_id: node for node in await query(nodes.all_nodes)}
             self._read_at = clock.monotonic()
             # If the view was invalidated during this read, it may be missing that change, so make the next caller read
             # again.
-            self._viewed_at = self._read_at if asked == self._forgotten else -VIEW_S
+            self._viewed_at = self._read_at if generation == self._forgotten else -VIEW_S
         return self._view
 
-    def forget_view(self) -> None:
+    def invalidate_view(self) -> None:
         self._forgotten += 1
         self._viewed_at = -VIEW_S
 
-    def store(self, node: NodeState) -> NodeStore:
+    def store(self, node: NodeState) -> NodeClient:
         key = self._key(node)
         if key not in self._stores:
             self._stores[key] = self._connect(replace(node, host=key[1], port=key[2]))
         return self._stores[key]
 
-    def way(self, node: NodeState) -> str:
+    def get_route(self, node: NodeState) -> str:
         """Return how this gateway reaches the node: INBOUND or TUNNEL."""
-        return self._ways.of(node) if self._ways else INBOUND
+        return self._ways.get_route(node) if self._ways else INBOUND
 
-    async def review_ways(self) -> None:
+    async def review_routes(self) -> None:
         """Switch each node to its other route (direct or tunnel) if that route is now better."""
-        await asyncio.gather(*map(self._review_way, (await self.view()).values()))
+        await asyncio.gather(*map(self._review_route, (await self.view()).values()))
 
-    def candidate(self, node: NodeState) -> Candidate:
-        is_crowded = self.store(node).line.outward.is_crowded
+    def candidate(self, node: NodeState) -> PlacementCandidate:
+        is_crowded = self.store(node).line.outward.is_congested
         free_bytes = self._free_bytes(node)
         is_suspect = self.is_suspect(node.node_id)
-        return Candidate(node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.earned(node))
+        return PlacementCandidate(
+            node.node_id, free_bytes, is_suspect, node.failure_zone, is_crowded, self.earned_share(node)
+        )
 
-    def earned(self, node: NodeState) -> float:
+    def earned_share(self, node: NodeState) -> float:
         """Return the fraction (0 to 1) of its share of chunks that a node has earned by passing proofs."""
-        return node.proofs / FULL_PROOFS if self.settings.proof_s else 1.0
+        return node.proofs / PROOFS_FOR_FULL_SHARE if self.settings.proof_s else 1.0
 
-    def are_lines_crowded(self) -> bool:
+    def is_congested(self) -> bool:
         """Return whether a new chunk would have to wait for a slow connection."""
-        crowded = {key[0] for key, store in self._stores.items() if store.line.outward.is_crowded}
-        free = sum(node.is_online and not node.barred for node in self._view.values() if node.node_id not in crowded)
-        return bool(crowded) and free < self._copies_of(self._view)[0]
+        crowded = {key[0] for key, store in self._stores.items() if store.line.outward.is_congested}
+        free = sum(
+            node.is_online and not node.exclusion_reason for node in self._view.values() if node.node_id not in crowded
+        )
+        return bool(crowded) and free < self._copy_counts(self._view)[0]
 
     def round_trip_s(self, node_id: str) -> float:
         return self._watch.latency_s(node_id) or 0.0
@@ -273,22 +277,22 @@ class Nodes:
         line = self.store(node).line
         return line.inward.bytes_s, line.outward.bytes_s
 
-    async def takers(self) -> dict[str, Candidate]:
+    async def writable_nodes(self) -> dict[str, PlacementCandidate]:
         """Return the nodes currently accepting new chunks, by ID. Every new copy goes to one of them.
 
         If there are too few healthy nodes for a quorum, unhealthy nodes are included and tried last. A copy that a slow
         node has acknowledged is as safe as any other, and rejecting all uploads would be worse.
         """
         view = await self.view()
-        return self._takers_of(view, self._copies_of(view)[1])
+        return self._writable_nodes(view, self._copy_counts(view)[1])
 
-    def health(self, node: NodeState) -> Health:
+    def health(self, node: NodeState) -> NodeHealth:
         """Return the node's health as seen by this gateway. `reason` is empty if it accepts new chunks."""
         # Add the age of the view, because the node's heartbeats may have stopped since the view was read.
         age_s = node.heartbeat_age_s + (
             clock.monotonic() - self._read_at if self._view.get(node.node_id) is node else 0
         )
-        vitals = Vitals(
+        vitals = NodeVitals(
             heartbeat_age_s=age_s,
             silence_s=min(age_s, self._watch.awake_s),
             free_bytes=self._free_bytes(node),
@@ -300,15 +304,15 @@ class Nodes:
         if node.is_unreachable and age_s < self.settings.offline_after_s:
             return health.unreachable(vitals)
         if not node.is_online:
-            return health.absent(vitals)
-        if node.trust.has_only_stalled and not _strict_bar(node):
+            return health.offline(vitals)
+        if node.trust.has_only_stalled and not _exclusion_reason(node):
             # An unhealthy node still gets chunks if there are too few others, so stalls alone never block uploads.
-            return replace(health.absent(vitals), problem=problems.Stalling(), is_unwell=True)
+            return replace(health.offline(vitals), problem=problems.StalledReads(), is_unwell=True)
         if node.distrusted_at is not None:
-            return replace(health.absent(vitals), problem=node.barred)
-        return health.examine(vitals, self.settings, node.barred)
+            return replace(health.offline(vitals), problem=node.exclusion_reason)
+        return health.evaluate(vitals, self.settings, node.exclusion_reason)
 
-    async def probe(self, round_s: float = PROBE_S) -> None:
+    async def probe(self, round_s: float = PROBE_INTERVAL_S) -> None:
         """Probe the nodes for reachability and latency. `round_s` is the interval between calls."""
         view = await self.view()
         await self._reachability.probe(view.values(), self.store, round_s)
@@ -318,61 +322,63 @@ class Nodes:
         """Include idle nodes in the next probe run, as they may have stopped responding up to two minutes ago."""
         self._watch.make_probes_due()
 
-    async def read_elsewhere(self) -> set[str]:
+    async def find_reachable_elsewhere(self) -> set[str]:
         """Return the online nodes that have responded to another gateway since they began failing on this one."""
         online = [node for node in (await self.view()).values() if node.is_online]
         return {node.node_id for node in online if node.answer_age_s < self._watch.failing_s(node.node_id) - VIEW_S}
 
-    async def have_all_answered(self) -> bool:
+    async def have_all_responded(self) -> bool:
         """Return whether every online node has responded to this gateway since the gateway started."""
         return all(node.node_id in self._watch.answered for node in (await self.view()).values() if node.is_online)
 
-    async def probe_round(self, round_s: float) -> None:
+    async def run_probes(self, round_s: float) -> None:
         """Run the probes once. Every gateway does this, because each has its own connections to the nodes."""
-        self._watch.begin_round(asleep_s=self.settings.offline_after_s + round_s)
+        self._watch.start_probe_run(asleep_s=self.settings.offline_after_s + round_s)
         try:
             await self.probe(round_s)
         except CloudError:
             # Discard the failures: while the database was down, other gateways couldn't record the responses they got.
-            self._watch.keep_failures_of(())
+            self._watch.prune_failures(())
             raise
 
-    def is_any_away(self) -> bool:
+    def has_absent_nodes(self) -> bool:
         """Return whether any node was offline or had overdue heartbeats when the view was last read."""
-        late_s = health.BEATS * self.settings.heartbeat_s
+        late_s = health.HEARTBEAT_GRACE_INTERVALS * self.settings.heartbeat_s
         return any(not node.is_online or node.heartbeat_age_s > late_s for node in self._view.values())
 
-    async def resting(self) -> set[str]:
+    async def find_resting(self) -> set[str]:
         """Return the online nodes that routine reads should avoid for now, so that their disks can spin down."""
         online = [node for node in (await self.view()).values() if node.is_online]
-        moment = online[0].read_at if online else 0
-        return self._disk_rest.observe({node.node_id: node.used_bytes for node in online}, moment)
+        timestamp = online[0].read_at if online else 0
+        return self._disk_rest.observe({node.node_id: node.used_bytes for node in online}, timestamp)
 
-    async def place(self, length: int) -> Placing:
+    async def place(self, length: int) -> ChunkPlacement:
         """Choose nodes for a new chunk of `length` bytes.
 
         Raises: NodesTooFew, PoolFull. In either case, the caller must not store the chunk.
         """
-        return (await self.place_each([length]))[0]
+        return (await self.place_many([length]))[0]
 
-    async def place_each(self, lengths: Iterable[int]) -> list[Placing]:
+    async def place_many(self, lengths: Iterable[int]) -> list[ChunkPlacement]:
         """Choose nodes for several chunks, like `place`, but check the nodes only once."""
         view = await self.view()
-        wanted, quorum = self._copies_of(view)
+        wanted, quorum = self._copy_counts(view)
         online = sum(node.is_online for node in view.values())
         if online < quorum:
-            self.forget_view()
+            self.invalidate_view()
             raise NodesTooFew(online=online, quorum=quorum)
-        takers = list(self._takers_of(view, quorum).values())
-        placings = []
+        candidates = list(self._writable_nodes(view, quorum).values())
+        placements = []
         for length in lengths:
-            ordered = placement.order(takers, length, [random.uniform(1e-9, 1) for _ in takers])  # noqa: S311 - no secret
+            ordered = placement.order(candidates, length, [random.uniform(1e-9, 1) for _ in candidates])  # noqa: S311 - no secret
             if len(ordered) < quorum:
-                raise self.lack_of_nodes(length, len(ordered), quorum, {one.node_id for one in ordered})
-            placings.append(Placing([self.store(view[one.node_id]) for one in ordered], wanted, quorum))
-        return placings
+                raise self.placement_error(length, len(ordered), quorum, {candidate.node_id for candidate in ordered})
+            placements.append(
+                ChunkPlacement([self.store(view[candidate.node_id]) for candidate in ordered], wanted, quorum)
+            )
+        return placements
 
-    def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
+    def placement_error(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
         """Return the error that explains why a chunk of `length` bytes can't get `quorum` copies.
 
         `chosen` is the set of nodes that placement has already considered, and `usable` is how many of them can accept
@@ -385,39 +391,39 @@ class Nodes:
         others = [node for node in self._view.values() if node.node_id not in chosen and node.draining_at is None]
         with_storage = [node for node in others if self._free_bytes(node) >= max(length, 1)]
 
-        unbarred = [node for node in with_storage if not _strict_bar(node)]
-        away = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
-        if usable + len(away) >= quorum:
+        unbarred = [node for node in with_storage if not _exclusion_reason(node)]
+        unavailable = [node for node in unbarred if not node.is_online or self.health(node).is_unwell]
+        if usable + len(unavailable) >= quorum:
             return NodesTooFew(online=usable, quorum=quorum)
 
-        distrusted = [node for node in with_storage if isinstance(_strict_bar(node), problems.Distrusted)]
-        if usable + len(away) + len(distrusted) >= quorum:
+        distrusted = [node for node in with_storage if isinstance(_exclusion_reason(node), problems.DistrustedProblem)]
+        if usable + len(unavailable) + len(distrusted) >= quorum:
             return NodesDistrusted(online=usable, quorum=quorum)
 
-        unwritable = [node for node in with_storage if isinstance(_strict_bar(node), problems.UNWRITABLE)]
-        if usable + len(away) + len(distrusted) + len(unwritable) >= quorum:
+        unwritable = [node for node in with_storage if isinstance(_exclusion_reason(node), problems.UNWRITABLE)]
+        if usable + len(unavailable) + len(distrusted) + len(unwritable) >= quorum:
             return NodesUnwritable(online=usable, quorum=quorum)
 
         return PoolFull(candidates=usable, quorum=quorum)
 
-    async def copies(self) -> tuple[int, int]:
+    async def copy_counts(self) -> tuple[int, int]:
         """Return the target and minimum number of copies for a new chunk."""
-        return self._copies_of(await self.view())
+        return self._copy_counts(await self.view())
 
-    def heard_at(self, node_id: str) -> int:
+    def last_heartbeat_at(self, node_id: str) -> int:
         """Return the time of the node's last heartbeat as this gateway last read it from the database, or 0."""
         return self._view[node_id].last_heartbeat_at if node_id in self._view else 0
 
-    def note_placed(self, node_id: str, length: int, heard_at: int) -> None:
+    def record_placement(self, node_id: str, length: int, heartbeat_at: int) -> None:
         """Subtract a new chunk from the node's free space until its next heartbeat reports the real value.
 
-        `heard_at` is the time of the node's last heartbeat before the chunk was sent. A newer heartbeat may already
+        `heartbeat_at` is the time of the node's last heartbeat before the chunk was sent. A newer heartbeat may already
         include the chunk, so nothing is subtracted if one has arrived. Overestimating free space is harmless, because a
         full node rejects chunks itself. Underestimating it could reject an upload that would have fitted.
         """
         at, placed = self._placed.get(node_id, (0, 0))
-        if heard_at >= at:
-            self._placed[node_id] = heard_at, length + (placed if at == heard_at else 0)
+        if heartbeat_at >= at:
+            self._placed[node_id] = heartbeat_at, length + (placed if at == heartbeat_at else 0)
 
     def is_suspect(self, node_id: str) -> bool:
         return clock.monotonic() - self._suspects.get(node_id, -SUSPECT_S) < SUSPECT_S
@@ -428,7 +434,7 @@ class Nodes:
         if isinstance(error, ChunkMissing | ChunkCorrupt | DiskFailed):
             self._run_in_background(self._mark_bad(chunk_id, node_id, error.code))
         elif isinstance(error, DiskFull):
-            self.forget_view()
+            self.invalidate_view()
         elif isinstance(error, NodeUnavailable):
             self._suspects[node_id] = clock.monotonic()
 
@@ -438,16 +444,16 @@ class Nodes:
         for store in self._stores.values():
             await store.close()
 
-    def _takers_of(self, view: dict[str, NodeState], quorum: int) -> dict[str, Candidate]:
+    def _writable_nodes(self, view: dict[str, NodeState], quorum: int) -> dict[str, PlacementCandidate]:
         """Return the healthy online nodes. If there are fewer than `quorum`, add unhealthy nodes as suspects."""
-        found = {node_id: self.health(node) for node_id, node in view.items() if node.is_online}
-        takers = {node_id: self.candidate(view[node_id]) for node_id, one in found.items() if not one.problem}
-        if len(takers) < quorum:
-            unwell = {node_id: self.candidate(view[node_id]) for node_id, one in found.items() if one.is_unwell}
-            takers |= {node_id: replace(one, is_suspect=True) for node_id, one in unwell.items()}
-        return takers
+        healths = {node_id: self.health(node) for node_id, node in view.items() if node.is_online}
+        writable = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if not item.problem}
+        if len(writable) < quorum:
+            unhealthy = {node_id: self.candidate(view[node_id]) for node_id, item in healths.items() if item.is_unwell}
+            writable |= {node_id: replace(item, is_suspect=True) for node_id, item in unhealthy.items()}
+        return writable
 
-    def required_in(self, view: dict[str, NodeState]) -> list[NodeState]:
+    def required_nodes(self, view: dict[str, NodeState]) -> list[NodeState]:
         """Return the nodes that uploads depend on: all but draining nodes and small nodes that have filled up."""
         staying = [node for node in view.values() if node.draining_at is None]
         staying.sort(key=lambda node: node.registered_at)
@@ -455,20 +461,20 @@ class Nodes:
         outgrown_ids = outgrown_node_ids(usage, self.settings.replication_factor, self.settings.accepted_copies)
         return [node for node in staying if node.node_id not in outgrown_ids]
 
-    def _copies_of(self, view: dict[str, NodeState]) -> tuple[int, int]:
+    def _copy_counts(self, view: dict[str, NodeState]) -> tuple[int, int]:
         """Return the target and minimum number of copies."""
         factor = self.settings.replication_factor
         staying_count = sum(node.draining_at is None for node in view.values())
-        required_count = len(self.required_in(view))
+        required_count = len(self.required_nodes(view))
         quorum = placement.write_quorum(self.settings.write_quorum, placement.wanted_copies(factor, required_count))
         if self.settings.accepted_copies:
             quorum = placement.accepted_quorum(quorum, required_count)
         return placement.wanted_copies(factor, staying_count), quorum
 
     def _key(self, node: NodeState) -> tuple[str, str, int]:
-        return node.node_id, *(self._ways.place(node) if self._ways else (node.host, node.port))
+        return node.node_id, *(self._ways.get_address(node) if self._ways else (node.host, node.port))
 
-    async def _review_way(self, node: NodeState) -> None:
+    async def _review_route(self, node: NodeState) -> None:
         """Switch a node between its direct address and its tunnel if that helps, unless its heartbeats stopped."""
         if not self._ways or node.heartbeat_age_s >= self.settings.offline_after_s:
             return
@@ -477,7 +483,7 @@ class Nodes:
             # Requests on the old route are allowed to finish. But a connection left over from an earlier use of the new
             # route may be dead.
             stale = self._stores.pop(self._key(node), None)
-            self._welcome_back(node.node_id)
+            self._on_node_recovered(node.node_id)
             if stale:
                 await stale.close()
 
@@ -493,9 +499,9 @@ class Nodes:
     def _log_health(self, online: Iterable[NodeState]) -> None:
         """Log each change in a node's health once. No event is recorded, because other gateways may disagree."""
         healths = {node.node_id: self.health(node) for node in online}
-        reasons = {node_id: one.reason for node_id, one in healths.items() if one.is_unwell}
+        reasons = {node_id: status.reason for node_id, status in healths.items() if status.is_unwell}
         # A node that has gone offline or become read-only no longer has `is_unwell` set, but it hasn't recovered.
-        healthy = {node_id for node_id, one in healths.items() if not one.problem}
+        healthy = {node_id for node_id, status in healths.items() if not status.problem}
         for node_id in reasons.keys() - self._logged_unhealthy:
             log.warning("this gateway has stopped sending new chunks to %s: %s", node_id, reasons[node_id])
         for node_id in self._logged_unhealthy & healthy:
@@ -506,16 +512,16 @@ class Nodes:
         at, placed = self._placed.get(node.node_id, (0, 0))
         return node.free_bytes - (placed if at == node.last_heartbeat_at else 0)
 
-    def _welcome_back(self, node_id: str) -> None:
+    def _on_node_recovered(self, node_id: str) -> None:
         self._suspects.pop(node_id, None)
-        self._watch.forget(node_id)
-        self.forget_view()
+        self._watch.reset_history(node_id)
+        self.invalidate_view()
         self.repair_wanted.set()
 
-    def _reach_changed(self, node_id: str, is_reachable: bool) -> None:
+    def _on_reachability_change(self, node_id: str, is_reachable: bool) -> None:
         if is_reachable:
-            self._welcome_back(node_id)
-        self.forget_view()
+            self._on_node_recovered(node_id)
+        self.invalidate_view()
 
     async def _mark_bad(self, chunk_id: str, node_id: str, reason: str) -> None:
         if await self._db.run(copies.mark_bad, chunk_id, node_id, reason):
@@ -527,8 +533,8 @@ class Nodes:
         task.add_done_callback(self._background.discard)
 
 
-def _strict_bar(node: NodeState) -> problems.NodeProblem | None:
+def _exclusion_reason(node: NodeState) -> problems.NodeProblem | None:
     """Return why a node gets no chunks even when there are too few others. Distrust for stalls doesn't count."""
     if node.trust.has_only_stalled and node.draining_at is None:
         return node.write_problem
-    return node.barred
+    return node.exclusion_reason

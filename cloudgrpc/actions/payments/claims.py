@@ -9,44 +9,44 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.encryption.sealing import close_text
-from cloudgrpc.core.monitoring.concerns import Concern, PlacesChanged
+from cloudgrpc.core.encryption.sealing import encrypt_text
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, PaymentNumbersChangedWarning
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import phone, transaction_ids
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
-from cloudgrpc.core.payments.places import check as check_places
-from cloudgrpc.core.payments.transfers import Difference
+from cloudgrpc.core.payments.payment_numbers import check as check_places
+from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import InvalidField, PhoneWrong, TransactionIdUnclear
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.payments import claim_lists, claims, places
+from cloudgrpc.meta.payments import claim_lists, claims, payment_numbers
 from cloudgrpc.meta.payments.incoming import transactions
-from cloudgrpc.meta.payments.matching import alarms, automatic
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.meta.payments.matching import alarms, auto_confirm
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
 
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.core.payments.places import Place
+    from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payments.claim_lists import Claim
-    from cloudgrpc.meta.payments.claims import Confirmation
+    from cloudgrpc.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.meta.payments.claims import ClaimConfirmation
     from cloudgrpc.meta.payments.models import Payment
 
-PAYER_LETTERS = 60
-REASON_LETTERS = 200
-ORDERS_AT_ONCE = 200
+MAX_PAYER_LENGTH = 60
+MAX_REASON_LENGTH = 200
+ORDER_BATCH_SIZE = 200
 
 # How long a payment number change stays in the warnings, so that its alert can be retried.
-PLACES_WARNING_US = DAY_US
+NUMBER_CHANGE_WARNING_US = DAY_US
 
 
-class Claims:
+class PaymentClaims:
     """Handles transfer claims and payment numbers.
 
     `save_changes` saves the latest changes to the nodes, because no payment provider could supply them again after a
@@ -75,11 +75,11 @@ class Claims:
 
         Raises: TransactionIdUnclear, InvalidField, PhoneWrong, and anything that `claims.claim` raises.
         """
-        checked_payer = _optional_line("payer", payer, PAYER_LETTERS)
+        checked_payer = _clean_optional_line("payer", payer, MAX_PAYER_LENGTH)
         has_no_id = bool(checked_payer) and not text.strip()
         transaction_id, *other_ids = [""] if has_no_id else transaction_ids.extract_all(text)
         try:
-            sealed_phone = await self._sealed_phone(caller, checked_payer)
+            sealed_phone = await self._seal_phone(caller, checked_payer)
         except PhoneWrong:
             if has_no_id:
                 raise
@@ -94,103 +94,109 @@ class Claims:
             sealed_phone=sealed_phone,
             other_id=other_ids[0] if other_ids else "",
         )
-        payment = await self._db.run(automatic.claim, record_claim)
+        payment = await self._db.run(auto_confirm.claim, record_claim)
         if payment.completed_at:
             await self.save_changes()
         return payment
 
-    async def _sealed_phone(self, caller: Caller, payer: str) -> str:
+    async def _seal_phone(self, caller: Caller, payer: str) -> str:
         """Return the payer's phone number, encrypted.
 
         Once the payment is confirmed, the account's SMS reminders go to this number.
 
         Raises: PhoneWrong if it isn't a mobile number in the site's country.
         """
-        settings = await self._db.read(site.current, self._configured_site)
-        number = phone.normalised(payer, settings.country)
-        return close_text(self._key, caller.account_id, number)
+        settings = await self._db.read(site.get_current, self._configured_site)
+        number = phone.normalise(payer, settings.country)
+        return encrypt_text(self._key, caller.account_id, number)
 
-    async def list_open(self) -> list[Claim]:
-        settings = await self._db.read(site.current, self._configured_site)
-        return await self._db.read(claim_lists.with_proposals, settings.currency)
+    async def list_open(self) -> list[OpenClaim]:
+        settings = await self._db.read(site.get_current, self._configured_site)
+        return await self._db.read(claim_lists.open_claims_with_proposals, settings.currency)
 
-    async def confirm(self, operator: Operator, confirmation: Confirmation) -> Payment:
+    async def confirm(self, operator: AdminIdentity, confirmation: ClaimConfirmation) -> Payment:
         """Confirm and credit a claim. Raises: InvalidField, and anything that `claims.confirm` raises."""
         _check_amount("received_amount", confirmation.received_amount, minimum=1)
-        if confirmation.difference not in ["", *Difference]:
-            raise InvalidField(field="difference", reason=faults.NotOneOf(values=", ".join(Difference)))
+        if confirmation.difference not in ["", *AmountDifferenceAction]:
+            raise InvalidField(
+                field="difference", reason=field_errors.NotOneOf(values=", ".join(AmountDifferenceAction))
+            )
         if confirmation.claimed_id is not None:
-            confirmation = replace(confirmation, transaction_id=_checked_id(confirmation.transaction_id))
-        payment = await self._db.run(automatic.confirm, confirmation, VISITOR.get(), operator.name)
+            confirmation = replace(confirmation, transaction_id=_clean_transaction_id(confirmation.transaction_id))
+        payment = await self._db.run(auto_confirm.confirm, confirmation, VISITOR.get(), operator.name)
         await self.save_changes()
         return payment
 
-    async def refuse(
-        self, operator: Operator, payment_id: str, reason: str, returned_amount: int = 0, transaction_id: str = ""
+    async def reject(
+        self, operator: AdminIdentity, payment_id: str, reason: str, returned_amount: int = 0, transaction_id: str = ""
     ) -> Payment:
-        """Reject a claim. Raises: InvalidField, and anything that `claims.refuse` raises."""
+        """Reject a claim. Raises: InvalidField, and anything that `claims.reject` raises."""
         _check_amount("returned_amount", returned_amount, minimum=0)
-        checked_reason = _optional_line("reason", reason, REASON_LETTERS)
-        refusing = partial(claims.refuse, transaction_id=_checked_id(transaction_id) if transaction_id else "")
+        checked_reason = _clean_optional_line("reason", reason, MAX_REASON_LENGTH)
+        reject_claim = partial(
+            claims.reject, transaction_id=_clean_transaction_id(transaction_id) if transaction_id else ""
+        )
         payment = await self._db.run(
-            refusing, payment_id, checked_reason, returned_amount, VISITOR.get(), operator.name
+            reject_claim, payment_id, checked_reason, returned_amount, VISITOR.get(), operator.name
         )
         await self.save_changes()
         return payment
 
-    async def places(self) -> Sequence[Place]:
-        return await self._db.read(places.current)
+    async def places(self) -> Sequence[PaymentNumber]:
+        return await self._db.read(payment_numbers.get_current)
 
-    async def set_places(self, operator: Operator, new_places: Sequence[Place]) -> None:
+    async def set_payment_numbers(self, operator: AdminIdentity, numbers: Sequence[PaymentNumber]) -> None:
         """Replace all payment numbers. Raises: InvalidField."""
-        check_places(new_places)
-        await self._db.run(places.replace, new_places, VISITOR.get(), operator.name)
+        check_places(numbers)
+        await self._db.run(payment_numbers.replace, numbers, VISITOR.get(), operator.name)
         await self.save_changes()
 
     async def expire_orders(self) -> None:
         """Cancel unclaimed orders that have expired or use a former currency, and delete old transactions."""
-        settings = await self._db.read(site.current, self._configured_site)
-        for payment_id in await self._db.read(claims.stale_orders, settings.currency, ORDERS_AT_ONCE):
+        settings = await self._db.read(site.get_current, self._configured_site)
+        for payment_id in await self._db.read(claims.stale_orders, settings.currency, ORDER_BATCH_SIZE):
             await self._db.run(claims.cancel_order, payment_id)
         if await self._db.read(transactions.has_expired_rows):
             await self._db.run(transactions.expire)
 
-    async def concerns(self) -> list[Concern]:
+    async def concerns(self) -> list[AdminWarning]:
         """Return the warnings about open claims and changed payment numbers, which are used to send alerts."""
-        return await self._db.read(_concerns, self._claims_url)
+        return await self._db.read(_collect_warnings, self._claims_url)
 
 
-def _concerns(claims_url: str) -> list[Concern]:
+def _collect_warnings(claims_url: str) -> list[AdminWarning]:
     """Return warnings about incoming money, recently changed payment numbers and pending claims."""
-    found = alarms.concerns()
-    place_list = places.stored()
-    if abs(now() - place_list.changed_at) < PLACES_WARNING_US:
-        found.append(
-            PlacesChanged(operator=place_list.operator, places=place_list.summary, latest_at=place_list.changed_at)
+    warnings = alarms.get_warnings()
+    number_list = payment_numbers.load()
+    if abs(now() - number_list.changed_at) < NUMBER_CHANGE_WARNING_US:
+        warnings.append(
+            PaymentNumbersChangedWarning(
+                operator=number_list.operator, places=number_list.summary, latest_at=number_list.changed_at
+            )
         )
-    if waiting := claims.waiting(claims_url):
-        found.append(waiting)
-    return found
+    if waiting := claims.open_claims_warning(claims_url):
+        warnings.append(waiting)
+    return warnings
 
 
-def _optional_line(field: str, text: str, maximum: int) -> str:
+def _clean_optional_line(field: str, text: str, maximum: int) -> str:
     line = text.strip()
     if len(line) > maximum or not is_one_line(line):
-        raise InvalidField(field=field, reason=faults.BadOptionalText(maximum=maximum))
+        raise InvalidField(field=field, reason=field_errors.BadOptionalText(maximum=maximum))
     return line
 
 
-def _checked_id(typed: str) -> str:
+def _clean_transaction_id(text: str) -> str:
     """Validate and upper-case an ID from the admin's statement.
 
     Raises: InvalidField, TransactionIdUnclear.
     """
-    transaction_id = _optional_line("transaction_id", typed, transaction_ids.MAX_ID_LETTERS).upper()
-    if len(transaction_ids.key(transaction_id)) < transaction_ids.MIN_KEY_LETTERS:
+    transaction_id = _clean_optional_line("transaction_id", text, transaction_ids.MAX_ID_LENGTH).upper()
+    if len(transaction_ids.key(transaction_id)) < transaction_ids.MIN_KEY_LENGTH:
         raise TransactionIdUnclear
     return transaction_id
 
 
 def _check_amount(field: str, amount: int, *, minimum: int) -> None:
     if not minimum <= amount <= MAX_PRICE_XAF:
-        raise InvalidField(field=field, reason=faults.NotInRange(minimum=minimum, maximum=MAX_PRICE_XAF))
+        raise InvalidField(field=field, reason=field_errors.NotInRange(minimum=minimum, maximum=MAX_PRICE_XAF))

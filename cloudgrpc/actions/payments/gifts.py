@@ -41,9 +41,9 @@ class Gifts:
         self._page = page
         self._save_changes = save_changes
 
-    async def voucher(self, caller: Caller, payment_id: str) -> GiftVoucher:
+    async def get_voucher(self, caller: Caller, payment_id: str) -> GiftVoucher:
         """Return the voucher for a paid, unredeemed gift. Raises: PaymentUnknown, NoGiftToSend, VoucherUsed."""
-        code = voucher_codes.of_gift(self._key, payment_id)
+        code = voucher_codes.derive_gift_code(self._key, payment_id)
         is_new = await self._db.run(gifts.issue_voucher, caller, payment_id, voucher_codes.digest(code))
         if is_new:
             # A link that has been sent must still work if the server is lost a moment later.

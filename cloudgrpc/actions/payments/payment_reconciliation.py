@@ -16,40 +16,40 @@ from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
 from cloudgrpc.core.payments import reasons
 from cloudgrpc.core.payments.payment_states import (
     CREDITABLE,
+    FAST_POLL_US,
     GIVE_UP_US,
-    OFTEN_US,
-    Expected,
-    State,
-    Verdict,
-    difference,
-    judge,
+    ExpectedCampayRecord,
+    PaymentState,
+    PaymentVerdict,
+    evaluate_record,
+    find_mismatch,
 )
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
-from cloudgrpc.meta.clock.confirmed import earliest_now
+from cloudgrpc.meta.clock.confirmed_time import earliest_now
 from cloudgrpc.meta.database import restore_mode
-from cloudgrpc.meta.payments import payments, rebuilding, webhook_calls
+from cloudgrpc.meta.payments import payment_rebuild, payments, webhook_calls
 from cloudgrpc.system import clock
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.core.payments.payment_states import Record
-    from cloudgrpc.integrations.campay.client import Campay
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.payments.payment_states import CampayRecord
+    from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.payments.models import Payment
 
 log = logging.getLogger(__name__)
 
-AT_ONCE = 4
-DUE_AT_ONCE = 100
+MAX_CONCURRENT_CHECKS = 4
+DUE_BATCH_SIZE = 100
 
 # A customer who checks again within this time gets the last known state.
-FRESH_S = 1.5
+OPEN_CACHE_TTL_S = 1.5
 
 # Longer for finished payments, because they rarely change.
-FRESH_ENDED_S = 30.0
+FINISHED_CACHE_TTL_S = 30.0
 
-MAX_CHECKED = 10_000
+MAX_CACHED_CHECKS = 10_000
 DAY = timedelta(days=1)
 
 # Cameroon's UTC offset. Campay may use Cameroon time to decide where its days start.
@@ -69,8 +69,8 @@ class PaymentReconciler:
     def __init__(
         self,
         database: Database,
-        campay: Campay | None,
-        often_s: float = OFTEN_US / 1_000_000,
+        campay: CampayClient | None,
+        often_s: float = FAST_POLL_US / 1_000_000,
         site: SiteSettings = DEFAULTS,
     ) -> None:
         self._site = site
@@ -85,7 +85,7 @@ class PaymentReconciler:
 
     @property
     def lease(self) -> str:
-        """The lease name for `look_due`. Each kind of Campay account (`mode`) has its own lease."""
+        """The lease name for `poll_due`. Each kind of Campay account (`mode`) has its own lease."""
         return f"payments {self._mode}"
 
     @property
@@ -97,34 +97,34 @@ class PaymentReconciler:
 
         Raises: PaymentsOff, CampayDown.
         """
-        is_open = payment.state == State.PROCESSING
+        is_open = payment.state == PaymentState.PROCESSING
         if payment.state not in CREDITABLE or (not is_open and payment.look_at is None):
             return
-        age = clock.monotonic() - self._checked_at.get(payment.payment_id, -FRESH_ENDED_S)
-        if age >= (FRESH_S if is_open else FRESH_ENDED_S):
-            await self.look(payment.payment_id)
+        age = clock.monotonic() - self._checked_at.get(payment.payment_id, -FINISHED_CACHE_TTL_S)
+        if age >= (OPEN_CACHE_TTL_S if is_open else FINISHED_CACHE_TTL_S):
+            await self.poll(payment.payment_id)
 
-    async def look(self, payment_id: str) -> None:
+    async def poll(self, payment_id: str) -> None:
         """Check a payment with Campay. Concurrent calls share one request. Raises: PaymentsOff, CampayDown."""
         task = self._checks.get(payment_id)
         if task is None:
             task = asyncio.create_task(self._check(payment_id))
             self._checks[payment_id] = task
-            task.add_done_callback(lambda done: self._check_ended(payment_id, done))
+            task.add_done_callback(lambda done: self._on_check_done(payment_id, done))
         await shielded(task)
 
-    async def look_due(self) -> None:
+    async def poll_due(self) -> None:
         """Check every due payment with Campay. Called on every maintenance run."""
-        await self._db.run(payments.give_up_elsewhere, self._mode, DUE_AT_ONCE)
+        await self._db.run(payments.give_up_on_other_modes, self._mode, DUE_BATCH_SIZE)
         if self._campay is None:
             return
-        due = await self._db.run(payments.take_due, self._campay.mode, self._often_us, DUE_AT_ONCE)
-        limit = asyncio.Semaphore(AT_ONCE)
+        due = await self._db.run(payments.take_due, self._campay.mode, self._often_us, DUE_BATCH_SIZE)
+        semaphore = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
 
         async def look(payment_id: str) -> None:
-            async with limit:
+            async with semaphore:
                 try:
-                    await self.look(payment_id)
+                    await self.poll(payment_id)
                 except CloudError as error:
                     log.warning("payment %s: %s", payment_id, error)
                 except Exception:
@@ -139,10 +139,10 @@ class PaymentReconciler:
 
         Raises: DatabaseUnavailable.
         """
-        payment = await self._db.read(payments.named, payment_id, reference)
+        payment = await self._db.read(payments.find_for_webhook, payment_id, reference)
         if payment is None or payment.state not in CREDITABLE:
             return
-        await self._db.run(payments.wake, payment.payment_id)
+        await self._db.run(payments.schedule_check_now, payment.payment_id)
         task = asyncio.create_task(self._check_after_webhook(payment, reference))
         self._webhook_checks.add(task)
         task.add_done_callback(self._webhook_checks.discard)
@@ -151,7 +151,7 @@ class PaymentReconciler:
         self, payment_id: str, reference: str, method: str, field_names: list[str], *, is_refused: bool
     ) -> None:
         """Record a webhook call for a payment, ignoring unknown payments. Raises: DatabaseUnavailable."""
-        payment = await self._db.read(payments.named, payment_id, reference)
+        payment = await self._db.read(payments.find_for_webhook, payment_id, reference)
         if payment is None:
             return
         call = kinds.WebhookCalled(
@@ -164,27 +164,27 @@ class PaymentReconciler:
 
         Raises: PaymentUnknown, PaymentsOff, CampayDown.
         """
-        payment = await self._db.read(payments.known, payment_id)
+        payment = await self._db.read(payments.get_payment, payment_id)
         if payment.state in CREDITABLE and not payment.reference:
             # Forget the last wide search to force a new one.
             self._age_at_wide_search.pop(payment_id, None)
             await self._search(payment)
-        await self.look(payment_id)
+        await self.poll(payment_id)
 
-    async def adopt(self, payment_id: str, reference: str, visitor: Visitor, operator: str) -> None:
+    async def attach_reference(self, payment_id: str, reference: str, visitor: PeerInfo, operator: str) -> None:
         """Set the Campay reference on a payment that has none, if Campay's record for it matches the payment.
 
         `visitor` is the caller who supplied the reference, and `operator` is the admin's name.
 
         Raises: PaymentsOff, CampayDown, PaymentUnknown, ReferenceKnown, ReferenceTaken, ReferenceWrong.
         """
-        payment = await self._db.read(payments.known, payment_id)
+        payment = await self._db.read(payments.get_payment, payment_id)
         if payment.reference:
             raise ReferenceKnown(reference=payment.reference)
-        record = await self._api(payment).transaction(reference)
-        differs = difference(_expected(payment, reference), record) if record else reasons.UnknownThere()
-        if record is None or differs:
-            raise ReferenceWrong(reference=reference, reason=str(differs))
+        record = await self._get_client(payment).get_transaction(reference)
+        mismatch = find_mismatch(_expected_record(payment, reference), record) if record else reasons.UnknownToCampay()
+        if record is None or mismatch:
+            raise ReferenceWrong(reference=reference, reason=str(mismatch))
         await self._record_reference(payment, record, visitor, operator)
 
     async def close(self) -> None:
@@ -193,9 +193,9 @@ class PaymentReconciler:
             task.cancel()
         await asyncio.gather(*self._checks.values(), *self._webhook_checks, return_exceptions=True)
 
-    def _check_ended(self, payment_id: str, task: asyncio.Task[None]) -> None:
+    def _on_check_done(self, payment_id: str, task: asyncio.Task[None]) -> None:
         del self._checks[payment_id]
-        if len(self._checked_at) >= MAX_CHECKED:
+        if len(self._checked_at) >= MAX_CACHED_CHECKS:
             self._checked_at.clear()
             self._age_at_wide_search.clear()
         self._checked_at[payment_id] = clock.monotonic()
@@ -209,11 +209,11 @@ class PaymentReconciler:
         A payment that's still pending hasn't been sent, so it isn't checked with Campay.
         """
         # During a move to a new server, the new server is responsible for polling Campay.
-        if await self._db.look(restore_mode.is_stopped):
+        if await self._db.quick_read(restore_mode.is_stopped):
             return
-        payment = await self._db.read(payments.known, payment_id)
-        if payment.state == State.PENDING:
-            await self._db.run(payments.unsent, payment_id)
+        payment = await self._db.read(payments.get_payment, payment_id)
+        if payment.state == PaymentState.PENDING:
+            await self._db.run(payments.fail_if_unsent, payment_id)
             return
         if payment.state not in CREDITABLE:
             return
@@ -221,57 +221,61 @@ class PaymentReconciler:
             # This includes unclear payments that an admin has closed, because their money may still arrive.
             await self._search(payment)
             return
-        record = await self._api(payment).transaction(payment.reference)
+        record = await self._get_client(payment).get_transaction(payment.reference)
         if record is None:
-            self._warn(payment, await self._db.run(payments.unknown_there, payment_id), reasons.UnknownThere())
+            self._warn(
+                payment, await self._db.run(payments.flag_unknown_to_campay, payment_id), reasons.UnknownToCampay()
+            )
             return
         await self._settle(payment, record)
 
     async def _search(self, payment: Payment) -> None:
         """Search Campay's history for the payment, and record its reference if found."""
-        begun = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
-        reference = await self._api(payment).find(payment.payment_id, begun, begun + CAMEROON_OFFSET)
+        started = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
+        reference = await self._get_client(payment).find(payment.payment_id, started, started + CAMEROON_OFFSET)
         if not reference:
-            reference = await self._search_widely_if_due(payment, begun)
+            reference = await self._search_widely_if_due(payment, started)
         if reference:
-            await self._adopt_named(payment, reference)
+            await self._verify_and_record_reference(payment, reference)
 
-    async def _search_widely_if_due(self, payment: Payment, begun: datetime) -> str | None:
+    async def _search_widely_if_due(self, payment: Payment, started: datetime) -> str | None:
         """Search the surrounding days for the payment's reference. Return None if they were searched recently.
 
         The range has an extra day at each end, because Campay may use a different time zone. It also extends further
         back, in case the clock was ahead when the payment started.
         """
-        present = datetime.fromtimestamp(await self._db.read(earliest_now) / 1_000_000, UTC)
-        age = present - begun
+        current_time = datetime.fromtimestamp(await self._db.read(earliest_now) / 1_000_000, UTC)
+        age = current_time - started
         last_age = self._age_at_wide_search.get(payment.payment_id)
         # The age decreases if a wrong clock is set back, which also calls for a new search.
         if last_age is not None and abs(age - last_age) < WIDE_SEARCH_INTERVAL:
             return None
         span = timedelta(microseconds=GIVE_UP_US) + DAY
-        reference = await self._api(payment).find(payment.payment_id, min(begun, present) - span, begun + span)
+        reference = await self._get_client(payment).find(
+            payment.payment_id, min(started, current_time) - span, started + span
+        )
         if not reference:
             self._age_at_wide_search[payment.payment_id] = age
         return reference
 
-    async def _adopt_named(self, payment: Payment, reference: str) -> None:
+    async def _verify_and_record_reference(self, payment: Payment, reference: str) -> None:
         """Record a reference from Campay's history or a webhook, if Campay's own record is for this payment.
 
         If that record has a different amount or currency, the payment is flagged for admin review.
         """
-        record = await self._api(payment).transaction(reference)
+        record = await self._get_client(payment).get_transaction(reference)
         if record and record.reference == reference and record.external_reference == payment.payment_id:
             await self._record_reference(payment, record)
 
     async def _record_reference(
-        self, payment: Payment, record: Record, visitor: Visitor | None = None, operator: str = ""
+        self, payment: Payment, record: CampayRecord, visitor: PeerInfo | None = None, operator: str = ""
     ) -> None:
         """Store Campay's reference for a payment and apply the record. Raises: ReferenceTaken.
 
         `visitor` and `operator` are set if an admin entered the reference manually.
         """
-        taken = await self._db.run(
-            payments.collected,
+        is_recorded = await self._db.run(
+            payments.record_reference,
             payment.payment_id,
             record.reference,
             "",
@@ -279,56 +283,56 @@ class PaymentReconciler:
             visitor=visitor,
             operator=operator,
         )
-        if taken:
+        if is_recorded:
             await self._settle(payment, record)
             return
-        now_known = await self._db.read(payments.known, payment.payment_id)
-        if now_known.reference != record.reference:
+        latest = await self._db.read(payments.get_payment, payment.payment_id)
+        if latest.reference != record.reference:
             raise ReferenceTaken(reference=record.reference)
 
-    async def _settle(self, payment: Payment, record: Record) -> None:
+    async def _settle(self, payment: Payment, record: CampayRecord) -> None:
         """Apply Campay's record to a payment: credit it, fail it, keep waiting or flag it for admin review.
 
         A payment with no account was rebuilt from Campay's history after a restore, so its customer has to be found.
         """
-        verdict, differs = judge(_expected(payment, record.reference), record)
+        verdict, mismatch = evaluate_record(_expected_record(payment, record.reference), record)
         sms_id = record.operator_reference or payment.operator_reference
-        fee_cents = record.fee_cents if verdict is Verdict.COMPLETE else None
+        fee_cents = record.fee_cents if verdict is PaymentVerdict.COMPLETE else None
         if (sms_id, fee_cents) != (
             payment.operator_reference,
             None,
         ) and record.external_reference == payment.payment_id:
-            await self._db.run(payments.note_details, payment.payment_id, sms_id, fee_cents)
+            await self._db.run(payments.record_details, payment.payment_id, sms_id, fee_cents)
         match verdict:
-            case Verdict.COMPLETE if not payment.account_id:
-                if not await self._db.run(rebuilding.complete, payment.payment_id, self._site):
-                    await self._flag(payment, reasons.BuyerUnknown())
-            case Verdict.COMPLETE:
+            case PaymentVerdict.COMPLETE if not payment.account_id:
+                if not await self._db.run(payment_rebuild.complete, payment.payment_id, self._site):
+                    await self._flag(payment, reasons.CustomerUnknown())
+            case PaymentVerdict.COMPLETE:
                 if not await self._db.run(payments.complete, payment.payment_id):
                     await self._flag(payment, reasons.AccountGone())
-            case Verdict.WAIT:
-                await self._db.run(payments.waits, payment.payment_id)
-            case Verdict.FAIL:
-                await self._db.run(payments.fail, payment.payment_id, reasons.reported(record.reason))
-            case Verdict.FOREIGN if differs:
-                await self._flag(payment, reasons.Mismatch(difference=differs))
+            case PaymentVerdict.WAIT:
+                await self._db.run(payments.clear_flag, payment.payment_id)
+            case PaymentVerdict.FAIL:
+                await self._db.run(payments.fail, payment.payment_id, reasons.from_campay_reason(record.reason))
+            case PaymentVerdict.FOREIGN if mismatch:
+                await self._flag(payment, reasons.CampayRecordMismatch(difference=mismatch))
 
-    async def _flag(self, payment: Payment, why: reasons.Attention) -> None:
-        self._warn(payment, await self._db.run(payments.flag, payment.payment_id, why), why)
+    async def _flag(self, payment: Payment, reason: reasons.PaymentReviewReason) -> None:
+        self._warn(payment, await self._db.run(payments.flag, payment.payment_id, reason), reason)
 
-    def _warn(self, payment: Payment, is_news: bool, why: reasons.Attention) -> None:
-        if is_news:
-            log.warning("payment %s needs admin review: %s", payment.payment_id, why)
+    def _warn(self, payment: Payment, is_new: bool, reason: reasons.PaymentReviewReason) -> None:
+        if is_new:
+            log.warning("payment %s needs admin review: %s", payment.payment_id, reason)
 
     async def _check_after_webhook(self, payment: Payment, reference: str) -> None:
         try:
             if reference and not payment.reference:
-                await self._adopt_named(payment, reference)
-            await self.look(payment.payment_id)
+                await self._verify_and_record_reference(payment, reference)
+            await self.poll(payment.payment_id)
         except CloudError as error:
             log.warning("received a webhook for payment %s; will check it later: %s", payment.payment_id, error)
 
-    def _api(self, payment: Payment) -> Campay:
+    def _get_client(self, payment: Payment) -> CampayClient:
         """Return the Campay client for a payment.
 
         Raises: PaymentsOff; CampayDown if the payment was made with a different Campay account, such as the demo
@@ -343,7 +347,7 @@ class PaymentReconciler:
         return self._campay
 
 
-def _expected(payment: Payment, reference: str) -> Expected:
-    return Expected(
+def _expected_record(payment: Payment, reference: str) -> ExpectedCampayRecord:
+    return ExpectedCampayRecord(
         payment.reference or reference, payment.payment_id, payment.amount_xaf, is_demo=payment.mode == "demo"
     )

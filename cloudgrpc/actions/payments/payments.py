@@ -6,17 +6,17 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.payments.providers.base import Choice, Provider
+from cloudgrpc.actions.payments.providers.base import PaymentChoice, PaymentProvider
 from cloudgrpc.actions.payments.providers.campay import CampayProvider
 from cloudgrpc.actions.payments.providers.transfer import TransferProvider
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.core.accounts.rate_limit import per_hour
-from cloudgrpc.core.accounts.site import configured
-from cloudgrpc.core.encryption.sealing import open_text
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.encryption.sealing import decrypt_text
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments.money import check_client_currency
-from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, Offer, charged_xaf, offer_of
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, StorageOffer, build_offer, charged_xaf
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import (
     InvalidField,
     ListTooLong,
@@ -27,16 +27,16 @@ from cloudgrpc.errors import (
     TierUnknown,
 )
 from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.accounts.quota import shortage
+from cloudgrpc.meta.accounts.quota import get_shortage
 from cloudgrpc.meta.payments import payment_lists, payments, plans
-from cloudgrpc.meta.payments.payments import Order
+from cloudgrpc.meta.payments.payments import PaymentOrder
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
     from cloudgrpc.config import Config, Tier
-    from cloudgrpc.core.accounts.quota import Shortage
+    from cloudgrpc.core.accounts.quota import QuotaShortage
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.integrations.campay.client import Campay
+    from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
@@ -45,33 +45,33 @@ if TYPE_CHECKING:
 
 MAX_PAGE_SIZE = 1000
 
-REQUEST_ID_BYTES = 200
+MAX_REQUEST_ID_BYTES = 200
 
 
 @dataclass(frozen=True)
-class Shelf:
+class Storefront:
     """The available offers and the caller's purchases.
 
     `bought` is the number of times the caller bought each tier. `under_way` is the ID of the open payment for each
     tier, and `open_gifts` is the same for the caller's gifts.
     """
 
-    offers: list[Offer]
+    offers: list[StorageOffer]
     bought: dict[str, int]
     under_way: dict[str, str]
     open_gifts: dict[str, str]
     quota_bytes: int
     used_bytes: int
-    sources: list[plans.Source]
+    sources: list[plans.QuotaSource]
     plan: Plan
     # The purchase that a renewal would repeat.
     renewal: Payment | None
     last_phone: str
-    shortage: Shortage
+    shortage: QuotaShortage
     is_renewal_claimed: bool
 
 
-class Payments:
+class CustomerPayments:
     """Lets users buy storage.
 
     `campay` is None if there's no Campay account, in which case only transfers are available.
@@ -80,7 +80,7 @@ class Payments:
     def __init__(
         self,
         database: Database,
-        campay: Campay | None,
+        campay: CampayClient | None,
         reconciler: PaymentReconciler,
         config: Config,
         promise: OvercommitPolicy,
@@ -90,53 +90,53 @@ class Payments:
         self._db = database
         self._key = digest_key.encode()
         self._per_hour = config.limits.payments_per_hour
-        self._site = configured(config)
+        self._site = from_config(config)
         self._promise = promise
         self._demo_max_xaf = config.campay.demo_max_xaf
         # The Campay account's mode (see `config.Campay.mode`), or "" if there's no account.
         self.mode = campay.mode if campay else ""
         campay_provider = CampayProvider(database, campay, reconciler, config, self._key)
         self.prefixes = campay_provider.prefixes
-        self._providers: list[Provider] = [campay_provider, TransferProvider(database)]
+        self._providers: list[PaymentProvider] = [campay_provider, TransferProvider(database)]
 
     async def settings(self) -> SiteSettings:
         """Return the current site settings, including the country, currency and tiers."""
-        return await self._db.read(site.current, self._site)
+        return await self._db.read(site.get_current, self._site)
 
-    async def modes(self, settings: SiteSettings) -> list[str]:
+    async def list_modes(self, settings: SiteSettings) -> list[str]:
         """Return the payment modes that are currently available. Campay's comes first, if it's available."""
         if not settings.sells:
             return []
         modes = [await provider.mode(settings) for provider in self._providers]
         return [mode for mode in modes if mode]
 
-    async def offers(self) -> list[Offer]:
-        """Return a single-unit offer for each tier, with the amount charged in the first of the `modes`."""
+    async def list_offers(self) -> list[StorageOffer]:
+        """Return a single-unit offer for each tier, with the amount charged in the first of the `list_modes`."""
         settings = await self.settings()
         if not settings.sells:
             return []
-        mode = next(iter(await self.modes(settings)), "")
-        return [self._offer_of(tier, 1, settings, mode) for tier in settings.tiers]
+        mode = next(iter(await self.list_modes(settings)), "")
+        return [self._build_offer(tier, 1, settings, mode) for tier in settings.tiers]
 
     async def seller(self) -> str:
         return (await self.settings()).seller
 
-    async def shelf(self, caller: Caller, waiting_bytes: int = 0) -> Shelf:
+    async def get_overview(self, caller: Caller, waiting_bytes: int = 0) -> Storefront:
         """Return the offers together with the caller's purchases, plan and usage.
 
         `waiting_bytes` is the size of the files that the client still has to upload, which count towards the shortage.
         """
-        bought, under_way, open_gifts = await self._db.read(payment_lists.bought, caller.account_id)
-        quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
-        sources = await self._db.read(plans.sources, caller.account_id)
-        plan = await self._db.read(plans.of, caller.account_id)
-        renewal = await self._db.read(plans.to_renew, caller.account_id)
-        phone = open_text(self._key, caller.account_id, plan.sealed_phone)
-        lack = await self._db.read(shortage, caller.account_id, waiting_bytes)
-        is_claimed = bool(await self._db.read(plans.claimed_renewals, caller.account_id))
-        offers = await self.offers()
-        return Shelf(
-            offers, bought, under_way, open_gifts, quota, used, sources, plan, renewal, phone, lack, is_claimed
+        bought, open_payments, open_gifts = await self._db.read(payment_lists.summarise_purchases, caller.account_id)
+        quota, used = await self._db.read(payment_lists.get_quota_and_usage, caller.account_id)
+        sources = await self._db.read(plans.list_sources, caller.account_id)
+        plan = await self._db.read(plans.get_plan, caller.account_id)
+        renewal = await self._db.read(plans.find_purchase_to_renew, caller.account_id)
+        phone = decrypt_text(self._key, caller.account_id, plan.sealed_phone)
+        shortfall = await self._db.read(get_shortage, caller.account_id, waiting_bytes)
+        is_claimed = bool(await self._db.read(plans.list_claimed_renewals, caller.account_id))
+        offers = await self.list_offers()
+        return Storefront(
+            offers, bought, open_payments, open_gifts, quota, used, sources, plan, renewal, phone, shortfall, is_claimed
         )
 
     async def buy(
@@ -157,34 +157,34 @@ class Payments:
 
         `agreed_xaf` is the price that the customer agreed to, or 0 to accept any. `quantity` is the number of units of
         the tier. `currency` is the currency in which the customer saw the price (see `check_client_currency`, whose
-        errors are also raised). `provider`, `phone` and `place_id` specify how the customer pays (see `Choice`). With
-        `is_gift`, the customer buys a voucher.
+        errors are also raised). `provider`, `phone` and `place_id` specify how the customer pays (see `PaymentChoice`).
+        With `is_gift`, the customer buys a voucher.
 
         Raises: NotSelling, PaymentsOff, TierUnknown, InvalidField, PriceChanged, RequestIdReused, TooManyPayments,
         SoldOut, and anything that the provider raises.
         """
         settings = await self.settings()
         # A retry must find its payment, even if an admin has since changed the tier or stopped selling.
-        accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
+        accepted = await self._db.read(payments.find_accepted_offer, caller, tier_id, _clean_request_id(request_id))
         if not (settings.sells or accepted):
             raise NotSelling
         check_client_currency(currency, settings.currency)
-        chosen, mode = await self._provider_for(provider, settings)
+        chosen, mode = await self._find_provider(provider, settings)
         if accepted and (accepted.quantity, accepted.is_gift) != (quantity, is_gift):
             raise RequestIdReused
-        offer = accepted or replace(await self.offer(tier_id, quantity, mode), is_gift=is_gift)
+        offer = accepted or replace(await self.get_offer(tier_id, quantity, mode), is_gift=is_gift)
         # An admin may have changed the currency since the first check.
         check_client_currency(currency, offer.currency)
-        choice = Choice(caller.account_id, provider, phone, place_id)
+        choice = PaymentChoice(caller.account_id, provider, phone, place_id)
         terms = await chosen.terms(choice)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}", currency=offer.currency)
-        order = Order(
+        order = PaymentOrder(
             offer,
             mode,
             provider,
             terms.masked_phone,
-            _checked_request_id(request_id),
+            _clean_request_id(request_id),
             terms.sealed_phone,
             settings.seller,
             terms.place,
@@ -193,21 +193,21 @@ class Payments:
         payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rules, VISITOR.get())
         # An existing payment can also be pending, if its caller disconnected or its gateway crashed before starting it.
         # A retry may specify a different provider from the first attempt, and that provider must not start the payment.
-        if payment.state == State.PENDING and payment.provider in chosen.methods:
+        if payment.state == PaymentState.PENDING and payment.provider in chosen.methods:
             await chosen.start(payment, choice)
-        return await self._db.read(payments.known, payment.payment_id), not is_new
+        return await self._db.read(payments.get_payment, payment.payment_id), not is_new
 
     async def check(self, caller: Caller, payment_id: str) -> tuple[Payment, int]:
         """Refresh a payment through its provider, and return it with the customer's quota.
 
         Raises: PaymentUnknown.
         """
-        payment = await self._db.read(payments.owned, caller, payment_id)
+        payment = await self._db.read(payments.get_own_payment, caller, payment_id)
         for provider in self._providers:
             if payment.provider in provider.methods:
                 await provider.refresh(payment)
-        payment = await self._db.read(payments.known, payment_id)
-        return payment, await self._db.read(payments.quota_of, caller.account_id)
+        payment = await self._db.read(payments.get_payment, payment_id)
+        return payment, await self._db.read(payments.get_quota, caller.account_id)
 
     async def history(self, caller: Caller, limit: int, page_token: str) -> tuple[list[Payment], str]:
         """Return a page of the caller's payments, newest first, and the next page's token ("" at the end).
@@ -218,16 +218,16 @@ class Payments:
         """
         after = read_token(page_token, int, str)
         if not 0 <= limit <= MAX_PAGE_SIZE:
-            raise InvalidField(field="limit", reason=faults.NotInRange(minimum=0, maximum=MAX_PAGE_SIZE))
-        wanted = payment_lists.Filter(account_id=caller.account_id)
-        found, last = await self._db.read(payment_lists.page, wanted, after, limit or MAX_PAGE_SIZE)
-        if last and not limit:
+            raise InvalidField(field="limit", reason=field_errors.NotInRange(minimum=0, maximum=MAX_PAGE_SIZE))
+        criteria = payment_lists.PaymentListFilter(account_id=caller.account_id)
+        results, cursor = await self._db.read(payment_lists.get_page, criteria, after, limit or MAX_PAGE_SIZE)
+        if cursor and not limit:
             raise ListTooLong
-        return found, write_token(*last) if last else ""
+        return results, write_token(*cursor) if cursor else ""
 
-    async def joined_requests(self, caller: Caller) -> dict[str, list[str]]:
+    async def get_joined_requests(self, caller: Caller) -> dict[str, list[str]]:
         """Map each payment to the IDs of the requests that were given it after another request started it."""
-        return await self._db.read(payment_lists.joined_requests, caller.account_id)
+        return await self._db.read(payment_lists.get_joined_requests, caller.account_id)
 
     async def cancel(self, caller: Caller, payment_id: str) -> Payment:
         """Cancel a payment that hasn't finished. Raises: PaymentUnknown, PaymentEnded."""
@@ -237,7 +237,7 @@ class Payments:
         for provider in self._providers:
             await provider.close()
 
-    async def _provider_for(self, method: str, settings: SiteSettings) -> tuple[Provider, str]:
+    async def _find_provider(self, method: str, settings: SiteSettings) -> tuple[PaymentProvider, str]:
         """Return the provider for a payment method, and its mode. Raises: PaymentsOff, InvalidField."""
         usable_methods: list[str] = []
         for provider in self._providers:
@@ -250,7 +250,7 @@ class Payments:
             raise PaymentsOff
         raise InvalidField(field="provider", reason=f"must be {' or '.join(usable_methods)}")
 
-    async def offer(self, tier_id: str, quantity: int = 1, mode: str = "") -> Offer:
+    async def get_offer(self, tier_id: str, quantity: int = 1, mode: str = "") -> StorageOffer:
         """Return the offer for `quantity` units of a tier, with the amount charged in `mode`.
 
         Raises: NotSelling, TierUnknown, InvalidField.
@@ -263,16 +263,16 @@ class Payments:
             raise TierUnknown(tier_id=repr(tier_id[:40]), tiers=", ".join(tiers) or "none")
         max_quantity = min(MAX_QUANTITY, MAX_PRICE_XAF // tiers[tier_id].price_xaf)
         if not 1 <= quantity <= max_quantity:
-            raise InvalidField(field="quantity", reason=faults.NotInRange(minimum=1, maximum=max_quantity))
-        return self._offer_of(tiers[tier_id], quantity, settings, mode)
+            raise InvalidField(field="quantity", reason=field_errors.NotInRange(minimum=1, maximum=max_quantity))
+        return self._build_offer(tiers[tier_id], quantity, settings, mode)
 
-    def _offer_of(self, tier: Tier, quantity: int, settings: SiteSettings, mode: str) -> Offer:
+    def _build_offer(self, tier: Tier, quantity: int, settings: SiteSettings, mode: str) -> StorageOffer:
         amount = charged_xaf(tier.price_xaf * quantity, mode, self._demo_max_xaf)
-        return offer_of(tier, quantity, amount, settings.currency)
+        return build_offer(tier, quantity, amount, settings.currency)
 
 
-def _checked_request_id(request_id: str) -> str | None:
+def _clean_request_id(request_id: str) -> str | None:
     """Return the request ID, or None if it is empty. Raises: InvalidField."""
-    if len(request_id.encode(errors="replace")) > REQUEST_ID_BYTES or not request_id.isprintable():
-        raise InvalidField(field="request_id", reason=faults.BadOptionalText(maximum=REQUEST_ID_BYTES))
+    if len(request_id.encode(errors="replace")) > MAX_REQUEST_ID_BYTES or not request_id.isprintable():
+        raise InvalidField(field="request_id", reason=field_errors.BadOptionalText(maximum=MAX_REQUEST_ID_BYTES))
     return request_id or None

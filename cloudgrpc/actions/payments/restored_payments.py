@@ -16,20 +16,20 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-    from cloudgrpc.integrations.campay.client import Campay
+    from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
 
-AT_ONCE = 4
+MAX_CONCURRENT_CHECKS = 4
 
 # How often to repeat the comparison. Campay's history may not list a payment until it has finished.
-AGAIN_S = 600.0
+COMPARE_INTERVAL_S = 600.0
 
 DAY = timedelta(days=1)
 
 # Campay's status for a transaction that moved no money.
-NO_MONEY = "FAILED"
+FAILED_STATUS = "FAILED"
 
 
 class RestoredPayments:
@@ -42,7 +42,7 @@ class RestoredPayments:
     def __init__(
         self,
         database: Database,
-        campay: Campay | None,
+        campay: CampayClient | None,
         reconciler: PaymentReconciler,
         replay: Callable[[], Awaitable[bool]],
     ) -> None:
@@ -61,42 +61,44 @@ class RestoredPayments:
         """Check all payments once after each restore. Called on every maintenance run, which retries failures."""
         if not await self._replay() or self._campay is None:
             return
-        due = await self._db.read(restore_mode.payments_to_read, self._campay.mode)
+        due = await self._db.read(restore_mode.payments_to_recheck, self._campay.mode)
         if due is None:
             self._checked.clear()
             if clock.monotonic() >= self._again_at_s:
-                self._again_at_s = clock.monotonic() + AGAIN_S
+                self._again_at_s = clock.monotonic() + COMPARE_INTERVAL_S
                 if await self._db.read(restore_mode.was_restored_within, GIVE_UP_US):
                     await self._compare(self._campay)
             return
-        limit = asyncio.Semaphore(AT_ONCE)
-        left = [payment_id for payment_id in due if payment_id not in self._checked]
-        failures = list(filter(None, await asyncio.gather(*(self._check_one(one, limit) for one in left))))
+        semaphore = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
+        pending = [payment_id for payment_id in due if payment_id not in self._checked]
+        failures = list(
+            filter(None, await asyncio.gather(*(self._check_payment(due_id, semaphore) for due_id in pending)))
+        )
         if failures:
             log.warning("%d payments from before the restore will be checked again: %s", len(failures), failures[0])
             return
         await self._compare(self._campay)
 
-    async def _check_one(self, payment_id: str, limit: asyncio.Semaphore) -> CloudError | None:
+    async def _check_payment(self, payment_id: str, limit: asyncio.Semaphore) -> CloudError | None:
         async with limit:
             try:
-                await self._reconciler.look(payment_id)
+                await self._reconciler.poll(payment_id)
             except CloudError as error:
                 return error
         self._checked.add(payment_id)
         return None
 
-    async def _compare(self, campay: Campay) -> None:
+    async def _compare(self, campay: CampayClient) -> None:
         """Compare the payments in Campay's history since the backup with those in this database.
 
         The range has an extra day at each end, because Campay may use a different time zone.
         """
-        state = await self._db.read(restore_mode.state)
+        state = await self._db.read(restore_mode.get_state)
         since = datetime.fromtimestamp((state.backup_made_at or 0) / 1_000_000, UTC)
         listed = await campay.list_transactions(since - DAY, clock.utc_now() + DAY)
-        ours = [one for one in listed if one.payment_id and one.status != NO_MONEY]
-        rebuilt = await self._db.run(restore_mode.note_compared, ours, campay.mode)
-        self._again_at_s = clock.monotonic() + AGAIN_S
-        limit = asyncio.Semaphore(AT_ONCE)
+        ours = [item for item in listed if item.payment_id and item.status != FAILED_STATUS]
+        rebuilt = await self._db.run(restore_mode.record_comparison, ours, campay.mode)
+        self._again_at_s = clock.monotonic() + COMPARE_INTERVAL_S
+        semaphore = asyncio.Semaphore(MAX_CONCURRENT_CHECKS)
         # Maintenance retries any checks that fail.
-        await asyncio.gather(*(self._check_one(one, limit) for one in rebuilt))
+        await asyncio.gather(*(self._check_payment(item, semaphore) for item in rebuilt))

@@ -9,38 +9,38 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.notices import IDLE, OVER_QUOTA
-from cloudgrpc.core.accounts.parties import wrong_guesses
-from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
-from cloudgrpc.core.accounts.site import configured
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.anonymous_limits import wrong_guess_limits
+from cloudgrpc.core.accounts.notifications import IDLE, OVER_QUOTA
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
+from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
 from cloudgrpc.meta.accounts import overcommit, rate_limits, site
-from cloudgrpc.meta.payments import countdowns, plans, shop_report, vouchers
+from cloudgrpc.meta.payments import deletion_countdowns, plans, shop_report, vouchers
 from cloudgrpc.system import clock
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from cloudgrpc.actions.payments.payments import Payments
+    from cloudgrpc.actions.payments.payments import CustomerPayments
     from cloudgrpc.config import Config
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.payments.models import Payment, Voucher
 
-PLANS_AT_ONCE = 200
+PLAN_BATCH_SIZE = 200
 
 # Countdowns scan every account, so they only advance once in this number of maintenance runs.
-COUNTDOWN_ROUNDS = 120
+COUNTDOWN_INTERVAL_RUNS = 120
 
 MAX_VOUCHERS = 500
 PAGE = 500
-MAX_NOTE = 200
+MAX_NOTE_LENGTH = 200
 GUESSES_PER_HOUR = 10
 
 
@@ -50,7 +50,7 @@ class Shop:
     def __init__(
         self,
         database: Database,
-        payments: Payments,
+        payments: CustomerPayments,
         config: Config,
         promise: OvercommitPolicy,
         save: Callable[[], Awaitable[None]],
@@ -60,21 +60,23 @@ class Shop:
         self._payments = payments
         self._promise = promise
         self._settings = config.payments
-        self._site = configured(config)
-        self._countdown_s = COUNTDOWN_ROUNDS * config.upkeep.round_s
+        self._site = from_config(config)
+        self._countdown_s = COUNTDOWN_INTERVAL_RUNS * config.upkeep.round_s
         self._next_countdown_s = 0.0
 
-    async def round(self) -> None:
+    async def run_maintenance(self) -> None:
         """Update quotas for plans that are due, and advance the countdowns for over-quota and idle accounts.
 
         A countdown warns the owner several times and then deletes data.
         """
-        for account_id in await self._db.read(plans.due, PLANS_AT_ONCE):
+        for account_id in await self._db.read(plans.list_due, PLAN_BATCH_SIZE):
             await self._db.run(plans.settle, account_id)
         if clock.monotonic() >= self._next_countdown_s:
             self._next_countdown_s = clock.monotonic() + self._countdown_s
             days = await self._db.read(self._countdown_days)
-            for account_id, kind in await self._db.read(countdowns.candidates, days, self._promise.new_account_bytes):
+            for account_id, kind in await self._db.read(
+                deletion_countdowns.find_candidates, days, self._promise.new_account_bytes
+            ):
                 while await self._db.run(self._advance_countdown, account_id, kind):
                     pass
 
@@ -83,72 +85,74 @@ class Shop:
 
         No one can renew on a server that isn't selling storage, so such a server never deletes over-quota files.
         """
-        excess_days = self._settings.remove_excess_days if site.current(self._site).sells else 0
+        excess_days = self._settings.remove_excess_days if site.get_current(self._site).sells else 0
         return {OVER_QUOTA: excess_days, IDLE: self._settings.expire_idle_days}
 
     def _advance_countdown(self, account_id: str, kind: str) -> bool:
         # Changing the site settings also takes this lock, so nothing is deleted after the admin has stopped selling.
         overcommit.lock_quotas()
-        return countdowns.advance(account_id, kind, self._countdown_days()[kind], self._promise.new_account_bytes)
+        return deletion_countdowns.advance(
+            account_id, kind, self._countdown_days()[kind], self._promise.new_account_bytes
+        )
 
     async def has_unused_vouchers(self) -> bool:
-        return await self._db.read(vouchers.is_any_unused)
+        return await self._db.read(vouchers.has_unused)
 
     async def redeem(self, caller: Caller, code: str) -> Payment:
         """Redeem a voucher code. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
-        async with self._guess(caller):
+        async with self._limit_guesses(caller):
             digest = voucher_codes.digest(code)
             seller = await self._payments.seller()
             payment = await self._db.run(vouchers.redeem, caller, digest, self._promise, seller)
         await self._save_changes()
         return payment
 
-    async def preview(self, caller: Caller, code: str) -> vouchers.Preview:
+    async def preview(self, caller: Caller, code: str) -> vouchers.VoucherPreview:
         """Preview the effect of redeeming a code. Raises: VoucherUnknown, VoucherUsed, TooManyTries."""
-        async with self._guess(caller):
+        async with self._limit_guesses(caller):
             return await self._db.read(vouchers.preview, caller, voucher_codes.digest(code))
 
     @asynccontextmanager
-    async def _guess(self, caller: Caller) -> AsyncIterator[None]:
+    async def _limit_guesses(self, caller: Caller) -> AsyncIterator[None]:
         """Count an attempt to use a code as a wrong guess, unless it succeeds."""
         rules = [
             per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
-            *wrong_guesses("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
+            *wrong_guess_limits("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
         ]
         # Count the guess before trying it, so that concurrent guesses count too.
         if wait := await self._db.run(rate_limits.take, rules):
-            raise TooManyTries(seconds=in_seconds(wait))
+            raise TooManyTries(seconds=ceil_seconds(wait))
         yield
         await self._db.run(rate_limits.refund, rules)
 
-    async def make_vouchers(
-        self, operator: Operator, tier_id: str, count: int, note: str, *, is_gift: bool
+    async def create_vouchers(
+        self, operator: AdminIdentity, tier_id: str, count: int, note: str, *, is_gift: bool
     ) -> list[tuple[Voucher, str]]:
         """Create vouchers and return them with their codes, which are never stored.
 
         Raises: NotSelling, TierUnknown, InvalidField.
         """
         if not 1 <= count <= MAX_VOUCHERS:
-            raise InvalidField(field="count", reason=faults.NotInRange(minimum=1, maximum=MAX_VOUCHERS))
-        if len(note) > MAX_NOTE or not is_one_line(note):
-            raise InvalidField(field="note", reason=faults.BadOptionalText(maximum=MAX_NOTE))
-        offer = await self._payments.offer(tier_id)
-        codes = [voucher_codes.written(secrets.token_bytes(voucher_codes.LENGTH)) for _ in range(count)]
+            raise InvalidField(field="count", reason=field_errors.NotInRange(minimum=1, maximum=MAX_VOUCHERS))
+        if len(note) > MAX_NOTE_LENGTH or not is_one_line(note):
+            raise InvalidField(field="note", reason=field_errors.BadOptionalText(maximum=MAX_NOTE_LENGTH))
+        offer = await self._payments.get_offer(tier_id)
+        codes = [voucher_codes.from_bytes(secrets.token_bytes(voucher_codes.LENGTH)) for _ in range(count)]
         sold = replace(offer, amount_xaf=0 if is_gift else offer.price_xaf)
-        made = await self._db.run(vouchers.add, [*map(voucher_codes.digest, codes)], sold, note, operator.name)
+        created = await self._db.run(vouchers.add, [*map(voucher_codes.digest, codes)], sold, note, operator.name)
         await self._save_changes()
-        return list(zip(made, codes, strict=True))
+        return list(zip(created, codes, strict=True))
 
-    async def vouchers(self, page_token: str) -> tuple[list[Voucher], str]:
-        found = await self._db.read(vouchers.page, read_token(page_token, int, str), PAGE)
-        return found, write_token(found[-1].created_at, found[-1].digest) if len(found) == PAGE else ""
+    async def list_vouchers(self, page_token: str) -> tuple[list[Voucher], str]:
+        results = await self._db.read(vouchers.get_page, read_token(page_token, int, str), PAGE)
+        return results, write_token(results[-1].created_at, results[-1].digest) if len(results) == PAGE else ""
 
-    async def revoke_voucher(self, operator: Operator, voucher_id: str) -> None:
+    async def revoke_voucher(self, operator: AdminIdentity, voucher_id: str) -> None:
         """Revoke an unused voucher. Raises: VoucherUnknown, VoucherUsed."""
         if not re.fullmatch(f"[0-9a-f]{{{voucher_codes.ID_LENGTH}}}", voucher_id):
             raise VoucherUnknown
         await self._db.run(vouchers.revoke, voucher_id, operator.name)
         await self._save_changes()
 
-    async def report(self) -> shop_report.Report:
-        return await self._db.read(shop_report.report, self._payments.mode, self._promise.new_account_bytes)
+    async def report(self) -> shop_report.ShopReport:
+        return await self._db.read(shop_report.build, self._payments.mode, self._promise.new_account_bytes)

@@ -23,16 +23,18 @@ MAX_LINES = 15_000
 DOCUMENT_SIGNATURES = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0", PDF_SIGNATURE)
 
 
-async def text_of(content: bytes, password: str = "") -> str:
+async def extract_text(content: bytes, password: str = "") -> str:
     """Return a statement's text. `password` unlocks a PDF, and is never stored or logged.
 
     Raises: StatementTooLong, StatementNotText, StatementLocked, DecoderUnavailable.
     """
     if len(content) > MAX_BYTES:
-        raise _too_long()
-    text = await _extract(content, password) if content.startswith(DOCUMENT_SIGNATURES) else _decode(content)
+        raise _too_long_error()
+    text = (
+        await _extract_from_document(content, password) if content.startswith(DOCUMENT_SIGNATURES) else _decode(content)
+    )
     if text.count("\n") > MAX_LINES:
-        raise _too_long()
+        raise _too_long_error()
     return text
 
 
@@ -43,7 +45,7 @@ def _decode(content: bytes) -> str:
         raise StatementNotText from error
 
 
-async def _extract(content: bytes, password: str) -> str:
+async def _extract_from_document(content: bytes, password: str) -> str:
     async def pieces() -> AsyncIterator[bytes]:
         yield content
 
@@ -58,12 +60,12 @@ async def _extract(content: bytes, password: str) -> str:
     if document.problem == "locked":
         raise StatementLocked
     if document.problem == "too_long":
-        raise _too_long()
+        raise _too_long_error()
     # A scanned PDF opens, but has no text.
     if not document.text.strip():
         raise StatementNotText
     return document.text
 
 
-def _too_long() -> StatementTooLong:
+def _too_long_error() -> StatementTooLong:
     return StatementTooLong(maximum_kb=MAX_BYTES >> 10, maximum_lines=MAX_LINES)

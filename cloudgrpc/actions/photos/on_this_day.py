@@ -7,41 +7,43 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.photos import on_this_day
-from cloudgrpc.meta.photos.on_this_day import ChoicesChange
+from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferencesUpdate
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.photos.on_this_day import Choices, EarlierDay
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.photos.on_this_day import EarlierDay, OnThisDayPreferences
 
 
-class OnThisDay:
+class OnThisDayPhotos:
     """The "On this day" feature. Dates use the format "2024-03-15"."""
 
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def earlier_days(self, person: Person, today: str) -> list[EarlierDay]:
+    async def list_earlier_days(self, person: Principal, today: str) -> list[EarlierDay]:
         """Return this day in previous years, with photos. `today` is the user's local date. Raises: InvalidField."""
-        return await self._db.read(on_this_day.earlier_days, person, _day_of(today, "today"))
+        return await self._db.read(on_this_day.list_earlier_days, person, _parse_date(today, "today"))
 
-    async def choices(self, person: Person) -> Choices:
+    async def choices(self, person: Principal) -> OnThisDayPreferences:
         return await self._db.read(on_this_day.choices, person.account_id)
 
-    async def choose(self, person: Person, *, is_enabled: bool | None, hide_day: str, show_day: str) -> Choices:
+    async def update_preferences(
+        self, person: Principal, *, is_enabled: bool | None, hide_day: str, show_day: str
+    ) -> OnThisDayPreferences:
         """Update the preferences and return them. None and "" leave a value unchanged.
 
         Raises: InvalidField, TooManyHiddenDays.
         """
-        change = ChoicesChange(
+        change = OnThisDayPreferencesUpdate(
             is_enabled=is_enabled,
-            day_to_hide=_day_of(hide_day, "hide_day") if hide_day else None,
-            day_to_show=_day_of(show_day, "show_day") if show_day else None,
+            day_to_hide=_parse_date(hide_day, "hide_day") if hide_day else None,
+            day_to_show=_parse_date(show_day, "show_day") if show_day else None,
         )
-        return await self._db.run(on_this_day.choose, person.account_id, change)
+        return await self._db.run(on_this_day.update_preferences, person.account_id, change)
 
 
-def _day_of(text: str, field: str) -> date:
+def _parse_date(text: str, field: str) -> date:
     try:
         return date.fromisoformat(text)
     except ValueError as error:

@@ -18,17 +18,17 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.photos import backlog
 from cloudgrpc.system import clock
+from cloudgrpc.system.fair_semaphore import FairSemaphore
 from cloudgrpc.system.shielding import shielded
-from cloudgrpc.system.turns import Turns
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
     from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.actions.photos.making import Making
-    from cloudgrpc.actions.photos.side_files import SideFiles
+    from cloudgrpc.actions.maintenance import Step
+    from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
+    from cloudgrpc.actions.photos.sidecar_files import SidecarFiles
     from cloudgrpc.actions.replication.chunk_copier import Throttle
-    from cloudgrpc.actions.upkeep import Step
     from cloudgrpc.config import Previews as Settings
     from cloudgrpc.meta.db import Database
 
@@ -36,29 +36,29 @@ log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 # The polling interval while the backlog is empty.
-LOOK_S = 2.0
+POLL_INTERVAL_S = 2.0
 
 # The interval between checks for newly installed decoders.
-PROGRAMS_S = 30.0
+DECODER_CHECK_INTERVAL_S = 30.0
 
 # An account that overruns this time slice skips later turns, so slow files don't give it a larger share.
 TURN_S = 1.0
 
 # The number of concurrent on-demand previews per account, which lets fetching and decoding overlap.
-ASKED_OF_ONE = 2
+MAX_ON_DEMAND_PER_ACCOUNT = 2
 
 # One extra decoder, so that a single account's slow files always leave a decoder for other accounts.
-ASKED_AT_ONCE = ASKED_OF_ONE + 1
+MAX_ON_DEMAND = MAX_ON_DEMAND_PER_ACCOUNT + 1
 
 
-class Scheduler:
+class PreviewScheduler:
     """Schedules preview generation. `throttle` limits the read rate for the backlog."""
 
     def __init__(
         self,
         database: Database,
-        making: Making,
-        side_files: SideFiles,
+        making: PreviewGenerator,
+        side_files: SidecarFiles,
         *,
         restore_mode: RestoreMode,
         throttle: Throttle,
@@ -71,9 +71,9 @@ class Scheduler:
         self._restore_mode = restore_mode
         self._throttle = throttle
         self._background = [Decoder() for _ in range(settings.background_workers if settings.enabled else 0)]
-        self._on_request = [Decoder() for _ in range(ASKED_AT_ONCE if settings.enabled else 0)]
+        self._on_request = [Decoder() for _ in range(MAX_ON_DEMAND if settings.enabled else 0)]
         self._free = list(self._on_request)
-        self.turns = Turns(ASKED_AT_ONCE, ASKED_OF_ONE)
+        self.turns = FairSemaphore(MAX_ON_DEMAND, MAX_ON_DEMAND_PER_ACCOUNT)
         self._asked: set[asyncio.Task[Any]] = set()
         # The account that had the last turn.
         self._account_id = ""
@@ -82,17 +82,17 @@ class Scheduler:
         self._last_failure = ""
         self.is_enabled = settings.enabled
 
-    async def make_now(self, account_id: str, version_id: str) -> None:
+    async def generate_now(self, account_id: str, version_id: str) -> None:
         """Make one attempt to generate a version's previews.
 
         If the caller is cancelled, the attempt only continues if it has already started.
 
-        Raises: DriveRestored, and the errors of `Making.attempt`.
+        Raises: DriveRestored, and the errors of `PreviewGenerator.attempt`.
         """
         await self._restore_mode.check()
-        await self.with_decoder(account_id, partial(self._making.attempt, version_id, is_urgent=True))
+        await self.run_with_decoder(account_id, partial(self._making.attempt, version_id, is_urgent=True))
 
-    async def with_decoder(self, account_id: str, work: Callable[[Decoder], Coroutine[Any, Any, T]]) -> T:
+    async def run_with_decoder(self, account_id: str, work: Callable[[Decoder], Coroutine[Any, Any, T]]) -> T:
         """Wait for the account's turn, run `work` with an on-demand decoder, and return its result."""
         turn = await self.turns.take(account=account_id)
         decoder = self._free.pop()
@@ -113,8 +113,10 @@ class Scheduler:
 
     async def resume_supported(self) -> None:
         """Requeue files whose decoder has been installed or changed."""
-        await self.note_decoders()
-        for needs in await self._db.read(backlog.unsupported, programs.formats() if self.is_enabled else []):
+        await self.retry_if_decoders_changed()
+        for needs in await self._db.read(
+            backlog.filter_unsupported, programs.supported_formats() if self.is_enabled else []
+        ):
             count = await self._db.run(backlog.resume, needs)
             log.info("a decoder for %s is now installed; generating previews for %d files", needs, count)
 
@@ -122,13 +124,13 @@ class Scheduler:
         """Requeue failed previews and video copies that were given up, and return how many there are."""
         return await self._db.run(backlog.retry)
 
-    async def note_decoders(self) -> None:
+    async def retry_if_decoders_changed(self) -> None:
         """Requeue failed jobs, as `retry` does, if a decoder has changed."""
         if not self.is_enabled:
             return
         fingerprint = programs.fingerprint()
         if fingerprint != self._fingerprint:
-            if count := await self._db.run(backlog.note_decoders, fingerprint):
+            if count := await self._db.run(backlog.register_decoders, fingerprint):
                 log.info("a decoder has changed; retrying %d files that have no preview", count)
             self._fingerprint = fingerprint
 
@@ -141,7 +143,7 @@ class Scheduler:
     async def _work(self, decoder: Decoder) -> bool:
         """Read some sidecar files and generate some previews. Return False if there were none."""
         try:
-            has_read = await self._side_files.read_some()
+            has_read = await self._side_files.read_batch()
             has_made = await self._take_turn(decoder)
         except CloudError as error:
             # Log a failure only once, because thousands of files would fail the same way.
@@ -153,7 +155,7 @@ class Scheduler:
 
     async def _take_turn(self, decoder: Decoder) -> bool:
         """Process the next account's jobs for about TURN_S. Return False if there's nothing to do."""
-        due = await self._db.read(queue.next_due, PREVIEW, self._account_id)
+        due = await self._db.read(queue.find_next_due, PREVIEW, self._account_id)
         if due is None or await self._restore_mode.is_paused():
             self._owed_s.clear()
             return False
@@ -164,14 +166,14 @@ class Scheduler:
         self._owed_s[account_id] = max(self._owed_s[account_id], 0) - TURN_S
         while self._owed_s[account_id] < 0:
             # Start the turn with the job found above.
-            due = due or await self._db.read(queue.next_due_of, PREVIEW, account_id)
+            due = due or await self._db.read(queue.find_next_due_for_account, PREVIEW, account_id)
             if due is None:
                 self._owed_s[account_id] = 0
                 break
-            began = clock.monotonic()
+            started_at = clock.monotonic()
             try:
-                await self._throttle.let(await self._making.attempt(due.subject, decoder))
+                await self._throttle.acquire(await self._making.attempt(due.subject, decoder))
             finally:
-                self._owed_s[account_id] += clock.monotonic() - began
+                self._owed_s[account_id] += clock.monotonic() - started_at
             due = None
         return True

@@ -15,7 +15,7 @@ from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES
-from cloudgrpc.chunks.cache import Priority
+from cloudgrpc.chunks.cache import CachePriority
 from cloudgrpc.core.photos import video_copies as bounds
 from cloudgrpc.decoder import programs
 from cloudgrpc.decoder.messages import Conversion
@@ -23,19 +23,19 @@ from cloudgrpc.decoder.process import Decoder
 from cloudgrpc.errors import CloudError, DecoderUnavailable, Missing, PreviewPending
 from cloudgrpc.meta.files import checksums
 from cloudgrpc.meta.photos import video_copies
-from cloudgrpc.meta.photos.video_copies import Limits
+from cloudgrpc.meta.photos.video_copies import VideoCopyLimits
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.jobs import Jobs
-    from cloudgrpc.actions.photos.making import Making
+    from cloudgrpc.actions.maintenance import Step
+    from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
     from cloudgrpc.actions.replication.chunk_copier import Throttle
-    from cloudgrpc.actions.transfers.downloads import Opened
-    from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.actions.upkeep import Step
+    from cloudgrpc.actions.transfers.downloads import OpenDownload
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Previews as Settings
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.photos.backlog import Claimed, Picture
+    from cloudgrpc.meta.photos.backlog import ClaimedMediaJob, StoredRendition
     from cloudgrpc.meta.photos.video_copies import ClaimedVideo
 
 log = logging.getLogger(__name__)
@@ -44,8 +44,8 @@ POLL_INTERVAL_S = 5.0
 
 
 @dataclass
-class _Worker:
-    limits: Limits
+class _VideoWorker:
+    limits: VideoCopyLimits
     decoder: Decoder
     last_account_id: str = ""
 
@@ -55,8 +55,8 @@ class VideoCopies:
 
     def __init__(
         self,
-        parts: Parts,
-        making: Making,
+        parts: TransferContext,
+        making: PreviewGenerator,
         jobs: Jobs,
         *,
         restore_mode: RestoreMode,
@@ -69,9 +69,11 @@ class VideoCopies:
         self._jobs = jobs
         self._restore_mode = restore_mode
         self._throttle = throttle
-        self._limits = Limits(settings.video_copy_mb << 20 if settings.enabled else 0)
-        short = Limits(min(self._limits.size_bytes, bounds.SHORT_BYTES), bounds.SHORT_MS)
-        self._workers = [_Worker(one, Decoder(self._spool_folder)) for one in (short, self._limits) if one.size_bytes]
+        self._limits = VideoCopyLimits(settings.video_copy_mb << 20 if settings.enabled else 0)
+        short = VideoCopyLimits(min(self._limits.size_bytes, bounds.SHORT_BYTES), bounds.SHORT_MS)
+        self._workers = [
+            _VideoWorker(limit, Decoder(self._spool_folder)) for limit in (short, self._limits) if limit.size_bytes
+        ]
 
     async def state(self, file: File, *, is_played: bool) -> bounds.State:
         """Return the state of a video's copy, and request a copy if the video is being played.
@@ -80,23 +82,23 @@ class VideoCopies:
         """
         if file.media is None or file.media.kind != "video":
             return "none"
-        status = await self._db.read(video_copies.status, file.version_id)
+        status = await self._db.read(video_copies.get_status, file.version_id)
         if status.state == "ready":
             return "ready"
-        if not self._may_get_copy(file):
+        if not self._is_eligible(file):
             return "none"
         if is_played and status.is_worth_asking and not await self._restore_mode.is_paused():
             await self._db.run(video_copies.request, file.version_id, video_copies.PLAYED)
             return "waiting"
         return status.state
 
-    async def open(self, original: Opened) -> tuple[Opened, str]:
+    async def open(self, original: OpenDownload) -> tuple[OpenDownload, str]:
         """Return an opened video's copy as a file, along with its tag. Raises: Missing."""
         file = original.file
-        found = await self._db.read(video_copies.stored, file.version_id)
-        if found is None:
+        stored = await self._db.read(video_copies.find_stored, file.version_id)
+        if stored is None:
             raise Missing(what=f"A smaller copy of {file.name}")
-        tag, size_bytes = found
+        tag, size_bytes = stored
         name = f"{PurePosixPath(file.name).stem}.mp4"
         copy = replace(file, name=name, mime_type=bounds.MIME_TYPE, size_bytes=size_bytes, digest="")
         return replace(original, file=copy, length=size_bytes, first_position=bounds.FIRST_POSITION), tag
@@ -108,12 +110,12 @@ class VideoCopies:
     async def close(self) -> None:
         await asyncio.gather(*(worker.decoder.close() for worker in self._workers))
 
-    async def tidy(self) -> None:
+    async def drop_impossible_jobs(self) -> None:
         """Delete the jobs that no worker will ever take because their videos can't get a copy."""
         if await self._db.read(video_copies.has_impossible, self._limits):
             await self._db.run(video_copies.drop_impossible, self._limits)
 
-    def _may_get_copy(self, file: File) -> bool:
+    def _is_eligible(self, file: File) -> bool:
         """Return whether a video is within the limits, as far as we can tell before it has been read."""
         media = file.media
         if media is None or file.size_bytes > self._limits.size_bytes or not programs.find("video"):
@@ -122,7 +124,7 @@ class VideoCopies:
             return 0 < media.duration_ms <= self._limits.duration_ms
         return media.state == "waiting"
 
-    async def _work(self, worker: _Worker) -> bool:
+    async def _work(self, worker: _VideoWorker) -> bool:
         """Run the next account's job within the worker's limits. Return False if there is none or it fails."""
         due = await self._db.read(video_copies.next_due, worker.last_account_id, worker.limits)
         if not due or not programs.find("video") or await self._restore_mode.is_paused():
@@ -140,12 +142,12 @@ class VideoCopies:
     async def _attempt(self, claimed: ClaimedVideo, decoder: Decoder) -> None:
         video = claimed.video
         max_bytes = bounds.max_bytes(claimed.duration_ms)
-        request = Conversion(video.size_bytes, "video", max_bytes, bounds.cpu_s(claimed.duration_ms))
-        async with self._jobs.running(video.attempt, check=partial(self._check_possible, video, request, max_bytes)):
-            await self._throttle.let(video.size_bytes)
+        request = Conversion(video.size_bytes, "video", max_bytes, bounds.max_cpu_s(claimed.duration_ms))
+        async with self._jobs.running(video.attempt, check=partial(self._check_resources, video, request, max_bytes)):
+            await self._throttle.acquire(video.size_bytes)
             await self._convert(video, request, decoder)
 
-    async def _check_possible(self, video: Claimed, request: Conversion, max_bytes: int) -> None:
+    async def _check_resources(self, video: ClaimedMediaJob, request: Conversion, max_bytes: int) -> None:
         """Check that the gateway's disk and the nodes are ready.
 
         Raises: DecoderUnavailable, and the errors of `check_nodes`.
@@ -156,7 +158,7 @@ class VideoCopies:
             raise DecoderUnavailable(reason="the gateway's disk is nearly full")
         await self._making.check_nodes(video, request.parts, max_bytes)
 
-    async def _convert(self, video: Claimed, request: Conversion, decoder: Decoder) -> None:
+    async def _convert(self, video: ClaimedMediaJob, request: Conversion, decoder: Decoder) -> None:
         """Convert a video, store the output on the nodes as it arrives, and record the copy.
 
         The copy is encrypted like the original, and its first chunk is cached. If the decoder rejects the video, record
@@ -164,12 +166,12 @@ class VideoCopies:
 
         Raises: PreviewPending.
         """
-        seal = (await self._db.read(checksums.content, video.version_id)).seal
-        chunks: list[Picture] = []
+        seal = (await self._db.read(checksums.get_content, video.version_id)).seal
+        chunks: list[StoredRendition] = []
 
         async def store(data: bytes) -> None:
             position = bounds.FIRST_POSITION + len(chunks)
-            cached = {bounds.FIRST_POSITION: Priority.VIDEO_START}
+            cached = {bounds.FIRST_POSITION: CachePriority.VIDEO_START}
             chunks.extend(await self._making.store(seal, {position: data}, cached))
 
         async with contextlib.aclosing(self._making.content(video, seal, request.parts)) as content:

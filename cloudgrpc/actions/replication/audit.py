@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.replication.repair import rest_s
+from cloudgrpc.core.replication.repair import audit_pause_s
 from cloudgrpc.meta.replication import audit
 from cloudgrpc.system import clock
 
@@ -13,12 +13,12 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.tallies import Span
+    from cloudgrpc.meta.replication.tallies import IdSpan
 
 # The maximum number of changed ranges to recount in one go. This matches the number that a repair batch can touch.
-NOTED_AT_ONCE = 32
+MAX_CHANGED_RANGES = 32
 
-OVERDUE_AT_ONCE = 16
+MAX_OVERDUE_RANGES = 16
 
 
 class ChunkAudit:
@@ -39,38 +39,38 @@ class ChunkAudit:
         self._loss_after = ""
         self._rest_until = 0.0
 
-    async def round(self) -> None:
+    async def run_once(self) -> None:
         """Recount the ranges that have changed, then the next range in the cycle."""
-        await self.follow_notes()
+        await self.recount_changed()
         async with self._counting:
-            for _ in range(OVERDUE_AT_ONCE):
-                if (span := await self._db.read(audit.overdue)) is None:
+            for _ in range(MAX_OVERDUE_RANGES):
+                if (span := await self._db.read(audit.find_overdue_range)) is None:
                     break
-                await self._count(span)
+                await self._recount(span)
             idle_since_at = self._idle_since()
-            self.is_behind = idle_since_at is None or not await self._db.read(audit.is_settled, idle_since_at)
+            self.is_behind = idle_since_at is None or not await self._db.read(audit.is_up_to_date, idle_since_at)
             began = clock.monotonic()
             if not self.is_behind or began < self._rest_until:
                 return
-            if span := await self._db.read(audit.with_loss, self._loss_after):
-                await self._count(span)
+            if span := await self._db.read(audit.find_range_with_loss, self._loss_after):
+                await self._recount(span)
                 self._loss_after = span.last
-            ranges = await self._count(await self._db.read(audit.oldest))
-            self._rest_until = clock.monotonic() + rest_s(clock.monotonic() - began) / max(ranges, 1)
+            ranges = await self._recount(await self._db.read(audit.find_oldest_range))
+            self._rest_until = clock.monotonic() + audit_pause_s(clock.monotonic() - began) / max(ranges, 1)
 
-    async def follow_notes(self) -> bool:
+    async def recount_changed(self) -> bool:
         """Recount a batch of ranges whose copies have changed. Return True if there are none left."""
         async with self._counting:
-            for _ in range(NOTED_AT_ONCE):
-                if (span := await self._db.read(audit.noted, self._after)) is None:
+            for _ in range(MAX_CHANGED_RANGES):
+                if (span := await self._db.read(audit.find_changed_range, self._after)) is None:
                     return True
-                await self._count(span)
+                await self._recount(span)
                 self._after = span.last
         return False
 
-    async def _count(self, span: Span) -> int:
+    async def _recount(self, span: IdSpan) -> int:
         """Recount a span, and return the number of ranges that it now has."""
-        done = await self._db.read(audit.recount, span)
-        if done.changes_rows:
-            await self._db.run(audit.store, done, self._factor)
-        return len(done.counted)
+        result = await self._db.read(audit.recount, span)
+        if result.changes_rows:
+            await self._db.run(audit.store, result, self._factor)
+        return len(result.counted)

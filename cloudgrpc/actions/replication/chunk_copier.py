@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.node_pace import LARGE_BYTES, NodePace
+from cloudgrpc.actions.replication.repair_throttle import LARGE_BYTES, RepairThrottle
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull
 from cloudgrpc.meta.replication import copies
@@ -17,7 +17,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.core.replication.repair import CopyOrder
     from cloudgrpc.meta.db import Database
 
@@ -25,16 +25,16 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-AT_ONCE = 4
+MAX_CONCURRENT_COPIES = 4
 
 # The interval between checks for whether a node is available for a copy.
-LOOK_S = 0.2
+POLL_INTERVAL_S = 0.2
 
 # The number of chunks planned per batch.
 BATCH = 2000
 
 # The time limit for a batch. A new survey is taken afterwards, because more urgent work may have come up.
-BATCH_S = 30.0
+BATCH_TIME_LIMIT_S = 30.0
 
 
 class Throttle:
@@ -52,22 +52,22 @@ class Throttle:
     @property
     def batch_bytes(self) -> int:
         """The number of bytes that the rate limit allows between two surveys."""
-        return int(self.mib_s * (1 << 20) * BATCH_S)
+        return int(self.mib_s * (1 << 20) * BATCH_TIME_LIMIT_S)
 
     @property
     def is_free(self) -> bool:
         return self._free_at <= clock.monotonic()
 
-    async def let(self, length: int) -> None:
+    async def acquire(self, length: int) -> None:
         """Wait until the rate limit allows `length` more bytes."""
-        moment = clock.monotonic()
-        start = max(moment, self._free_at)
-        self._free_at = start + length / (repair.adapted(self.mib_s, self._busy()) * (1 << 20))
-        await asyncio.sleep(start - moment)
+        now = clock.monotonic()
+        start = max(now, self._free_at)
+        self._free_at = start + length / (repair.adapt_rate(self.mib_s, self._busy()) * (1 << 20))
+        await asyncio.sleep(start - now)
 
 
 @dataclass(frozen=True)
-class Carried:
+class CopyBatchResult:
     """The copy orders that succeeded and those that failed. Orders in neither list were never started."""
 
     made: list[CopyOrder]
@@ -75,58 +75,60 @@ class Carried:
 
 
 class ChunkCopier:
-    def __init__(self, database: Database, nodes: Nodes) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry) -> None:
         self._db = database
         self._nodes = nodes
-        self._pace = NodePace(nodes)
+        self._pace = RepairThrottle(nodes)
 
-    async def paused(self) -> set[str]:
+    async def get_paused_nodes(self) -> set[str]:
         """Return the nodes that don't send or receive copies at this time of day."""
         await self._pace.limits.refresh()
-        return self._pace.limits.paused()
+        return self._pace.limits.get_paused_nodes()
 
-    async def carry(
+    async def copy_batch(
         self, orders: Sequence[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
-    ) -> Carried:
+    ) -> CopyBatchResult:
         """Make the copies in order, a few at a time, until `stop` returns True. Orders for busy nodes are deferred."""
-        paused = await self.paused() if orders else set()
+        paused = await self.get_paused_nodes() if orders else set()
         view = await self._nodes.view()
         usable = view.keys() - paused
-        open_orders = (replace(one, sources=tuple(filter(usable.__contains__, one.sources))) for one in orders)
-        queue = [one for one in open_orders if one.sources and one.target in usable]
-        carried = Carried([], [])
+        open_orders = (replace(order, sources=tuple(filter(usable.__contains__, order.sources))) for order in orders)
+        queue = [order for order in open_orders if order.sources and order.target in usable]
+        result = CopyBatchResult([], [])
 
         async def work() -> None:
             while queue and not stop():
-                if (order := self._take_free(queue)) is None:
-                    await asyncio.sleep(LOOK_S)
+                if (order := self._pop_ready_order(queue)) is None:
+                    await asyncio.sleep(POLL_INTERVAL_S)
                     continue
                 source, target = (self._nodes.store(view[node_id]) for node_id in (order.sources[0], order.target))
-                wait = throttle(order).let(order.length)
+                wait = throttle(order).acquire(order.length)
                 is_made = await self._pace.copy(source, target, order.length, wait, partial(self._copy, order))
-                (carried.made if is_made else carried.failed).append(order)
+                (result.made if is_made else result.failed).append(order)
 
         try:
             async with asyncio.TaskGroup() as workers:
-                for _ in range(AT_ONCE):
+                for _ in range(MAX_CONCURRENT_COPIES):
                     workers.create_task(work())
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
-        if carried.made:
-            await self._db.run(copies.report_made, carried.made)
-        return carried
+        if result.made:
+            await self._db.run(copies.record_copy_events, result.made)
+        return result
 
-    def _take_free(self, queue: list[CopyOrder]) -> CopyOrder | None:
+    def _pop_ready_order(self, queue: list[CopyOrder]) -> CopyOrder | None:
         """Pop the first order whose nodes are available, and move the available source to the front of its list."""
         busy = set()
         for index, order in enumerate(queue):
-            if (kind := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy:
+            if (route := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy:
                 continue
-            for source in [one for one in order.sources if not self._nodes.is_suspect(one)] or order.sources:
-                if self._pace.is_free(source, order.target, order.length):
+            for source in [
+                node_id for node_id in order.sources if not self._nodes.is_suspect(node_id)
+            ] or order.sources:
+                if self._pace.can_start(source, order.target, order.length):
                     del queue[index]
                     return replace(order, sources=tuple(sorted(order.sources, key=source.__ne__)))
-            busy.add(kind)
+            busy.add(route)
         return None
 
     async def _copy(self, order: CopyOrder) -> bool:
@@ -134,7 +136,7 @@ class ChunkCopier:
         view = await self._nodes.view()
         if order.target not in view:
             return False
-        heard_at = self._nodes.heard_at(order.target)
+        heard_at = self._nodes.last_heartbeat_at(order.target)
         for source in sorted(order.sources, key=self._nodes.is_suspect):
             if source not in view:
                 continue
@@ -156,6 +158,6 @@ class ChunkCopier:
                     continue
                 self._nodes.report(source, order.chunk_id, error)
             else:
-                self._nodes.note_placed(order.target, order.length, heard_at)
+                self._nodes.record_placement(order.target, order.length, heard_at)
                 return await self._db.run(copies.add_good, order.chunk_id, order.target)
         return False

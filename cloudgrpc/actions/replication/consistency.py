@@ -14,16 +14,16 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.database.node_backups import without_pieces
-from cloudgrpc.core.replication.consistency import Level, short_chunks, unknown_files
+from cloudgrpc.core.database.node_backups import exclude_pieces
+from cloudgrpc.core.replication.consistency import FindingLevel, find_under_replicated, find_unknown_files
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.replication import consistency
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
-    from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
-    from cloudgrpc.core.replication.consistency import Disagreement, IdRange
+    from cloudgrpc.actions.nodes.nodes import NodeClient, NodeRegistry
+    from cloudgrpc.core.replication.consistency import ChunkDiscrepancy, ChunkIdRange
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
@@ -41,16 +41,16 @@ MAX_REPORTED = 1_000
 # The number of ID ranges between progress reports.
 RANGES_PER_REPORT = 50
 
-PARTS = {
-    "accounts": consistency.accounts,
-    "files": consistency.entries,
-    "versions": consistency.versions,
-    "chunks": consistency.chunks,
+METADATA_CHECKS = {
+    "accounts": consistency.check_accounts,
+    "files": consistency.check_entries,
+    "versions": consistency.check_versions,
+    "chunks": consistency.check_chunks,
 }
 
 
 @dataclass(frozen=True)
-class Summary:
+class ConsistencySummary:
     """The totals from a check. `missing` and `lost` count chunks, while `unknown` counts files on nodes."""
 
     files: int
@@ -65,138 +65,147 @@ class Summary:
 
 
 @dataclass(frozen=True)
-class Finding:
+class ConsistencyFinding:
     """A problem or a progress report. `summary` is only set on the last finding of a check."""
 
-    level: Level
+    level: FindingLevel
     subject: str
     message: str
-    summary: Summary | None = None
+    summary: ConsistencySummary | None = None
 
 
 class ConsistencyCheck:
-    def __init__(self, database: Database, nodes: Nodes, pause_s: float = PAUSE_S) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry, pause_s: float = PAUSE_S) -> None:
         self._db = database
         self._nodes = nodes
         self._pause_s = pause_s
 
-    async def run(self) -> AsyncIterator[Finding]:
+    async def run(self) -> AsyncIterator[ConsistencyFinding]:
         """Run the check, yielding findings as they're discovered. The last finding contains the summary."""
         counts: Counter[str] = Counter()
-        async for finding in self._all(counts):
+        async for finding in self._run_checks(counts):
             counts[finding.level] += 1
-            if finding.level is Level.PROGRESS or counts[finding.level] <= MAX_REPORTED:
+            if finding.level is FindingLevel.PROGRESS or counts[finding.level] <= MAX_REPORTED:
                 yield finding
-        summary = Summary(
+        summary = ConsistencySummary(
             files=counts["files"],
             chunks=counts["needed"],
             copies=counts["copies"],
-            missing=counts[Level.MISSING],
+            missing=counts[FindingLevel.MISSING],
             lost=counts["chunks lost"],
-            wrong=counts[Level.WRONG],
+            wrong=counts[FindingLevel.WRONG],
             unknown=counts["unknown"],
             nodes=counts["nodes"],
             nodes_unreachable=counts["unreachable"],
         )
-        yield Finding(Level.PROGRESS, "", "Check complete.", summary)
+        yield ConsistencyFinding(FindingLevel.PROGRESS, "", "Check complete.", summary)
 
-    async def _all(self, counts: Counter[str]) -> AsyncIterator[Finding]:
-        for part in PARTS:
-            async for finding in self._metadata(part, counts):
+    async def _run_checks(self, counts: Counter[str]) -> AsyncIterator[ConsistencyFinding]:
+        for part in METADATA_CHECKS:
+            async for finding in self._check_metadata(part, counts):
                 yield finding
-        async for finding in self._nodes_and_metadata(counts):
+        async for finding in self._compare_with_nodes(counts):
             yield finding
 
-    async def _metadata(self, part: str, counts: Counter[str]) -> AsyncIterator[Finding]:
+    async def _check_metadata(self, part: str, counts: Counter[str]) -> AsyncIterator[ConsistencyFinding]:
         """Check one part of the metadata page by page, yield its faults, and add the row count to `counts`."""
         after = ""
         while True:
-            page = await self._db.read(PARTS[part], after)
+            page = await self._db.read(METADATA_CHECKS[part], after)
             counts[part] += page.count
             for fault in page.faults:
-                yield Finding(Level.WRONG, fault.subject, fault.message)
+                yield ConsistencyFinding(FindingLevel.WRONG, fault.subject, fault.message)
             if not page.last:
                 break
             after = page.last
-        yield Finding(Level.PROGRESS, "metadata", f"checked {counts[part]} {part}")
+        yield ConsistencyFinding(FindingLevel.PROGRESS, "metadata", f"checked {counts[part]} {part}")
 
-    async def _nodes_and_metadata(self, counts: Counter[str]) -> AsyncIterator[Finding]:
+    async def _compare_with_nodes(self, counts: Counter[str]) -> AsyncIterator[ConsistencyFinding]:
         """Compare the nodes' chunk lists with the database, one ID range at a time.
 
         A node whose chunks can't be listed is reported as a finding. The totals are added to `counts`.
         """
         lists = _NodeLists()
         for node in await self._add_new_nodes(lists):
-            yield _unreachable(node.node_id, "no gateway can read from it" if node.is_unreachable else "it's offline")
+            yield _unreachable_finding(
+                node.node_id, "no gateway can read from it" if node.is_unreachable else "it's offline"
+            )
         after = ""
         ranges = 0
         while True:
-            end = await lists.list_ahead(after)
+            end = await lists.prefetch(after)
             id_range = await self._db.read(consistency.read_range, after, end)
             counts["needed"] += sum(known.is_needed for known in id_range.chunks.values())
             counts["copies"] += sum(list(known.copies.values()).count("good") for known in id_range.chunks.values())
             async for finding in self._compare_range(lists, id_range, after, counts):
                 yield finding
             for node_id, reason in lists.take_failures():
-                yield _unreachable(node_id, reason)
+                yield _unreachable_finding(node_id, reason)
             if not id_range.last:
                 break
             after = id_range.last
             ranges = ranges + 1
             if ranges % RANGES_PER_REPORT == 0:
-                yield Finding(Level.PROGRESS, "chunks", f"compared {counts['needed']} chunks with the nodes")
+                yield ConsistencyFinding(
+                    FindingLevel.PROGRESS, "chunks", f"compared {counts['needed']} chunks with the nodes"
+                )
         for node_id, files in lists.seen.items():
-            yield Finding(Level.PROGRESS, node_id, f"compared {files} files with the metadata")
+            yield ConsistencyFinding(FindingLevel.PROGRESS, node_id, f"compared {files} files with the metadata")
         counts["nodes"] = len(lists.met)
         counts["unreachable"] = len(lists.met) - len(lists.seen)
 
     async def _add_new_nodes(self, lists: _NodeLists) -> list[NodeState]:
         """Add the nodes registered since the last call, and return the ones that are offline."""
-        self._nodes.forget_view()
+        self._nodes.invalidate_view()
         new = [node for node_id, node in (await self._nodes.view()).items() if node_id not in lists.met]
         for node in new:
             lists.join(node.node_id, self._nodes.store(node) if node.is_online else None)
         return [node for node in new if not node.is_online]
 
     async def _compare_range(
-        self, lists: _NodeLists, id_range: IdRange, after: str, counts: Counter[str]
-    ) -> AsyncIterator[Finding]:
+        self, lists: _NodeLists, id_range: ChunkIdRange, after: str, counts: Counter[str]
+    ) -> AsyncIterator[ConsistencyFinding]:
         """Compare one ID range in the metadata with the nodes' chunk lists.
 
         If they differ, the rows and lists are reread after a pause. Only differences found both times are reported.
         """
         wanted = await self._db.read(consistency.wanted, self._nodes.settings.replication_factor)
         before = lists.take(id_range.last)
-        elsewhere = await self._nodes.read_elsewhere()
-        found = [*short_chunks(id_range, before, wanted, elsewhere), *unknown_files(id_range, before)]
-        if not found:
+        elsewhere = await self._nodes.find_reachable_elsewhere()
+        mismatches = [
+            *find_under_replicated(id_range, before, wanted, elsewhere),
+            *find_unknown_files(id_range, before),
+        ]
+        if not mismatches:
             return
         await asyncio.sleep(self._pause_s)
-        ids = {one.chunk_id for one in found}
+        ids = {mismatch.chunk_id for mismatch in mismatches}
         rows = await self._db.read(consistency.read_ids, sorted(ids))
         # Otherwise, a chunk that was moved to a new node would appear to be missing.
         await self._add_new_nodes(lists)
-        after_it = await lists.list_again(after, id_range.last)
-        either = {node_id: (before.get(node_id, set()) | here) & ids for node_id, here in after_it.items()}
-        both = {node_id: before.get(node_id, set()) & here & ids for node_id, here in after_it.items()}
-        for one in [*short_chunks(rows, either, wanted, elsewhere), *unknown_files(rows, both)]:
-            async for finding in self._findings_of(one, counts):
+        relisted = await lists.list_again(after, id_range.last)
+        either = {node_id: (before.get(node_id, set()) | listed) & ids for node_id, listed in relisted.items()}
+        both = {node_id: before.get(node_id, set()) & listed & ids for node_id, listed in relisted.items()}
+        for mismatch in [*find_under_replicated(rows, either, wanted, elsewhere), *find_unknown_files(rows, both)]:
+            async for finding in self._report_mismatch(mismatch, counts):
                 yield finding
 
-    async def _findings_of(self, one: Disagreement, counts: Counter[str]) -> AsyncIterator[Finding]:
+    async def _report_mismatch(
+        self, mismatch: ChunkDiscrepancy, counts: Counter[str]
+    ) -> AsyncIterator[ConsistencyFinding]:
         """Yield the findings for a mismatch: one per affected file if the chunk is lost, otherwise just one.
 
         Permanently deleted files whose rows still exist don't count as losses.
         """
-        if one.level is Level.NOTE:
+        if mismatch.level is FindingLevel.NOTE:
             counts["unknown"] += 1
-        if one.level is not Level.LOST:
-            yield Finding(one.level, f"chunk {one.chunk_id}", one.message)
+        if mismatch.level is not FindingLevel.LOST:
+            yield ConsistencyFinding(mismatch.level, f"chunk {mismatch.chunk_id}", mismatch.message)
             return
-        files = await self._db.read(consistency.files_of, one.chunk_id)
+        files = await self._db.read(consistency.list_files_using, mismatch.chunk_id)
         counts["chunks lost"] += 1 if files else 0
         for file in files:
-            yield Finding(Level.LOST, file, f"chunk {one.chunk_id}: {one.message}")
+            yield ConsistencyFinding(FindingLevel.LOST, file, f"chunk {mismatch.chunk_id}: {mismatch.message}")
 
 
 class _NodeLists:
@@ -206,13 +215,13 @@ class _NodeLists:
         self.met: set[str] = set()
         # The number of files compared so far on each reachable node.
         self.seen: dict[str, int] = {}
-        self._stores: dict[str, NodeStore] = {}
+        self._stores: dict[str, NodeClient] = {}
         # IDs that have been fetched but not yet consumed.
         self._ahead: dict[str, list[str]] = {}
         self._ended: set[str] = set()
         self._failures: list[tuple[str, str]] = []
 
-    def join(self, node_id: str, store: NodeStore | None) -> None:
+    def join(self, node_id: str, store: NodeClient | None) -> None:
         """Add a node. If it's offline, pass None for `store`, and it stays excluded even if it comes back."""
         self.met.add(node_id)
         if store is not None:
@@ -220,29 +229,31 @@ class _NodeLists:
             self._stores[node_id] = store
             self._ahead[node_id] = []
 
-    async def list_ahead(self, after: str) -> str:
+    async def prefetch(self, after: str) -> str:
         """Fetch more IDs from every node that has less than a page buffered.
 
         Return the highest ID up to which every node's list is complete, or "" if all the lists have ended.
         """
-        short = [one for one in self._stores if one not in self._ended and len(self._ahead[one]) < PAGE]
-        await asyncio.gather(*(self._list_more(node_id, after) for node_id in short))
-        return min((self._ahead[one][-1] for one in self._stores if one not in self._ended), default="")
+        to_refill = [
+            node_id for node_id in self._stores if node_id not in self._ended and len(self._ahead[node_id]) < PAGE
+        ]
+        await asyncio.gather(*(self._list_more(node_id, after) for node_id in to_refill))
+        return min((self._ahead[node_id][-1] for node_id in self._stores if node_id not in self._ended), default="")
 
     def take(self, last: str) -> dict[str, set[str]]:
         """Consume and return each reachable node's IDs up to `last`, or all buffered IDs if `last` is ""."""
         taken = {}
         for node_id in self._stores:
-            here, self._ahead[node_id] = _split(self._ahead[node_id], last)
-            self.seen[node_id] += len(here)
-            taken[node_id] = set(here)
+            ids, self._ahead[node_id] = _split(self._ahead[node_id], last)
+            self.seen[node_id] += len(ids)
+            taken[node_id] = set(ids)
         return taken
 
     async def list_again(self, after: str, last: str) -> dict[str, set[str]]:
         """Fetch an ID range again, and return the IDs that each reachable node now has in it."""
         node_ids = list(self._stores)
         lists = await asyncio.gather(*(self._list_until(node_id, after, last) for node_id in node_ids))
-        return {node_id: here for node_id, here in zip(node_ids, lists, strict=True) if here is not None}
+        return {node_id: ids for node_id, ids in zip(node_ids, lists, strict=True) if ids is not None}
 
     def take_failures(self) -> list[tuple[str, str]]:
         failures = self._failures
@@ -251,7 +262,7 @@ class _NodeLists:
 
     async def _list_more(self, node_id: str, after: str) -> None:
         ahead = self._ahead[node_id]
-        page = await self._page(node_id, ahead[-1] if ahead else after)
+        page = await self._fetch_page(node_id, ahead[-1] if ahead else after)
         if page is None:
             return
         ahead += page
@@ -260,16 +271,16 @@ class _NodeLists:
 
     async def _list_until(self, node_id: str, after: str, last: str) -> set[str] | None:
         listed: list[str] = []
-        while (page := await self._page(node_id, listed[-1] if listed else after)) is not None:
+        while (page := await self._fetch_page(node_id, listed[-1] if listed else after)) is not None:
             listed += page
             if len(page) < PAGE or (last and page[-1] >= last):
                 return set(_split(listed, last)[0])
         return None
 
-    async def _page(self, node_id: str, after: str) -> list[str] | None:
+    async def _fetch_page(self, node_id: str, after: str) -> list[str] | None:
         """Return a node's next page of IDs, or None if the request failed."""
         try:
-            return without_pieces(await self._stores[node_id].page(after, PAGE))
+            return exclude_pieces(await self._stores[node_id].page(after, PAGE))
         except CloudError as error:
             log.info("check: %s: %s", node_id, error)
             self._failures.append((node_id, str(error)))
@@ -279,9 +290,9 @@ class _NodeLists:
 
 def _split(listed: list[str], last: str) -> tuple[list[str], list[str]]:
     """Split a list of IDs into those up to `last` and those after it."""
-    place = bisect.bisect_right(listed, last) if last else len(listed)
-    return listed[:place], listed[place:]
+    index = bisect.bisect_right(listed, last) if last else len(listed)
+    return listed[:index], listed[index:]
 
 
-def _unreachable(node_id: str, reason: str) -> Finding:
-    return Finding(Level.NOTE, node_id, f"can't be reached, so its files weren't checked: {reason}")
+def _unreachable_finding(node_id: str, reason: str) -> ConsistencyFinding:
+    return ConsistencyFinding(FindingLevel.NOTE, node_id, f"can't be reached, so its files weren't checked: {reason}")

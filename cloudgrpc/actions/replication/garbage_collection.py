@@ -10,9 +10,9 @@ import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import expected
-from cloudgrpc.core.database.node_backups import without_pieces
-from cloudgrpc.core.nodes import disk_rest
+from cloudgrpc.chunks.base import require_checksum
+from cloudgrpc.core.database.node_backups import exclude_pieces
+from cloudgrpc.core.nodes import disk_spindown
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import now
@@ -20,7 +20,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import orphans, scrubs
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
@@ -34,19 +34,19 @@ PAGE = 2_000
 MIN_PAGES = 3
 
 # The maximum number of chunks per delete request to a node.
-DELETES = 1_000
+DELETE_BATCH_SIZE = 1_000
 
 # If more than this fraction of a node's files are unknown, the database is probably the wrong one or empty, so nothing
 # is deleted from that node.
-UNKNOWN_PART = 0.01
+MAX_UNKNOWN_RATIO = 0.01
 
 # If more than this fraction of a node's files are missing, it counts as a failed proof, as if the node couldn't return
 # a chunk.
-MISSING_PART = 0.01
+MAX_MISSING_RATIO = 0.01
 
 
 @dataclass
-class Inventory:
+class NodeInventory:
     """The progress of a node's inventory."""
 
     # The node's state when the inventory started.
@@ -63,14 +63,14 @@ class Inventory:
 
 
 class GarbageCollector:
-    def __init__(self, database: Database, nodes: Nodes, settings: Upkeep) -> None:
+    def __init__(self, database: Database, nodes: NodeRegistry, settings: Upkeep) -> None:
         # True while an unfinished inventory is waiting for the next run.
         self.is_behind = False
         self._db = database
         self._nodes = nodes
         self._settings = settings
         self._is_listing = False
-        self._inventories: dict[str, Inventory] = {}
+        self._inventories: dict[str, NodeInventory] = {}
 
     async def take_inventories(self) -> None:
         """Compare the files on nodes with the copies in the database, without deleting anything.
@@ -78,7 +78,7 @@ class GarbageCollector:
         Each call makes progress on the nodes that are due for an inventory. If a node's disk is being left idle so that
         it can spin down, the inventory waits for its window.
         """
-        if await self._db.look(restore_mode.awaits_backup):
+        if await self._db.quick_read(restore_mode.is_awaiting_backup):
             return
         due_ids = await self._db.read(nodes.due_for_inventory, int(self._settings.inventory_s * 1_000_000))
         self._is_listing = True
@@ -86,7 +86,7 @@ class GarbageCollector:
             for node_id in due_ids:
                 node = (await self._nodes.view()).get(node_id)
                 try:
-                    if node is not None and not await self._may_wait(node):
+                    if node is not None and not await self._can_postpone(node):
                         await self._continue_inventory(node)
                 except CloudError as error:
                     # Carry on with the other nodes. The next call retries this one.
@@ -106,23 +106,27 @@ class GarbageCollector:
         # Keep these rows while an inventory is running, because its list may include files that have since been
         # deleted. An inventory that starts later can't include them, because the nodes have already deleted them.
         if not self._is_listing:
-            await self._db.run(orphans.forget_bare_chunks, self._grace_us, DELETES)
-        await self._db.run(orphans.doom_orphans, self._grace_us, DELETES)
+            await self._db.run(orphans.prune_chunk_rows, self._grace_us, DELETE_BATCH_SIZE)
+        await self._db.run(orphans.mark_orphans_for_deletion, self._grace_us, DELETE_BATCH_SIZE)
         for node in (await self._nodes.view()).values():
             if node.is_online:
-                await self._doom_strays(node)
-                await self.delete_doomed(node)
+                await self._mark_strays_for_deletion(node)
+                await self.delete_marked(node)
 
     @property
     def _grace_us(self) -> int:
         return int(self._settings.grace_s * 1_000_000)
 
-    async def _may_wait(self, node: NodeState) -> bool:
+    async def _can_postpone(self, node: NodeState) -> bool:
         """Return whether a due inventory can wait: it's routine, hasn't started and would wake the node's disk."""
         is_routine = node.inventory_at is not None and node.is_collecting
-        if not is_routine or node.node_id in self._inventories or self._settings.inventory_s < disk_rest.MIN_INTERVAL_S:
+        if (
+            not is_routine
+            or node.node_id in self._inventories
+            or self._settings.inventory_s < disk_spindown.MIN_INTERVAL_S
+        ):
             return False
-        return node.node_id in await self._nodes.resting()
+        return node.node_id in await self._nodes.find_resting()
 
     async def _continue_inventory(self, node: NodeState) -> None:
         """Compare this run's share of a node's files with the database.
@@ -132,17 +136,17 @@ class GarbageCollector:
         """
         inventory = self._inventories.get(node.node_id)
         if inventory is None or not inventory.is_still_valid_for(node):
-            inventory = Inventory(node, await self._db.read(now))
+            inventory = NodeInventory(node, await self._db.read(now))
             self._inventories[node.node_id] = inventory
-        enough = inventory.files + self._files_per_round(node, inventory)
-        while inventory.files < enough:
+        target_files = inventory.files + self._files_per_run(node, inventory)
+        while inventory.files < target_files:
             await self._compare_page(node, inventory)
             if not inventory.after:
                 del self._inventories[node.node_id]
-                await self._end_inventory(inventory)
+                await self._finish_inventory(inventory)
                 return
 
-    def _files_per_round(self, node: NodeState, inventory: Inventory) -> float:
+    def _files_per_run(self, node: NodeState, inventory: NodeInventory) -> float:
         """Return how many files to compare per run to spread an inventory over the period in which it's due.
 
         There's no limit for an overdue inventory.
@@ -152,35 +156,35 @@ class GarbageCollector:
             return math.inf
         return max(MIN_PAGES * PAGE, (node.chunk_count - inventory.files) * self._settings.round_s / left_s)
 
-    async def _compare_page(self, node: NodeState, inventory: Inventory) -> None:
+    async def _compare_page(self, node: NodeState, inventory: NodeInventory) -> None:
         """Compare the next page of a node's chunk IDs with the database, and record missing and unknown files.
 
         `bound` cuts the page short, so that an emptied node's copies aren't all updated in one transaction.
         """
-        wanted, _ = await self._nodes.copies()
+        wanted, _ = await self._nodes.copy_counts()
         listed_at, bound = await self._db.read(orphans.begin_page, node.node_id, inventory.after, nodes.COPIES_AT_ONCE)
-        listed = without_pieces(await self._nodes.store(node).page(inventory.after, PAGE))
+        listed = exclude_pieces(await self._nodes.store(node).page(inventory.after, PAGE))
         last = listed[-1] if len(listed) == PAGE else ""
         if bound and (not last or bound < last):
             listed = [chunk_id for chunk_id in listed if chunk_id <= bound]
             last = bound
         page = node.node_id, listed, (inventory.after, last), listed_at, wanted
-        found = await self._db.read(orphans.differences, *page)
-        missing = (await self._db.run(orphans.compare_page, *page)).missing if found.changes_rows else 0
+        diff = await self._db.read(orphans.find_differences, *page)
+        missing = (await self._db.run(orphans.record_differences, *page)).missing if diff.changes_rows else 0
         if missing:
             log.warning("%d chunks are missing from %s", missing, node.node_id)
             inventory.missing += missing
             self._nodes.repair_wanted.set()
         inventory.after = last
         inventory.files += len(listed)
-        inventory.unknown += found.unknown
+        inventory.unknown += diff.unknown
 
-    async def _end_inventory(self, inventory: Inventory) -> None:
+    async def _finish_inventory(self, inventory: NodeInventory) -> None:
         """Record a finished inventory. Stop all garbage collection on the node if too many files are unknown."""
         node = inventory.node
         files = inventory.files
         unknown = inventory.unknown
-        is_collecting = unknown <= files * UNKNOWN_PART
+        is_collecting = unknown <= files * MAX_UNKNOWN_RATIO
         if not is_collecting:
             log.error(
                 "%d of %d files on %s are unrecognised; nothing will be deleted from this node",
@@ -189,10 +193,10 @@ class GarbageCollector:
                 node.node_id,
             )
         # Skip a data folder's first inventory, which also reports the copies from the previous folder as missing.
-        if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MISSING_PART:
-            await self._db.run(scrubs.note_loss, node.node_id)
+        if self._nodes.settings.proof_s and node.inventory_at and inventory.missing > files * MAX_MISSING_RATIO:
+            await self._db.run(scrubs.record_loss, node.node_id)
         await self._db.run(
-            nodes.note_inventory,
+            nodes.record_inventory,
             node.node_id,
             is_collecting=is_collecting,
             files=files,
@@ -200,21 +204,25 @@ class GarbageCollector:
             began_at=inventory.began_at,
             instance_id=node.instance_id,
         )
-        self._nodes.forget_view()
+        self._nodes.invalidate_view()
 
-    async def _doom_strays(self, node: NodeState) -> None:
+    async def _mark_strays_for_deletion(self, node: NodeState) -> None:
         factor = self._nodes.settings.replication_factor
-        for stray in await self._db.read(orphans.due_strays, node.node_id, self._grace_us, factor, DELETES):
-            verified = await self._verify(stray)
-            await self._db.run(orphans.doom_stray, node.node_id, stray.chunk_id, self._grace_us, verified, factor)
+        for stray in await self._db.read(
+            orphans.find_due_strays, node.node_id, self._grace_us, factor, DELETE_BATCH_SIZE
+        ):
+            verified = await self._verify_copies(stray)
+            await self._db.run(
+                orphans.mark_stray_for_deletion, node.node_id, stray.chunk_id, self._grace_us, verified, factor
+            )
 
-    async def _verify(self, stray: DueStray) -> list[str]:
+    async def _verify_copies(self, stray: DueStray) -> list[str]:
         """Read the chunk from the nodes that will keep it, and return the nodes whose copy is intact."""
         view = await self._nodes.view()
         verified = []
         for keeper in stray.keepers:
             try:
-                expected(await self._nodes.store(view[keeper]).get(stray.chunk_id), stray.checksum)
+                require_checksum(await self._nodes.store(view[keeper]).get(stray.chunk_id), stray.checksum)
             except (ChunkMissing, ChunkCorrupt) as error:
                 self._nodes.report(keeper, stray.chunk_id, error)
             except CloudError as error:
@@ -223,17 +231,17 @@ class GarbageCollector:
                 verified.append(keeper)
         return verified
 
-    async def delete_doomed(self, node: NodeState) -> int:
+    async def delete_marked(self, node: NodeState) -> int:
         """Tell a node to delete one batch of the copies marked for deletion. Return how many it deleted."""
-        doomed = await self._db.read(orphans.doomed_on, node.node_id, DELETES)
-        if not doomed:
+        marked = await self._db.read(orphans.list_pending_deletions, node.node_id, DELETE_BATCH_SIZE)
+        if not marked:
             return 0
         try:
-            still_there = set(await self._nodes.store(node).delete(doomed))
+            still_there = set(await self._nodes.store(node).delete(marked))
         except CloudError as error:
-            log.warning("couldn't ask %s to delete %d chunks: %s", node.node_id, len(doomed), error)
+            log.warning("couldn't ask %s to delete %d chunks: %s", node.node_id, len(marked), error)
             return 0
-        gone = [chunk_id for chunk_id in doomed if chunk_id not in still_there]
-        await self._db.run(orphans.confirm_deleted, node.node_id, gone)
-        log.info("deleted %d unused chunks from %s", len(gone), node.node_id)
-        return len(gone)
+        deleted = [chunk_id for chunk_id in marked if chunk_id not in still_there]
+        await self._db.run(orphans.confirm_deleted, node.node_id, deleted)
+        log.info("deleted %d unused chunks from %s", len(deleted), node.node_id)
+        return len(deleted)

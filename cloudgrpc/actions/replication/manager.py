@@ -9,37 +9,37 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.replication.chunk_copier import BATCH_S
-from cloudgrpc.meta.clock.confirmed import is_confirmed
+from cloudgrpc.actions.replication.chunk_copier import BATCH_TIME_LIMIT_S
+from cloudgrpc.meta.clock.confirmed_time import is_confirmed
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.replication import spread
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.actions.replication.audit import ChunkAudit
     from cloudgrpc.actions.replication.chunk_copier import Stop
-    from cloudgrpc.actions.replication.rebalance import Rebalance
-    from cloudgrpc.actions.replication.repair import Repair
+    from cloudgrpc.actions.replication.rebalance import Rebalancer
+    from cloudgrpc.actions.replication.repair import ChunkRepair
     from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
     from cloudgrpc.config import Upkeep
     from cloudgrpc.meta.db import Database
 
 # The minimum time that a batch is allowed to spend copying, as a multiple of the time its survey took.
-SURVEYS_APART = 2
+MIN_BATCH_TO_SURVEY_RATIO = 2
 
 
 class ReplicationManager:
     def __init__(
         self,
         database: Database,
-        nodes: Nodes,
+        nodes: NodeRegistry,
         settings: Upkeep,
         *,
         audit: ChunkAudit,
-        repair: Repair,
+        repair: ChunkRepair,
         extras: SurplusCopies,
-        rebalance: Rebalance,
+        rebalance: Rebalancer,
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -52,36 +52,38 @@ class ReplicationManager:
         # the copying.
         self._not_before = 0.0
 
-    async def round(self) -> bool:
+    async def run_once(self) -> bool:
         """Process one batch of each kind, and return whether there may be more work to do immediately."""
-        await self._repair.examine_bad()
+        await self._repair.check_bad_copies()
         began = clock.monotonic()
-        is_counted = await self.audit.follow_notes()
+        is_counted = await self.audit.recount_changed()
         factor = self._nodes.settings.replication_factor
-        earned = {node_id: one.earned for node_id, one in (await self._nodes.takers()).items()}
-        survey = await self._db.read(spread.look, factor, self._delay_us, list(earned))
-        self._not_before = clock.monotonic() + SURVEYS_APART * (clock.monotonic() - began)
-        is_more, is_short = await self._repair.make_missing(survey, self._stop_after_batch())
-        given_up = 0
+        earned = {node_id: taker.earned for node_id, taker in (await self._nodes.writable_nodes()).items()}
+        survey = await self._db.read(spread.take_survey, factor, self._delay_us, list(earned))
+        self._not_before = clock.monotonic() + MIN_BATCH_TO_SURVEY_RATIO * (clock.monotonic() - began)
+        has_more, had_repairs = await self._repair.restore_missing(survey, self._make_stop_check())
+        removed = 0
         may_delete = await self._db.read(is_confirmed)
         if may_delete:
-            given_up = await self._surplus.give_up_surplus(survey, self._stop_after_batch())
-        given_up += await self._surplus.give_up_leaving(survey, self._stop_after_batch())
-        if is_short or given_up or not may_delete or not is_counted:
-            return is_more or given_up > 0
-        return await self._rebalance.even_out(survey, earned, self._stop_after_batch()) > 0
+            removed = await self._surplus.drop_surplus(survey, self._make_stop_check())
+        removed += await self._surplus.drop_from_draining_nodes(survey, self._make_stop_check())
+        if had_repairs or removed or not may_delete or not is_counted:
+            return has_more or removed > 0
+        return await self._rebalance.move_batch(survey, earned, self._make_stop_check()) > 0
 
-    async def note_drained(self) -> None:
+    async def record_drained(self) -> None:
         for node in (await self._nodes.view()).values():
             if node.draining_at is not None:
-                await self._db.run(node_admin.note_drained, node.node_id)
+                await self._db.run(node_admin.record_drained, node.node_id)
 
-    def _stop_after_batch(self) -> Stop:
-        """Return a predicate that stops a batch after `BATCH_S`, or earlier if new repair work is reported."""
-        moment = clock.monotonic() + BATCH_S
+    def _make_stop_check(self) -> Stop:
+        """Return a predicate that stops a batch after `BATCH_TIME_LIMIT_S`, or earlier if new repair work is
+        reported.
+        """
+        deadline = clock.monotonic() + BATCH_TIME_LIMIT_S
 
         def stop() -> bool:
             now = clock.monotonic()
-            return now > moment or (self._nodes.repair_wanted.is_set() and now > self._not_before)
+            return now > deadline or (self._nodes.repair_wanted.is_set() and now > self._not_before)
 
         return stop

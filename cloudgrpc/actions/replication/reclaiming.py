@@ -9,22 +9,22 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.nodes.nodes import VIEW_S
-from cloudgrpc.actions.replication.garbage_collection import DELETES, GarbageCollector
-from cloudgrpc.core.accounts.items import DELETED_CHUNKS
+from cloudgrpc.actions.replication.garbage_collection import DELETE_BATCH_SIZE, GarbageCollector
+from cloudgrpc.core.accounts.item_limits import DELETED_CHUNKS
 from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes, unused_limit_bytes
 from cloudgrpc.errors import DatabaseDamaged
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.files import versions
-from cloudgrpc.meta.files.tree import batches
+from cloudgrpc.meta.files.tree import split_batches
 from cloudgrpc.meta.replication import reclaiming
-from cloudgrpc.meta.replication.reclaiming import Holds, Price
+from cloudgrpc.meta.replication.reclaiming import ChunkRetentionPeriods, ReclaimEstimate
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.files.trash import Trash
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Config
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
@@ -32,15 +32,15 @@ if TYPE_CHECKING:
 REPORT_HEARTBEATS = 2
 
 # The number of an account's unused chunks to select at a time. It's large because each selection reads all of them.
-CHOSEN_AT_ONCE = 50_000
+TRIM_BATCH_SIZE = 50_000
 
 # How long uploads that are waiting for space share the result of a single attempt to free some.
-FRESH_S = 0.25
+FREE_SPACE_TTL_S = 0.25
 
 
-class Reclaiming:
+class SpaceReclaimer:
     def __init__(
-        self, database: Database, nodes: Nodes, collector: GarbageCollector, trash: Trash, config: Config
+        self, database: Database, nodes: NodeRegistry, collector: GarbageCollector, trash: Trash, config: Config
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -48,7 +48,7 @@ class Reclaiming:
         self._trash = trash
         # An unused chunk is kept for transfers that are still finishing, for downloads that started before background
         # encryption replaced it, and for backups that refer to it.
-        self._holds = Holds(
+        self._holds = ChunkRetentionPeriods(
             transfer_us=int(config.drive.silence_s * 1_000_000),
             unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
             backup_us=int(config.upkeep.grace_s * 1_000_000),
@@ -69,28 +69,30 @@ class Reclaiming:
         self._is_space_coming = False
         self._answer_valid_until = 0.0
 
-    async def relieve(self) -> None:
+    async def trim_full_nodes(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Called on every maintenance run."""
         # In a damaged database, a chunk that a file still needs can look unused.
         if self._db.damage:
             return
-        await self._db.run(recent_backups.forget_old, self._holds.backup_us)
+        await self._db.run(recent_backups.delete_expired, self._holds.backup_us)
         await self._drop_extra_versions()
         for node in (await self._nodes.view()).values():
             excess = excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
             if excess and node.is_online and self._outdated.get(node.node_id) != node.last_heartbeat_at:
-                await self._relieve(node, excess)
+                await self._trim_node(node, excess)
 
     async def free_space(self) -> bool:
         """Free space on full nodes now, and return whether an upload that found them full should wait."""
         async with self._freeing:
             if not self._is_space_coming or clock.monotonic() >= self._answer_valid_until:
                 await self._trash.sweep()
-                await self.relieve()
+                await self.trim_full_nodes()
                 within_us = self._holds.transfer_us
                 report_us = int(self._report_s * 1_000_000)
-                self._is_space_coming = await self._db.read(reclaiming.is_freeing, self._holds, within_us, report_us)
-                self._answer_valid_until = clock.monotonic() + FRESH_S
+                self._is_space_coming = await self._db.read(
+                    reclaiming.is_freeing_space, self._holds, within_us, report_us
+                )
+                self._answer_valid_until = clock.monotonic() + FREE_SPACE_TTL_S
             return self._is_space_coming
 
     async def trim(self, account_id: str, quota_bytes: int) -> bool:
@@ -99,42 +101,44 @@ class Reclaiming:
             # Nothing can safely be deleted, but that's no reason to reject the account's uploads.
             return True
         await self._trash.sweep(account_id)
-        if not await self._trim_rows(account_id, DELETED_CHUNKS.of(quota_bytes)):
+        if not await self._trim_rows(account_id, DELETED_CHUNKS.for_quota(quota_bytes)):
             return False
         allowed_bytes = unused_limit_bytes(quota_bytes)
         while True:
-            excess = await self._db.read(reclaiming.excess, account_id, allowed_bytes, self._holds, CHOSEN_AT_ONCE)
-            doomed = 0
-            for batch in batches(excess.chunk_ids):
-                doomed += await self._db.run(reclaiming.trim, account_id, batch, self._holds)
-            if not doomed:
+            excess = await self._db.read(
+                reclaiming.find_excess, account_id, allowed_bytes, self._holds, TRIM_BATCH_SIZE
+            )
+            marked = 0
+            for batch in split_batches(excess.chunk_ids):
+                marked += await self._db.run(reclaiming.mark_excess, account_id, batch, self._holds)
+            if not marked:
                 return not (excess.chunk_ids or excess.rest_bytes)
-            await self._delete_doomed()
+            await self._delete_marked()
             if not excess.rest_bytes:
                 return True
 
-    async def price(self, until_at: int | None) -> Price:
+    async def estimate(self, until_at: int | None) -> ReclaimEstimate:
         """Return how much space `reclaim` would free and what backups would lose. Raises: DriveRestored."""
-        await self._db.read(reclaiming.check_open)
+        await self._db.read(reclaiming.check_reconciled)
         # Sweep first, so that recently deleted files are included.
         await self._trash.sweep()
-        return await self._db.read(reclaiming.price, until_at, self._holds.backup_us)
+        return await self._db.read(reclaiming.estimate_reclaim, until_at, self._holds.backup_us)
 
-    async def reclaim(self, operator: Operator, until_at: int) -> int:
+    async def reclaim(self, operator: AdminIdentity, until_at: int) -> int:
         """Delete all chunks unused as of `until_at`. Return the bytes that unavailable nodes will delete later.
 
         Raises: DatabaseDamaged.
         """
         if self._db.damage:
             raise DatabaseDamaged(reason=self._db.damage)
-        while await self._db.run(reclaiming.reclaim, until_at, operator.name, DELETES):
+        while await self._db.run(reclaiming.reclaim, until_at, operator.name, DELETE_BATCH_SIZE):
             pass
-        await self._delete_doomed()
-        return await self._db.read(reclaiming.waiting_bytes)
+        await self._delete_marked()
+        return await self._db.read(reclaiming.sum_pending_bytes)
 
     async def _drop_extra_versions(self) -> None:
         """Delete the oldest extra versions if the pool would be nearly full even without its unused chunks."""
-        nodes = self._nodes.required_in(await self._nodes.view())
+        nodes = self._nodes.required_nodes(await self._nodes.view())
         # A node's reported usage still includes what it has just deleted until its next heartbeat.
         if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
             return
@@ -143,41 +147,43 @@ class Reclaiming:
         # Sweep first, so that the chunks from deleted versions count as unused.
         await self._trash.sweep()
         needed = [
-            (node.used_bytes - await self._db.read(reclaiming.unused_bytes, node.node_id), node.capacity_bytes)
+            (node.used_bytes - await self._db.read(reclaiming.sum_unused_bytes, node.node_id), node.capacity_bytes)
             for node in nodes
         ]
-        shares = await self._db.read(versions.oldest_extra, pool_excess_bytes(needed, self._copies), DELETES)
+        shares = await self._db.read(
+            versions.sum_oldest_extra, pool_excess_bytes(needed, self._copies), DELETE_BATCH_SIZE
+        )
         for owner_id, size_bytes in shares.items():
-            await self._db.run(versions.drop_extra, owner_id, DELETES, size_bytes)
+            await self._db.run(versions.drop_extra, owner_id, DELETE_BATCH_SIZE, size_bytes)
         if shares:
             await self._trash.sweep()
 
     async def _trim_rows(self, account_id: str, limit: int) -> bool:
         surplus = await self._db.read(reclaiming.count_deleted, account_id) - limit
         while surplus > 0:
-            forgotten = await self._db.run(reclaiming.forget_deleted, account_id, self._settled_us, DELETES)
-            if not forgotten:
+            deleted = await self._db.run(reclaiming.prune_deleted, account_id, self._settled_us, DELETE_BATCH_SIZE)
+            if not deleted:
                 break
-            surplus -= forgotten
+            surplus -= deleted
         return surplus <= 0
 
-    async def _delete_doomed(self) -> None:
+    async def _delete_marked(self) -> None:
         for node in (await self._nodes.view()).values():
-            while node.is_online and await self._collector.delete_doomed(node):
+            while node.is_online and await self._collector.delete_marked(node):
                 pass
 
-    async def _relieve(self, node: NodeState, excess: int) -> None:
+    async def _trim_node(self, node: NodeState, excess: int) -> None:
         """Delete unused chunks from one node until `excess` bytes are freed or nothing more can be deleted.
 
         The node's reported usage stays too high until its next heartbeat. `_outdated` tracks this, so that the same
         excess isn't freed twice.
         """
         while excess > 0:
-            size = await self._db.run(reclaiming.relieve, node.node_id, excess, self._holds, DELETES)
+            size = await self._db.run(reclaiming.free_node_space, node.node_id, excess, self._holds, DELETE_BATCH_SIZE)
             if not size:
                 break
             excess -= size
-            await self._collector.delete_doomed(node)
-            self._nodes.forget_view()
+            await self._collector.delete_marked(node)
+            self._nodes.invalidate_view()
             await self._nodes.view()
-            self._outdated[node.node_id] = self._nodes.heard_at(node.node_id)
+            self._outdated[node.node_id] = self._nodes.last_heartbeat_at(node.node_id)

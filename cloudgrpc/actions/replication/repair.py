@@ -9,7 +9,7 @@ import random
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import BATCH, Throttle
-from cloudgrpc.chunks.base import expected
+from cloudgrpc.chunks.base import require_checksum
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.replication import copies
@@ -18,21 +18,21 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
-    from cloudgrpc.actions.replication.chunk_copier import Carried, ChunkCopier, Stop
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, CopyBatchResult, Stop
     from cloudgrpc.core.replication.repair import CopyOrder
-    from cloudgrpc.core.replication.spread import Survey
+    from cloudgrpc.core.replication.spread import CopyDistribution
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.copies import Doubt
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.meta.replication.copies import SuspectCopy
+    from cloudgrpc.system.meters import ProcessMetrics
 
 log = logging.getLogger(__name__)
 
 # The maximum number of bad copies rechecked per run.
-DOUBTS = 64
+MAX_RECHECKS_PER_RUN = 64
 
 # The minimum interval between two checks of the same bad copy.
-RECHECK_S = 60.0
+RECHECK_INTERVAL_S = 60.0
 
 
 class RepairBackoff:
@@ -42,24 +42,24 @@ class RepairBackoff:
         self._failures: dict[str, int] = {}
         self._until: dict[str, float] = {}
 
-    def waiting(self) -> frozenset[str]:
-        moment = clock.monotonic()
-        return frozenset(chunk_id for chunk_id, until in self._until.items() if until > moment)
+    def get_delayed(self) -> frozenset[str]:
+        now = clock.monotonic()
+        return frozenset(chunk_id for chunk_id, until in self._until.items() if until > now)
 
-    def note(self, carried: Carried) -> None:
-        moment = clock.monotonic()
-        for chunk_id in {order.chunk_id for order in carried.failed}:
+    def record(self, result: CopyBatchResult) -> None:
+        now = clock.monotonic()
+        for chunk_id in {order.chunk_id for order in result.failed}:
             self._failures[chunk_id] = self._failures.get(chunk_id, 0) + 1
-            self._until[chunk_id] = moment + repair.setback_s(self._failures[chunk_id])
+            self._until[chunk_id] = now + repair.backoff_s(self._failures[chunk_id])
         # Entries also expire, because there's no notification when another gateway makes the copy or it's no longer
         # needed.
-        over = {chunk_id for chunk_id, until in self._until.items() if until + repair.LONGEST_SETBACK_S < moment}
-        for chunk_id in over | {order.chunk_id for order in carried.made}:
+        expired = {chunk_id for chunk_id, until in self._until.items() if until + repair.MAX_BACKOFF_S < now}
+        for chunk_id in expired | {order.chunk_id for order in result.made}:
             self._failures.pop(chunk_id, None)
             self._until.pop(chunk_id, None)
 
 
-class Repair:
+class ChunkRepair:
     """Restores missing copies.
 
     `fast` throttles copies of chunks that have too few readable copies. `slow` throttles copies of chunks that have
@@ -67,7 +67,14 @@ class Repair:
     """
 
     def __init__(
-        self, database: Database, nodes: Nodes, copier: ChunkCopier, meters: Meters, *, fast: Throttle, slow: Throttle
+        self,
+        database: Database,
+        nodes: NodeRegistry,
+        copier: ChunkCopier,
+        meters: ProcessMetrics,
+        *,
+        fast: Throttle,
+        slow: Throttle,
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -80,7 +87,7 @@ class Repair:
         # The chunk ID after which the scan of bad copies resumes.
         self._bad_after = ""
 
-    async def make_missing(self, survey: Survey, stop: Stop) -> tuple[bool, bool]:
+    async def restore_missing(self, survey: CopyDistribution, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.
 
         Return whether to continue immediately with another batch, and whether this batch had any copies to make.
@@ -91,73 +98,75 @@ class Repair:
         """
         # Only ask the nodes for their maintenance hours when there's work to do, to avoid traffic on idle nodes'
         # connections.
-        paused = await self._copier.paused() if survey.lacks_copies else set()
-        survey = survey.without(paused).without_targets(paused)
-        suspects = self._suspects(survey)
-        orders = await self._plan(survey.without(suspects), self._backoff.waiting())
+        paused = await self._copier.get_paused_nodes() if survey.lacks_copies else set()
+        survey = survey.with_offline_nodes(paused).without_targets(paused)
+        suspects = self._get_suspect_nodes(survey)
+        orders = await self._plan(survey.with_offline_nodes(suspects), self._backoff.get_delayed())
         is_last = not orders
-        if is_last and (suspects or self._backoff.waiting()):
+        if is_last and (suspects or self._backoff.get_delayed()):
             orders = await self._plan(survey)
 
         def stop_or_replan() -> bool:
-            return stop() or (not is_last and not self._suspects(survey) <= suspects)
+            return stop() or (not is_last and not self._get_suspect_nodes(survey) <= suspects)
 
-        carried = await self._copier.carry(
-            orders, lambda one: self._fast if one.is_urgent else self._slow, stop_or_replan
+        result = await self._copier.copy_batch(
+            orders, lambda order: self._fast if order.is_urgent else self._slow, stop_or_replan
         )
-        self._backoff.note(carried)
-        made = carried.made
+        self._backoff.record(result)
+        made = result.made
         self._meters.repaired_copies.inc(len(made))
         self._meters.repaired_bytes.inc(sum(order.length for order in made))
         if made:
             log.info("restored %d missing copies", len(made))
-        return bool(made or (carried.failed and not is_last)), bool(orders)
+        return bool(made or (result.failed and not is_last)), bool(orders)
 
-    async def examine_bad(self) -> None:
+    async def check_bad_copies(self) -> None:
         """Remove a batch of replaced bad copies, and recheck bad copies whose chunks have no good copy left."""
-        if (span := await self._db.read(copies.next_bad, self._bad_after, BATCH)) is None:
+        if (span := await self._db.read(copies.find_next_bad_span, self._bad_after, BATCH)) is None:
             return
         self._bad_after = span.last
         factor = self._nodes.settings.replication_factor
-        if needless := await self._db.read(copies.needless_bad, factor, BATCH, span):
-            await self._db.run(copies.drop_bad, needless, factor)
-        moment = clock.monotonic()
-        self._checked_at = {pair: at for pair, at in self._checked_at.items() if moment - at < RECHECK_S}
-        for doubt in await self._db.read(copies.doubts, DOUBTS, span):
-            if (doubt.chunk_id, doubt.node_id) not in self._checked_at:
-                self._checked_at[doubt.chunk_id, doubt.node_id] = moment
-                await self._recheck(doubt)
+        if replaced := await self._db.read(copies.find_replaced_bad, factor, BATCH, span):
+            await self._db.run(copies.delete_bad, replaced, factor)
+        now = clock.monotonic()
+        self._checked_at = {pair: at for pair, at in self._checked_at.items() if now - at < RECHECK_INTERVAL_S}
+        for bad_copy in await self._db.read(copies.find_recheck_candidates, MAX_RECHECKS_PER_RUN, span):
+            if (bad_copy.chunk_id, bad_copy.node_id) not in self._checked_at:
+                self._checked_at[bad_copy.chunk_id, bad_copy.node_id] = now
+                await self._recheck(bad_copy)
 
-    def _suspects(self, survey: Survey) -> set[str]:
+    def _get_suspect_nodes(self, survey: CopyDistribution) -> set[str]:
         return {node_id for node_id in survey.members if self._nodes.is_suspect(node_id)}
 
-    async def _plan(self, survey: Survey, waiting: Collection[str] = frozenset()) -> list[CopyOrder]:
+    async def _plan(self, survey: CopyDistribution, waiting: Collection[str] = frozenset()) -> list[CopyOrder]:
         """Choose sources and targets for one batch of under-replicated chunks, excluding those in `waiting`."""
         view = await self._nodes.view()
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.failure_zone for node in view.values()}
-        short = await self._db.read(copies.short, survey, BATCH, waiting)
-        if not short:
+        shortages = await self._db.read(copies.find_shortages, survey, BATCH, waiting)
+        if not shortages:
             return []
-        paused = await self._copier.paused()
-        takers = {node_id: one for node_id, one in (await self._nodes.takers()).items() if node_id not in paused}
-        return repair.plan(short, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
+        paused = await self._copier.get_paused_nodes()
+        takers = {
+            node_id: taker for node_id, taker in (await self._nodes.writable_nodes()).items() if node_id not in paused
+        }
+        return repair.plan(shortages, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
-    async def _recheck(self, doubt: Doubt) -> None:
+    async def _recheck(self, bad_copy: SuspectCopy) -> None:
         """Mark a bad copy as good if it's readable again, for example because a missing disk or folder is back."""
         view = await self._nodes.view()
-        if doubt.node_id not in view:
+        if bad_copy.node_id not in view:
             return
-        store = self._nodes.store(view[doubt.node_id])
+        store = self._nodes.store(view[bad_copy.node_id])
         try:
-            expected(await store.get(doubt.chunk_id), doubt.checksum)
+            require_checksum(await store.get(bad_copy.chunk_id), bad_copy.checksum)
         except CloudError as error:
             log.warning(
                 "chunk %s has no intact copy; the copy on %s is still unreadable: %s",
-                doubt.chunk_id,
-                doubt.node_id,
+                bad_copy.chunk_id,
+                bad_copy.node_id,
                 error,
             )
         else:
-            if await self._db.run(copies.add_good, doubt.chunk_id, doubt.node_id):
-                log.info("the copy of chunk %s on %s is readable again", doubt.chunk_id, doubt.node_id)
+            if await self._db.run(copies.add_good, bad_copy.chunk_id, bad_copy.node_id):
+                log.info("the copy of chunk %s on %s is readable again", bad_copy.chunk_id, bad_copy.node_id)

@@ -3,7 +3,8 @@
 Every node slowly reads all its chunks (a pass). A node could lie about the result, so the gateway also reads random
 chunks back (proofs). A pass ends with the node's backups and change log, whose IDs sort last.
 
-On an idle node, passes and proofs both wait for the daily window defined in `core.nodes.disk_rest`, and then catch up.
+On an idle node, passes and proofs both wait for the daily window defined in `core.nodes.disk_spindown`, and then catch
+up.
 """
 
 from __future__ import annotations
@@ -16,10 +17,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import Throttle
-from cloudgrpc.actions.replication.node_pace import NodeLimits
-from cloudgrpc.chunks.base import LAST_ID, expected
+from cloudgrpc.actions.replication.repair_throttle import NodeLimits
+from cloudgrpc.chunks.base import LAST_ID, require_checksum
 from cloudgrpc.config import MIB
-from cloudgrpc.core.nodes import disk_rest
+from cloudgrpc.core.nodes import disk_spindown
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import ProofResult
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed, NodeUnavailable
@@ -30,19 +31,19 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.database.piece_scrub import PieceScrub
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.database.backup_scrub import BackupScrubber
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Upkeep
-    from cloudgrpc.core.replication.scrub import Claim
+    from cloudgrpc.core.replication.scrub import ExpectedChunk
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.replication.scrubs import Pass
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.meta.replication.scrubs import ScrubPass
+    from cloudgrpc.system.meters import ProcessMetrics
 
 log = logging.getLogger(__name__)
 
 # How long a pass requested by an admin runs before the list of due passes is reloaded.
-ROUND_S = 20.0
+REQUESTED_RUN_S = 20.0
 
 DAY_US = 86_400 * 1_000_000
 
@@ -54,7 +55,7 @@ WINDOW_RESERVE_DAYS = 3
 MIN_DAYS_FOR_WINDOWS = 7
 
 # Limited because each proof in progress keeps a chunk in the gateway's memory.
-PROOFS_AT_ONCE = 4
+MAX_CONCURRENT_PROOFS = 4
 
 # Long enough for 4 MiB at 56 kbit/s. Without a timeout, a node that trickles data would block all proofs.
 PROOF_TIMEOUT_S = 600.0
@@ -70,7 +71,7 @@ MAX_ATTEMPTS = 288
 
 
 @dataclass
-class _Proving:
+class _ProofState:
     """A node's proof state, kept between runs."""
 
     not_before: float = 0.0
@@ -83,21 +84,21 @@ class _Proving:
     attempts: int = 0
     stalls: int = 0
 
-    def forget_attempts(self) -> None:
+    def reset_attempts(self) -> None:
         self.attempts = 0
         self.stalls = 0
 
 
-class Scrub:
+class ChunkScrubber:
     def __init__(
         self,
         database: Database,
-        nodes: Nodes,
+        nodes: NodeRegistry,
         settings: Upkeep,
         busy: Callable[[], float],
-        meters: Meters,
+        meters: ProcessMetrics,
         *,
-        pieces: PieceScrub | None = None,
+        pieces: BackupScrubber | None = None,
     ) -> None:
         self._pieces = pieces
         self._db = database
@@ -111,53 +112,53 @@ class Scrub:
         self._mib_s = settings.scrub_mib_s
         self._limits = NodeLimits(nodes)
         self._meters = meters
-        self._proving: defaultdict[str, _Proving] = defaultdict(_Proving)
-        self._reading = asyncio.Semaphore(PROOFS_AT_ONCE)
+        self._proving: defaultdict[str, _ProofState] = defaultdict(_ProofState)
+        self._reading = asyncio.Semaphore(MAX_CONCURRENT_PROOFS)
 
-    async def round(self) -> None:
-        """Advance each due pass by one batch, or for `ROUND_S` if an admin requested the pass.
+    async def run_once(self) -> None:
+        """Advance each due pass by one batch, or for `REQUESTED_RUN_S` if an admin requested the pass.
 
         All nodes read concurrently, so a slow node delays the others by one batch at most.
         """
-        resting_ids = await self._nodes.resting() - self._behind_ids if self._uses_windows else set()
-        due = await self._db.read(scrubs.due, self._span_us)
-        passes = [one for one in due if one.is_asked or one.node_id not in resting_ids]
-        self._behind_ids = {one.node_id for one in passes}
+        resting_ids = await self._nodes.find_resting() - self._behind_ids if self._uses_windows else set()
+        due = await self._db.read(scrubs.find_due_passes, self._span_us)
+        passes = [scrub_pass for scrub_pass in due if scrub_pass.is_asked or scrub_pass.node_id not in resting_ids]
+        self._behind_ids = {scrub_pass.node_id for scrub_pass in passes}
         await self._limits.refresh(self._behind_ids)
-        await asyncio.gather(*(self._continue_pass(one) for one in passes if self._may_read(one)))
+        await asyncio.gather(*(self._continue_pass(scrub_pass) for scrub_pass in passes if self._can_read(scrub_pass)))
 
     def is_behind(self) -> bool:
         return bool(self._behind_ids)
 
-    async def prove(self) -> None:
+    async def run_proofs(self) -> None:
         """Read one random chunk back from each node that's due for a proof."""
         view = await self._nodes.view()
-        cut_off = await self._nodes.read_elsewhere()
+        cut_off = await self._nodes.find_reachable_elsewhere()
         for node in view.values():
             # Reset the stall count while the node is offline or cut off from this gateway, because stalls aren't the
             # node's fault then.
             if not node.is_online or node.node_id in cut_off:
-                self._proving[node.node_id].forget_attempts()
-        resting_ids = await self._nodes.resting()
+                self._proving[node.node_id].reset_attempts()
+        resting_ids = await self._nodes.find_resting()
         for node in view.values():
             if node.is_online and node.node_id not in resting_ids:
                 await self._count_backlog(node)
         due = [node for node in view.values() if self._is_proof_due(node)]
         await self._limits.refresh({node.node_id for node in due})
-        await asyncio.gather(*(self._prove(node) for node in due if not self._limits.of(node.node_id).is_paused))
+        await asyncio.gather(*(self._run_proof(node) for node in due if not self._limits.get(node.node_id).is_paused))
 
     async def _count_backlog(self, node: NodeState) -> None:
         """Count the proofs that have become due since the node's last one, over at most a day of cluster uptime."""
         state = self._proving[node.node_id]
         interval_us = self._nodes.settings.proof_s * 1_000_000
-        if self._may_rest(node) and not state.backlog and node.read_at - node.proved_at >= interval_us:
-            unproven_us = await self._db.read(uptime.since, node.proved_at)
+        if self._can_defer_proofs(node) and not state.backlog and node.read_at - node.proved_at >= interval_us:
+            unproven_us = await self._db.read(uptime.elapsed_since, node.proved_at)
             state.backlog = max(1, int(min(unproven_us, DAY_US) / interval_us))
 
-    def _may_rest(self, node: NodeState) -> bool:
+    def _can_defer_proofs(self, node: NodeState) -> bool:
         """Return whether a node's proofs wait for a window. Proofs for new or suspect nodes don't wait."""
-        is_proven = node.proofs >= scrub.FULL_PROOFS and not self._proving[node.node_id].stalled_id
-        return is_proven and self._nodes.settings.proof_s >= disk_rest.MIN_INTERVAL_S
+        is_proven = node.proofs >= scrub.PROOFS_FOR_FULL_SHARE and not self._proving[node.node_id].stalled_id
+        return is_proven and self._nodes.settings.proof_s >= disk_spindown.MIN_INTERVAL_S
 
     def _is_proof_due(self, node: NodeState) -> bool:
         """Return whether a node is due for a proof.
@@ -170,51 +171,51 @@ class Scrub:
         state = self._proving[node.node_id]
         if clock.monotonic() < state.not_before:
             return False
-        if self._may_rest(node):
+        if self._can_defer_proofs(node):
             return state.backlog > 0
-        interval_s = proof_s if node.proofs >= scrub.FULL_PROOFS else proof_s / scrub.NEW_RATE
+        interval_s = proof_s if node.proofs >= scrub.PROOFS_FOR_FULL_SHARE else proof_s / scrub.NEW_NODE_RATE_FACTOR
         return node.read_at - node.proved_at >= interval_s * 1_000_000
 
-    async def _prove(self, node: NodeState) -> None:
+    async def _run_proof(self, node: NodeState) -> None:
         """Read one chunk back from a node and record the result. A stall only counts as a failure after many
         attempts.
         """
         state = self._proving[node.node_id]
         state.backlog = max(0, state.backlog - 1)
-        claim = await self._choose(node.node_id, state)
+        claim = await self._choose_claim(node.node_id, state)
         if claim is None:
-            self._rest(node.node_id, length=0)
-            await self._db.run(scrubs.note_nothing_to_prove, node.node_id)
+            self._delay_next_proof(node.node_id, length=0)
+            await self._db.run(scrubs.record_nothing_to_prove, node.node_id)
             return
 
         result, reason = await self._read_back(node, claim)
-        self._rest(node.node_id, claim.length)
+        self._delay_next_proof(node.node_id, claim.length)
         if result is ProofResult.STALLED:
             state.stalled_id = claim.chunk_id
             state.attempts += 1
-            if await self._answers(node):
+            if await self._is_responsive(node):
                 state.stalls += 1
             if state.stalls < MAX_STALLS and state.attempts < MAX_ATTEMPTS:
                 return
 
         state.stalled_id = ""
-        state.forget_attempts()
-        has_failed = await self._db.run(scrubs.note_proof, node.node_id, claim.chunk_id, result, reason)
-        self._nodes.forget_view()
+        state.reset_attempts()
+        has_failed = await self._db.run(scrubs.record_proof, node.node_id, claim.chunk_id, result, reason)
+        self._nodes.invalidate_view()
         if has_failed:
             log.warning("%s failed a storage proof: %s", node.node_id, reason)
             self._meters.scrub_bad_copies.inc()
             self._nodes.repair_wanted.set()
 
-    def _rest(self, node_id: str, length: int) -> None:
+    def _delay_next_proof(self, node_id: str, length: int) -> None:
         """Delay the node's next proof, so that reading `length` bytes stays within the node's own rate limits."""
-        limits = self._limits.of(node_id)
+        limits = self._limits.get(node_id)
         rates = [mib_s * MIB for mib_s in (limits.repair_mib_s, limits.scrub_mib_s) if mib_s]
-        rest_s = length / min(rates) if rates else 0
-        shortest_rest_s = self._nodes.settings.proof_s / scrub.NEW_RATE
-        self._proving[node_id].not_before = clock.monotonic() + max(rest_s, shortest_rest_s)
+        delay_s = length / min(rates) if rates else 0
+        min_delay_s = self._nodes.settings.proof_s / scrub.NEW_NODE_RATE_FACTOR
+        self._proving[node_id].not_before = clock.monotonic() + max(delay_s, min_delay_s)
 
-    async def _answers(self, node: NodeState) -> bool:
+    async def _is_responsive(self, node: NodeState) -> bool:
         """Return whether the node responds to a small request. If it doesn't, its connection is probably down."""
         try:
             await self._nodes.store(node).page(LAST_ID, 1)
@@ -222,28 +223,30 @@ class Scrub:
             return not isinstance(error, NodeUnavailable)
         return True
 
-    async def _choose(self, node_id: str, state: _Proving) -> Claim | None:
+    async def _choose_claim(self, node_id: str, state: _ProofState) -> ExpectedChunk | None:
         """Return the stalled copy if it's still good, or otherwise a random copy.
 
         The random copy is picked from a batch that follows a random ID. Always taking the first would favour chunks
         that come after large gaps.
         """
         if state.stalled_id:
-            after = await self._db.read(scrubs.next_claims, node_id, state.stalled_id[:-1], 1)
+            after = await self._db.read(scrubs.list_claims, node_id, state.stalled_id[:-1], 1)
             if after and after[0].chunk_id == state.stalled_id:
                 return after[0]
         state.stalls = 0
-        claims = await self._db.read(scrubs.next_claims, node_id, secrets.token_hex(16), scrub.BATCH)
+        claims = await self._db.read(scrubs.list_claims, node_id, secrets.token_hex(16), scrub.BATCH)
         if len(claims) < scrub.BATCH:
-            claims += await self._db.read(scrubs.next_claims, node_id, "", scrub.BATCH - len(claims))
+            claims += await self._db.read(scrubs.list_claims, node_id, "", scrub.BATCH - len(claims))
         return secrets.choice(list(set(claims))) if claims else None
 
-    async def _read_back(self, node: NodeState, claim: Claim) -> tuple[ProofResult, str]:
+    async def _read_back(self, node: NodeState, claim: ExpectedChunk) -> tuple[ProofResult, str]:
         """Request the chunk from the node once. Return the result, and the reason if it failed."""
         store = self._nodes.store(node)
         try:
             async with self._reading, asyncio.timeout(PROOF_TIMEOUT_S):
-                expected(await store.line.inward.run(claim.length, lambda: store.get(claim.chunk_id)), claim.checksum)
+                require_checksum(
+                    await store.line.inward.run(claim.length, lambda: store.get(claim.chunk_id)), claim.checksum
+                )
         except (ChunkMissing, ChunkCorrupt) as error:
             return ProofResult.LOST, error.code
         except (CloudError, TimeoutError) as error:
@@ -251,45 +254,45 @@ class Scrub:
             return ProofResult.STALLED, "chunk never returned"
         return ProofResult.PASSED, ""
 
-    def _may_read(self, one: Pass) -> bool:
+    def _can_read(self, scrub_pass: ScrubPass) -> bool:
         """Apply the node's own limits, and return whether the pass can read now.
 
         An admin's request overrides the node's maintenance hours, but not its rate limit.
         """
-        limits = self._limits.of(one.node_id)
-        throttle = self._throttles[one.node_id]
+        limits = self._limits.get(scrub_pass.node_id)
+        throttle = self._throttles[scrub_pass.node_id]
         throttle.mib_s = min(self._mib_s, limits.scrub_mib_s or self._mib_s)
-        return (one.is_asked or not limits.is_paused) and (not limits.scrub_mib_s or throttle.is_free)
+        return (scrub_pass.is_asked or not limits.is_paused) and (not limits.scrub_mib_s or throttle.is_free)
 
-    async def _continue_pass(self, one: Pass) -> None:
+    async def _continue_pass(self, scrub_pass: ScrubPass) -> None:
         """Have a node verify its next batch of chunks, and finish the pass if there are none left.
 
-        A pass requested by an admin (`is_asked`) continues with more batches for up to `ROUND_S`. A claim is the
-        database's record that the node stores a chunk.
+        A pass requested by an admin (`is_asked`) continues with more batches for up to `REQUESTED_RUN_S`. A claim is
+        the database's record that the node stores a chunk.
         """
-        began_at = await self._db.run(scrubs.begin, one.node_id)
+        began_at = await self._db.run(scrubs.start_pass, scrub_pass.node_id)
         if began_at is None:
             return
-        after = one.after if one.began_at == began_at else ""
-        until = clock.monotonic() + ROUND_S
+        after = scrub_pass.after if scrub_pass.began_at == began_at else ""
+        until = clock.monotonic() + REQUESTED_RUN_S
         while True:
-            claims = await self._db.read(scrubs.next_claims, one.node_id, after, scrub.BATCH)
+            claims = await self._db.read(scrubs.list_claims, scrub_pass.node_id, after, scrub.BATCH)
             if claims:
-                batch = scrub.batch(claims)
+                batch = scrub.take_batch(claims)
                 after = batch[-1].chunk_id
-                is_read = await self._read(one.node_id, began_at, batch)
+                has_more = await self._verify_batch(scrub_pass.node_id, began_at, batch)
             else:
-                after = await self._read_pieces(one.node_id, began_at, after)
-                is_read = bool(after)
-            if not is_read or not one.is_asked or clock.monotonic() > until or not self._may_read(one):
+                after = await self._verify_pieces(scrub_pass.node_id, began_at, after)
+                has_more = bool(after)
+            if not has_more or not scrub_pass.is_asked or clock.monotonic() > until or not self._can_read(scrub_pass):
                 return
 
-    async def _read(self, node_id: str, began_at: int, batch: Sequence[Claim]) -> bool:
+    async def _verify_batch(self, node_id: str, began_at: int, batch: Sequence[ExpectedChunk]) -> bool:
         """Have a node verify a batch. Return False if the pass has ended or has to resume later."""
         node = (await self._nodes.view()).get(node_id)
         if node is None:
             return False
-        await self._throttles[node_id].let(sum(claim.length for claim in batch))
+        await self._throttles[node_id].acquire(sum(claim.length for claim in batch))
         try:
             verified = await self._nodes.store(node).verify(batch)
         except CloudError as error:
@@ -303,15 +306,15 @@ class Scrub:
             # lose chunks.
             if isinstance(outcome, ChunkMissing | ChunkCorrupt | DiskFailed)
         ]
-        found = await self._db.run(scrubs.note, node_id, began_at, batch[-1].chunk_id, bad)
+        progress = await self._db.run(scrubs.record_progress, node_id, began_at, batch[-1].chunk_id, bad)
         self._meters.scrubbed_bytes.inc(verified.bytes_read)
         if bad:
             log.warning("%d of %d chunks read on %s are bad", len(bad), len(batch), node_id)
-            self._meters.scrub_bad_copies.inc(found.bad)
+            self._meters.scrub_bad_copies.inc(progress.bad)
             self._nodes.repair_wanted.set()
-        return found.is_going_on
+        return progress.is_going_on
 
-    async def _read_pieces(self, node_id: str, began_at: int, after: str) -> str:
+    async def _verify_pieces(self, node_id: str, began_at: int, after: str) -> str:
         """Verify a batch of backup pieces, and finish the pass after the last batch.
 
         Return the ID to continue from, or "" if the pass can't continue now.
@@ -325,13 +328,13 @@ class Scrub:
                 return ""
             self._meters.scrubbed_bytes.inc(batch.bytes_read)
             self._meters.scrub_bad_copies.inc(len(batch.bad))
-            found = await self._db.run(scrubs.note, node_id, began_at, batch.last_id, batch.bad)
-            await self._throttles[node_id].let(batch.bytes_read)
+            progress = await self._db.run(scrubs.record_progress, node_id, began_at, batch.last_id, batch.bad)
+            await self._throttles[node_id].acquire(batch.bytes_read)
             if not batch.is_last:
-                return batch.last_id if found.is_going_on else ""
-        await self._end(node_id, began_at)
+                return batch.last_id if progress.is_going_on else ""
+        await self._finish_pass(node_id, began_at)
         return ""
 
-    async def _end(self, node_id: str, began_at: int) -> None:
-        if await self._db.run(scrubs.end, node_id, began_at):
+    async def _finish_pass(self, node_id: str, began_at: int) -> None:
+        if await self._db.run(scrubs.finish_pass, node_id, began_at):
             log.info("finished scrubbing all chunks on %s", node_id)

@@ -9,29 +9,29 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import BATCH, Throttle
 from cloudgrpc.core.replication import scrub
-from cloudgrpc.core.replication.scrub import Claim
-from cloudgrpc.core.replication.spread import surplus
+from cloudgrpc.core.replication.scrub import ExpectedChunk
+from cloudgrpc.core.replication.spread import find_surplus
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed
 from cloudgrpc.meta.replication import copies, spread
-from cloudgrpc.meta.replication.spread import Spare
+from cloudgrpc.meta.replication.spread import SurplusCopy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.actions.replication.chunk_copier import Stop
-    from cloudgrpc.core.replication.spread import Survey
+    from cloudgrpc.core.replication.spread import CopyDistribution
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.replication.spread import Held
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.meta.replication.spread import ChunkLocations
+    from cloudgrpc.system.meters import ProcessMetrics
 
     # Maps each chunk ID to the nodes whose copies should be deleted.
-    Going = Mapping[str, Sequence[str]]
+    NodesByChunk = Mapping[str, Sequence[str]]
 
 log = logging.getLogger(__name__)
 
 # Larger than any chunk, so using it as a length limit matches every chunk.
-LONGEST = 1 << 62
+ANY_LENGTH = 1 << 62
 
 
 class SurplusCopies:
@@ -42,7 +42,7 @@ class SurplusCopies:
     """
 
     def __init__(
-        self, database: Database, nodes: Nodes, mib_s: float, busy: Callable[[], float], meters: Meters
+        self, database: Database, nodes: NodeRegistry, mib_s: float, busy: Callable[[], float], meters: ProcessMetrics
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -50,71 +50,81 @@ class SurplusCopies:
         self._batch_bytes = Throttle(mib_s, busy).batch_bytes
         self._meters = meters
 
-    async def give_up_surplus(self, survey: Survey, stop: Stop) -> int:
+    async def drop_surplus(self, survey: CopyDistribution, stop: Stop) -> int:
         """Mark one batch of surplus copies for deletion, and return how many were marked."""
-        groups = [group for group in survey.groups if surplus(group.holders, survey.members, survey.wanted)]
+        groups = [group for group in survey.groups if find_surplus(group.holders, survey.members, survey.wanted)]
         if not groups:
             return 0
-        held = bounded(await self._db.read(spread.find, [(groups, LONGEST)], BATCH), self._batch_bytes)
-        going = {one.chunk_id: surplus(one.holders, survey.members, survey.wanted) for one in held}
-        return await self.give_up(survey, [one for one in held if going[one.chunk_id]], going, stop)
+        chunks = limit_to_bytes(
+            await self._db.read(spread.find_chunks, [(groups, ANY_LENGTH)], BATCH), self._batch_bytes
+        )
+        to_drop = {chunk.chunk_id: find_surplus(chunk.holders, survey.members, survey.wanted) for chunk in chunks}
+        return await self.drop_copies(survey, [chunk for chunk in chunks if to_drop[chunk.chunk_id]], to_drop, stop)
 
-    async def give_up_leaving(self, survey: Survey, stop: Stop) -> int:
+    async def drop_from_draining_nodes(self, survey: CopyDistribution, stop: Stop) -> int:
         """Mark copies on draining nodes for deletion if no file uses their chunks, and return the count.
 
         A copy on another node is kept until the chunk's grace period is over.
         """
-        given_up = 0
+        dropped = 0
         for member in survey.members.values():
             if member.is_online and not member.is_staying:
-                held = await self._db.read(spread.unneeded_on, member.node_id, BATCH)
-                held = bounded([one for one in held if self._keepers(survey, one, [])], self._batch_bytes)
-                given_up += await self.give_up(survey, held, {one.chunk_id: [member.node_id] for one in held}, stop)
-        return given_up
+                chunks = await self._db.read(spread.find_unreferenced_on, member.node_id, BATCH)
+                chunks = limit_to_bytes(
+                    [chunk for chunk in chunks if self._reliable_nodes(survey, chunk, [])], self._batch_bytes
+                )
+                dropped += await self.drop_copies(
+                    survey, chunks, {chunk.chunk_id: [member.node_id] for chunk in chunks}, stop
+                )
+        return dropped
 
-    async def give_up(self, survey: Survey, held: Sequence[Held], going: Going, stop: Stop) -> int:
-        """Mark the copies in `going` for deletion if enough others are intact, and return the count."""
-        if not held:
+    async def drop_copies(
+        self, survey: CopyDistribution, chunks: Sequence[ChunkLocations], to_drop: NodesByChunk, stop: Stop
+    ) -> int:
+        """Mark the copies in `to_drop` for deletion if enough others are intact, and return the count."""
+        if not chunks:
             return 0
-        keepers = {one.chunk_id: self._keepers(survey, one, going[one.chunk_id]) for one in held}
-        by_node: defaultdict[str, list[Claim]] = defaultdict(list)
-        for one in held:
-            for node_id in keepers[one.chunk_id]:
-                by_node[node_id].append(Claim(one.chunk_id, one.checksum, one.length))
-        read = await asyncio.gather(*(self._intact_on(node_id, claims, stop) for node_id, claims in by_node.items()))
-        whole = dict(zip(by_node, read, strict=True))
+        keepers = {chunk.chunk_id: self._reliable_nodes(survey, chunk, to_drop[chunk.chunk_id]) for chunk in chunks}
+        by_node: defaultdict[str, list[ExpectedChunk]] = defaultdict(list)
+        for chunk in chunks:
+            for node_id in keepers[chunk.chunk_id]:
+                by_node[node_id].append(ExpectedChunk(chunk.chunk_id, chunk.checksum, chunk.length))
+        results = await asyncio.gather(
+            *(self._verify_on_node(node_id, claims, stop) for node_id, claims in by_node.items())
+        )
+        intact = dict(zip(by_node, results, strict=True))
         spares = [
-            Spare(chunk_id, node_id, [keeper for keeper in keepers[chunk_id] if chunk_id in whole[keeper]])
+            SurplusCopy(chunk_id, node_id, [keeper for keeper in keepers[chunk_id] if chunk_id in intact[keeper]])
             for chunk_id in keepers
-            for node_id in going[chunk_id]
+            for node_id in to_drop[chunk_id]
         ]
-        given_up = await self._db.run(spread.give_up, spares, self._nodes.settings.replication_factor)
-        self._meters.dropped_copies.inc(len(given_up))
-        if given_up:
-            log.info("marked %d surplus copies for deletion", len(given_up))
-        return len(given_up)
+        dropped = await self._db.run(spread.mark_surplus_for_deletion, spares, self._nodes.settings.replication_factor)
+        self._meters.dropped_copies.inc(len(dropped))
+        if dropped:
+            log.info("marked %d surplus copies for deletion", len(dropped))
+        return len(dropped)
 
-    def _keepers(self, survey: Survey, held: Held, going: Sequence[str]) -> list[str]:
-        """Return the nodes whose copies can be relied on once the nodes in `going` have deleted theirs."""
+    def _reliable_nodes(self, survey: CopyDistribution, chunk: ChunkLocations, to_drop: Sequence[str]) -> list[str]:
+        """Return the nodes whose copies can be relied on once the nodes in `to_drop` have deleted theirs."""
         members = survey.members
         return [
             node_id
-            for node_id in held.holders
-            if node_id not in going
+            for node_id in chunk.holders
+            if node_id not in to_drop
             and node_id in members
             and members[node_id].is_online
             and members[node_id].is_staying
             and members[node_id].is_trusted
         ]
 
-    async def _intact_on(self, node_id: str, claims: Sequence[Claim], stop: Stop) -> set[str]:
+    async def _verify_on_node(self, node_id: str, claims: Sequence[ExpectedChunk], stop: Stop) -> set[str]:
         """Return the IDs of the chunks that are intact on the node, and mark bad copies for repair."""
-        whole: set[str] = set()
+        intact: set[str] = set()
         view = await self._nodes.view()
         while claims and node_id in view and not stop():
-            batch = scrub.batch(claims[: scrub.BATCH])
+            batch = scrub.take_batch(claims[: scrub.BATCH])
             claims = claims[len(batch) :]
-            await self._throttles[node_id].let(sum(claim.length for claim in batch))
+            await self._throttles[node_id].acquire(sum(claim.length for claim in batch))
             try:
                 verified = await self._nodes.store(view[node_id]).verify(batch)
             except CloudError as error:
@@ -122,19 +132,19 @@ class SurplusCopies:
                 break
             for claim, outcome in zip(batch, verified.outcomes, strict=True):
                 if outcome is None:
-                    whole.add(claim.chunk_id)
+                    intact.add(claim.chunk_id)
                 elif isinstance(outcome, ChunkMissing | ChunkCorrupt | DiskFailed):
                     await self._db.run(copies.mark_bad, claim.chunk_id, node_id, outcome.code)
                     self._nodes.repair_wanted.set()
-        return whole
+        return intact
 
 
-def bounded(held: Sequence[Held], max_bytes: int) -> list[Held]:
+def limit_to_bytes(chunks: Sequence[ChunkLocations], max_bytes: int) -> list[ChunkLocations]:
     """Return the first chunks that fit in `max_bytes`, but always at least one."""
-    found: list[Held] = []
-    for one in held:
-        max_bytes -= one.length
-        if max_bytes < 0 and found:
+    selected: list[ChunkLocations] = []
+    for chunk in chunks:
+        max_bytes -= chunk.length
+        if max_bytes < 0 and selected:
             break
-        found.append(one)
-    return found
+        selected.append(chunk)
+    return selected

@@ -7,37 +7,37 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_WHOLE_LIST
+from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.core import faults, units
+from cloudgrpc.core import field_errors, units
 from cloudgrpc.core.accounts import otp
-from cloudgrpc.core.accounts.operator_links import expand_user_name, is_user_name
-from cloudgrpc.core.event_kinds import ALLOWED
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name, is_user_name
+from cloudgrpc.core.event_kinds import PERMISSION_LABELS
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.core.sharing import address_lists
+from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.sharing.consent import ACCEPTED, WAITING
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.accounts import users
-from cloudgrpc.meta.sharing import contacts, ended_shares, share_names, sharing
+from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones, sharing
 from cloudgrpc.meta.sharing.sharing import Terms
-from cloudgrpc.meta.transfers import lapsed
+from cloudgrpc.meta.transfers import revoked_uploads
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Person, Reached
-    from cloudgrpc.meta.sharing.ended_shares import Ended
-    from cloudgrpc.meta.sharing.sharing import Mine, Place, WithMe
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.meta.sharing.sharing import Cursor, IncomingShare, OutgoingShare
 
 log = logging.getLogger(__name__)
 
 MAX_SHARES_PAGE_SIZE = 1000
-ENDED_AT_ONCE = 1000
-GUESTS_PER_ROUND = 50
-ANSWERS = ("accept", "decline", "block", "unblock")
+EXPIRY_BATCH_SIZE = 1000
+RECIPIENTS_PER_RUN = 50
+RESPONSES = ("accept", "decline", "block", "unblock")
 
 
 @dataclass(frozen=True)
-class Report:
+class BulkShareResult:
     """The result of sharing with a list of addresses. Those in `unmailed` got the share but weren't emailed."""
 
     shared: list[str]
@@ -45,7 +45,7 @@ class Report:
     unmailed: list[str]
 
 
-class Sharing:
+class ShareManager:
     """Shares files and folders between users.
 
     With `takes_user_names`, a username such as "lea" can be given instead of an email address. This reveals whether the
@@ -58,7 +58,7 @@ class Sharing:
         self._last_guest = ""
 
     async def share(
-        self, person: Person, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
+        self, person: Principal, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
     ) -> str:
         """Share a file or folder, and return the share ID.
 
@@ -68,35 +68,35 @@ class Sharing:
 
         Raises: InvalidField, and the same errors as `sharing.share`.
         """
-        address = await self._address_of(email, "share_with_email")
+        address = await self._resolve_address(email, "share_with_email")
         if address == person.email:
-            raise InvalidField(field="share_with_email", reason=faults.OwnAddress())
-        terms = _terms(permission, until)
+            raise InvalidField(field="share_with_email", reason=field_errors.OwnEmailAddress())
+        terms = _parse_terms(permission, until)
         share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
-        await self._db.run(lapsed.end, person.account_id)
+        await self._db.run(revoked_uploads.clean_up, person.account_id)
         return share_id
 
     async def share_with_list(
-        self, person: Person, entry_id: str, text: str, permission: str, until: str, *, notify: bool
-    ) -> Report:
+        self, person: Principal, entry_id: str, text: str, permission: str, until: str, *, notify: bool
+    ) -> BulkShareResult:
         """Share with every address in pasted text except the person's own. Raises: the same as `share`."""
-        found = await self._addresses_in(text)
-        terms = _terms(permission, until)
-        emails = [email for email in found.emails if email != person.email]
-        if not emails and not found.unclear:
-            raise InvalidField(field="addresses", reason=faults.OwnAddress())
+        parsed = await self._parse_recipients(text)
+        terms = _parse_terms(permission, until)
+        emails = [email for email in parsed.emails if email != person.email]
+        if not emails and not parsed.unclear:
+            raise InvalidField(field="addresses", reason=field_errors.OwnEmailAddress())
         unmailed = await self._db.run(sharing.share_with_all, person, entry_id, emails, terms, notify=notify)
         # If a share has become read-only, abort the recipient's open uploads and release their WebDAV locks.
-        await self._db.run(lapsed.end, person.account_id)
-        return Report(emails, found.unclear, unmailed)
+        await self._db.run(revoked_uploads.clean_up, person.account_id)
+        return BulkShareResult(emails, parsed.unclear, unmailed)
 
-    async def _address_of(self, typed: str, field: str) -> str:
+    async def _resolve_address(self, text: str, field: str) -> str:
         """Resolve an email address or an account's username to a normalised address. Raises: InvalidField."""
-        known = await self._known_user_names([typed])
-        return known.get(typed) or otp.check_email(typed, field)
+        known = await self._resolve_user_names([text])
+        return known.get(text) or otp.check_email(text, field)
 
-    async def _addresses_in(self, text: str) -> address_lists.AddressList:
+    async def _parse_recipients(self, text: str) -> email_lists.EmailList:
         """Return the addresses in pasted text, or look up the accounts if it contains only usernames.
 
         In a list that contains addresses, a bare name is reported as unclear, because the account could belong to
@@ -104,28 +104,28 @@ class Sharing:
 
         Raises: InvalidField.
         """
-        found = address_lists.parse(text, "addresses")
+        parsed = email_lists.parse(text, "addresses")
         names = list(dict.fromkeys(filter(None, map(str.strip, re.split(r"[,;\n]", text)))))
-        if "@" in text or len(names) > address_lists.MAX_ADDRESSES:
-            return found
-        known = await self._known_user_names(names)
+        if "@" in text or len(names) > email_lists.MAX_ADDRESSES:
+            return parsed
+        known = await self._resolve_user_names(names)
         if not known:
-            return found
+            return parsed
         unclear = [name for name in names if name not in known]
-        return address_lists.AddressList(list(dict.fromkeys(known.values())), unclear)
+        return email_lists.EmailList(list(dict.fromkeys(known.values())), unclear)
 
-    async def _known_user_names(self, texts: list[str]) -> dict[str, str]:
+    async def _resolve_user_names(self, texts: list[str]) -> dict[str, str]:
         """Map each string that is an existing account's username to that account's email address."""
         addresses = {text: expand_user_name(text) for text in texts if is_user_name(text)}
         if not (addresses and self._takes_user_names):
             return {}
-        existing = await self._db.read(users.existing_addresses, list(addresses.values()))
+        existing = await self._db.read(users.filter_existing_emails, list(addresses.values()))
         return {name: address for name, address in addresses.items() if address in existing}
 
-    async def has_members(self, entry: Reached) -> bool:
-        return await self._db.look(sharing.has_members, entry)
+    async def has_members(self, entry: AccessibleEntry) -> bool:
+        return await self._db.quick_read(sharing.has_members, entry)
 
-    async def unshare(self, person: Person, share_id: str, entry_id: str, email: str) -> None:
+    async def unshare(self, person: Principal, share_id: str, entry_id: str, email: str) -> None:
         """Remove a share, identified either by its ID or by the shared entry and the recipient's address.
 
         Raises: InvalidField, Missing.
@@ -137,40 +137,40 @@ class Sharing:
         if share_id:
             owner_id = await self._db.run(sharing.unshare, person, share_id)
         else:
-            address = await self._address_of(email, "shared_with_email")
+            address = await self._resolve_address(email, "shared_with_email")
             await self._db.run(sharing.unshare_with, person, entry_id, address)
             owner_id = person.account_id
         # The recipient can no longer write here. Abort their open uploads and release their WebDAV locks, which frees
         # the owner's quota.
-        await self._db.run(lapsed.end, owner_id)
+        await self._db.run(revoked_uploads.clean_up, owner_id)
 
-    async def open(self, person: Person, share_id: str) -> WithMe:
+    async def open(self, person: Principal, share_id: str) -> IncomingShare:
         """Return a share that the person received. Raises: Missing."""
-        return await self._db.read(sharing.find_with_me, person, share_id)
+        return await self._db.read(sharing.find_received, person, share_id)
 
-    async def answer(self, person: Person, owner_email: str, verb: str) -> None:
+    async def answer(self, person: Principal, owner_email: str, verb: str) -> None:
         """Accept, decline, block or unblock someone's shares. Raises: InvalidField, ShareUnknown."""
-        address = await self._address_of(owner_email, "owner_email")
+        address = await self._resolve_address(owner_email, "owner_email")
         if address == person.email:
-            raise InvalidField(field="owner_email", reason=faults.OwnAddress())
-        if verb not in ANSWERS:
-            raise InvalidField(field="answer", reason=f"must be one of: {', '.join(ANSWERS)}")
-        owner_id = await self._db.run(sharing.answer, person, address, verb)
+            raise InvalidField(field="owner_email", reason=field_errors.OwnEmailAddress())
+        if verb not in RESPONSES:
+            raise InvalidField(field="answer", reason=f"must be one of: {', '.join(RESPONSES)}")
+        owner_id = await self._db.run(sharing.respond, person, address, verb)
         if owner_id:
-            await self._db.run(lapsed.end, owner_id)
+            await self._db.run(revoked_uploads.clean_up, owner_id)
 
-    async def blocked(self, person: Person) -> list[str]:
-        return await self._db.read(contacts.blocked, person.email)
+    async def list_blocked(self, person: Principal) -> list[str]:
+        return await self._db.read(contacts.list_blocked, person.email)
 
-    async def ended(self, person: Person) -> list[Ended]:
-        return await self._db.read(sharing.ended, person)
+    async def list_ended(self, person: Principal) -> list[ShareTombstone]:
+        return await self._db.read(sharing.list_ended, person)
 
-    async def remove_ended(self, person: Person, owner_email: str, name: str) -> None:
+    async def remove_ended(self, person: Principal, owner_email: str, name: str) -> None:
         await self._db.run(sharing.remove_ended, person, owner_email, name)
 
-    async def with_me(
-        self, person: Person, page_size: int, page_token: str, consent: str = ""
-    ) -> tuple[list[WithMe], str]:
+    async def list_received(
+        self, person: Principal, page_size: int, page_token: str, consent: str = ""
+    ) -> tuple[list[IncomingShare], str]:
         """Return a page of the shares the person has received, and the next page token ("" on the last page).
 
         A `page_size` of 0 returns everything in one page. `consent` is "accepted", "waiting", or "" for both.
@@ -179,13 +179,17 @@ class Sharing:
         """
         if consent not in {"", ACCEPTED, WAITING}:
             raise InvalidField(field="consent", reason="must be accepted, waiting or empty")
-        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_WHOLE_LIST)
-        found, last = await self._db.read(sharing.with_me, person, read_token(page_token, int, str), limit, consent)
-        if last and not page_size:
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_UNPAGED_ENTRIES)
+        shares, cursor = await self._db.read(
+            sharing.list_received, person, read_token(page_token, int, str), limit, consent
+        )
+        if cursor and not page_size:
             raise ListTooLong
-        return found, _token(last)
+        return shares, _page_token(cursor)
 
-    async def mine(self, person: Person, entry_id: str, page_size: int, page_token: str) -> tuple[list[Mine], str]:
+    async def list_owned(
+        self, person: Principal, entry_id: str, page_size: int, page_token: str
+    ) -> tuple[list[OutgoingShare], str]:
         """Return a page of the shares the person owns, and the next page token ("" on the last page).
 
         `entry_id` selects the shares of one file or folder; pass "" for all shares.
@@ -193,24 +197,28 @@ class Sharing:
         Raises: InvalidField, Missing.
         """
         limit = check_page_size(page_size, MAX_SHARES_PAGE_SIZE, MAX_SHARES_PAGE_SIZE)
-        found, last = await self._db.read(sharing.mine, person, entry_id, read_token(page_token, int, str), limit)
-        return found, _token(last)
+        shares, cursor = await self._db.read(
+            sharing.list_owned, person, entry_id, read_token(page_token, int, str), limit
+        )
+        return shares, _page_token(cursor)
 
-    async def end_expired(self) -> None:
+    async def delete_expired(self) -> None:
         """Delete expired shares, notify recipients of ended shares and release old names. Run by maintenance."""
-        while ended := await self._db.run(sharing.end_expired, ENDED_AT_ONCE):
-            log.info("%d shares expired", ended)
-        guests, self._last_guest = await self._db.read(ended_shares.outdated, self._last_guest, GUESTS_PER_ROUND)
-        for email in guests:
-            await self._db.run(ended_shares.update, email)
-        await self._db.run(share_names.expire, ENDED_AT_ONCE)
+        while expired_count := await self._db.run(sharing.delete_expired, EXPIRY_BATCH_SIZE):
+            log.info("%d shares expired", expired_count)
+        recipients, self._last_guest = await self._db.read(
+            share_tombstones.find_outdated, self._last_guest, RECIPIENTS_PER_RUN
+        )
+        for email in recipients:
+            await self._db.run(share_tombstones.update, email)
+        await self._db.run(share_names.expire, EXPIRY_BATCH_SIZE)
 
 
-def _terms(permission: str, until: str) -> Terms:
-    if permission not in {"", *ALLOWED}:
+def _parse_terms(permission: str, until: str) -> Terms:
+    if permission not in {"", *PERMISSION_LABELS}:
         raise InvalidField(field="permission", reason="must be read or write")
-    return Terms(permission or "read", units.micros_of(until, "until") if until else None)
+    return Terms(permission or "read", units.parse_timestamp_us(until, "until") if until else None)
 
 
-def _token(last: Place | None) -> str:
+def _page_token(last: Cursor | None) -> str:
     return write_token(*last) if last else ""

@@ -12,12 +12,12 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.system.turns import PATIENCE, Patience, Turns
+from cloudgrpc.system.fair_semaphore import PATIENCE, FairSemaphore, QueueDelay
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.system.turns import Share
+    from cloudgrpc.system.fair_semaphore import Share
 
 # Transfers up to this size (saves, thumbnails and previews) use the pool for small transfers.
 SMALL_BYTES = 512 << 10
@@ -29,7 +29,7 @@ MIN_BYTES = 64 << 20
 MAX_BYTES = 1 << 30
 
 # The maximum number of chunks that one account can have in a pool. More wouldn't make its transfers any faster.
-CHUNKS_OF_ONE = 5
+MAX_CHUNKS_PER_ACCOUNT = 5
 
 # A chunk that waits longer than this for a node moves to the pool for slow nodes.
 LAGGING_S = 2.0
@@ -37,43 +37,43 @@ LAGGING_S = 2.0
 BUSY_BYTES = 8 * CHUNK_BYTES
 
 # The maximum number of chunks waiting on disk. Each uses an open file and 2 MiB on average.
-SPOOLED_CHUNKS = 2000
+MAX_SPOOLED_CHUNKS = 2000
 
 # The combined limit on spooled chunks for the visitors to all of an account's links.
-SPOOLED_OF_GUESTS = 1000
+MAX_SPOOLED_FOR_VISITORS = 1000
 
 # The combined limit on spooled chunks for all uploads from one account, or from one visitor's browser.
-SPOOLED_OF_ONE = 12
+MAX_SPOOLED_PER_SENDER = 12
 
 
-def let_small_pass(size_bytes: int) -> None:
+def deprioritise_if_large(size_bytes: int) -> None:
     """Lower the current task's database priority if it's uploading a large file."""
     if size_bytes > SMALL_BYTES:
-        PATIENCE.set(Patience.LARGE_UPLOAD)
+        PATIENCE.set(QueueDelay.LARGE_UPLOAD)
 
 
-class Budget:
-    """The memory pools for transfers. `memory_bytes` is this gateway's share of the machine's memory."""
+class MemoryBudget:
+    """The memory pools for transfers. `memory_limit_bytes` is this gateway's share of the machine's memory."""
 
     def __init__(self, memory_bytes: int) -> None:
         total_bytes = min(max(memory_bytes // MEMORY_PER_BYTE, MIN_BYTES), MAX_BYTES)
 
-        def pool(sixteenths: int, chunks_of_one: int) -> Turns:
+        def pool(sixteenths: int, chunks_of_one: int) -> FairSemaphore:
             capacity = total_bytes * sixteenths // 16
-            return Turns(capacity, min(chunks_of_one * CHUNK_BYTES, capacity * 5 // 6))
+            return FairSemaphore(capacity, min(chunks_of_one * CHUNK_BYTES, capacity * 5 // 6))
 
         # Nothing waits for this pool, because bytes that don't fit are spooled to disk.
         self.arriving = pool(5, 8)
         self.small = pool(1, 1)
-        self.to_nodes = pool(3, CHUNKS_OF_ONE)
+        self.to_nodes = pool(3, MAX_CHUNKS_PER_ACCOUNT)
         self.to_slow_nodes = pool(2, 3)
-        self.from_nodes = pool(3, CHUNKS_OF_ONE)
+        self.from_nodes = pool(3, MAX_CHUNKS_PER_ACCOUNT)
         self.from_slow_nodes = pool(2, 3)
-        self.spooled = Turns(SPOOLED_CHUNKS, SPOOLED_OF_ONE)
-        self.spooled_of_guests = Turns(SPOOLED_CHUNKS, SPOOLED_OF_GUESTS)
+        self.spooled = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_PER_SENDER)
+        self.spooled_of_guests = FairSemaphore(MAX_SPOOLED_CHUNKS, MAX_SPOOLED_FOR_VISITORS)
 
     @property
-    def pools(self) -> dict[str, Turns]:
+    def pools(self) -> dict[str, FairSemaphore]:
         return dict(vars(self))
 
     @property
@@ -81,24 +81,26 @@ class Budget:
         """How busy the gateway is with transfers, from 0 to 1."""
         return min(1.0, (self.small.taken + self.to_nodes.taken + self.from_nodes.taken) / BUSY_BYTES)
 
-    async def to_store(self, length: int, account: str, *, is_lagging: bool = False) -> Share:
+    async def reserve_upload(self, length: int, account: str, *, is_lagging: bool = False) -> Share:
         """Wait for memory to upload `length` bytes to nodes.
 
         Here and in the methods below, `is_lagging` means that a node is known to be slow.
         """
-        return await self._pool(length, self.to_slow_nodes if is_lagging else self.to_nodes).take(length, account)
+        return await self._choose_pool(length, self.to_slow_nodes if is_lagging else self.to_nodes).take(
+            length, account
+        )
 
-    async def to_send(self, length: int, *, is_lagging: bool = False) -> Share:
+    async def reserve_download(self, length: int, *, is_lagging: bool = False) -> Share:
         """Wait for memory to download `length` bytes from a node."""
-        return await self._pool(length, self.from_slow_nodes if is_lagging else self.from_nodes).take(length)
+        return await self._choose_pool(length, self.from_slow_nodes if is_lagging else self.from_nodes).take(length)
 
-    def ahead(self, length: int, *, is_lagging: bool = False) -> Share | None:
+    def try_reserve_prefetch(self, length: int, *, is_lagging: bool = False) -> Share | None:
         """Reserve memory for a prefetch, or return None if other transfers may need it more."""
-        pool = self._pool(length, self.from_slow_nodes if is_lagging else self.from_nodes)
+        pool = self._choose_pool(length, self.from_slow_nodes if is_lagging else self.from_nodes)
         return pool.try_take(length) if pool.taken + 2 * length <= pool.capacity else None
 
     @contextmanager
-    def making_way(self, share: Share) -> Iterator[None]:
+    def demote_if_slow(self, share: Share) -> Iterator[None]:
         """Move a reservation to the pool for slow nodes if the `with` block waits too long for a node."""
 
         async def make_way() -> None:
@@ -112,5 +114,5 @@ class Budget:
             if moving:
                 moving.cancel()
 
-    def _pool(self, length: int, for_chunks: Turns) -> Turns:
+    def _choose_pool(self, length: int, for_chunks: FairSemaphore) -> FairSemaphore:
         return self.small if length <= SMALL_BYTES else for_chunks

@@ -14,12 +14,12 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
-from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.actions.transfers.downloads import FileChunks
 from cloudgrpc.actions.transfers.readability import check_readable
-from cloudgrpc.chunks.sealed import INLINE_BYTES
-from cloudgrpc.core.transfers.checksums import Checksums, of_unreadable
+from cloudgrpc.chunks.sealed_store import INLINE_BYTES
+from cloudgrpc.core.transfers.checksums import Checksums, placeholder_checksums
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.files import checksums, chunk_lists
 from cloudgrpc.system import clock
@@ -31,25 +31,25 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.jobs import Jobs
     from cloudgrpc.actions.replication.chunk_copier import Throttle
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
 
 log = logging.getLogger(__name__)
 
 # The maximum number of versions read concurrently for one account.
-READS_OF_ONE = 4
+MAX_READS_PER_ACCOUNT = 4
 
 # The number of chunks between pauses in background work. No budget memory is held during a pause.
 CHUNKS_PER_STEP = 8
 
 # How long background work runs before checking for newer uploads.
-ROUND_S = 30.0
+RUN_DURATION_S = 30.0
 
 # The maximum fraction of time spent searching for claims to verify among the many private ones.
-LOOK_SHARE = 0.01
+MAX_SEARCH_FRACTION = 0.01
 
 
 @dataclass
-class _Read:
+class _ContentRead:
     """A read in progress. It continues if the client disconnects, so the result is ready for the next request."""
 
     is_awaited: bool
@@ -59,43 +59,43 @@ class _Read:
 class ContentChecksums:
     """Computes and verifies checksums. `throttle` limits the rate of reads that no client is waiting for."""
 
-    def __init__(self, parts: Parts, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
+    def __init__(self, parts: TransferContext, downloads: Downloads, jobs: Jobs, throttle: Throttle) -> None:
         self._parts = parts
         self._db = parts.db
         self._jobs = jobs
         self._downloads = downloads
         self._throttle = throttle
         # Keyed by version ID.
-        self._reads: dict[str, _Read] = {}
+        self._reads: dict[str, _ContentRead] = {}
         self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
         self._look_at = 0.0
 
-    async def of(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
+    async def get_or_compute(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
         """Return the checksums of these versions, however long it takes, for an account that may read them."""
-        found = await self._db.read(checksums.known, version_ids)
-        missing = [version_id for version_id in version_ids if version_id not in found]
-        turns = self._per_account.setdefault(account_id, asyncio.Semaphore(READS_OF_ONE))
+        results = await self._db.read(checksums.get_stored, version_ids)
+        missing = [version_id for version_id in version_ids if version_id not in results]
+        semaphore = self._per_account.setdefault(account_id, asyncio.Semaphore(MAX_READS_PER_ACCOUNT))
         tasks = {}
         for version_id in missing:
-            await turns.acquire()
-            tasks[version_id] = self._read(version_id, is_awaited=True)
-            tasks[version_id].add_done_callback(lambda _: turns.release())
+            await semaphore.acquire()
+            tasks[version_id] = self._start_or_join_read(version_id, is_awaited=True)
+            tasks[version_id].add_done_callback(lambda _: semaphore.release())
         for version_id, task in tasks.items():
             computed = await shielded(task)
-            found[version_id] = computed or of_unreadable(version_id)
-        return found
+            results[version_id] = computed or placeholder_checksums(version_id)
+        return results
 
-    async def round(self) -> None:
+    async def verify_claims(self) -> None:
         """Verify claimed digests for about ROUND_S."""
-        began = clock.monotonic()
-        if began < self._look_at:
+        started_at = clock.monotonic()
+        if started_at < self._look_at:
             return
-        claims = await self._db.read(checksums.claims_to_verify)
-        self._look_at = began + min(ROUND_S, (clock.monotonic() - began) / LOOK_SHARE)
+        claims = await self._db.read(checksums.list_claims_to_verify)
+        self._look_at = started_at + min(RUN_DURATION_S, (clock.monotonic() - started_at) / MAX_SEARCH_FRACTION)
         for version_id in claims:
-            if clock.monotonic() > began + ROUND_S:
+            if clock.monotonic() > started_at + RUN_DURATION_S:
                 return
-            await shielded(self._read(version_id, is_awaited=False))
+            await shielded(self._start_or_join_read(version_id, is_awaited=False))
 
     async def close(self) -> None:
         tasks = [read.task for read in self._reads.values()]
@@ -103,21 +103,21 @@ class ContentChecksums:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    def _read(self, version_id: str, *, is_awaited: bool) -> asyncio.Task[str | None]:
+    def _start_or_join_read(self, version_id: str, *, is_awaited: bool) -> asyncio.Task[str | None]:
         """Start reading a version, or join a read in progress. The task's result is None if the read fails."""
         read = self._reads.get(version_id)
         if read is None:
-            read = _Read(is_awaited)
+            read = _ContentRead(is_awaited)
             self._reads[version_id] = read
-            read.task = asyncio.create_task(self._try(version_id, read))
+            read.task = asyncio.create_task(self._try_compute(version_id, read))
             read.task.add_done_callback(lambda _: self._reads.pop(version_id))
         read.is_awaited |= is_awaited
         return read.task
 
-    async def _try(self, version_id: str, read: _Read) -> str | None:
+    async def _try_compute(self, version_id: str, read: _ContentRead) -> str | None:
         try:
             # Another request or gateway may have computed the checksums in the meantime.
-            done = await self._db.read(checksums.known, [version_id])
+            done = await self._db.read(checksums.get_stored, [version_id])
             if version_id in done:
                 return done[version_id]
             if read.is_awaited:
@@ -128,10 +128,10 @@ class ContentChecksums:
                 log.warning("couldn't compute checksums for version %s: %s", version_id, error.code)
             return None
 
-    async def _compute_as_job(self, version_id: str, read: _Read) -> str | None:
+    async def _compute_as_job(self, version_id: str, read: _ContentRead) -> str | None:
         """Run `_compute` as a job, so that the job queue delays the next attempt if this one fails."""
-        stored = await self._db.read(checksums.content, version_id)
-        attempt = await self._db.run(checksums.take_job, version_id)
+        stored = await self._db.read(checksums.get_content, version_id)
+        attempt = await self._db.run(checksums.start_verification, version_id)
         if attempt is None:
             # A client may have joined this read in the meantime, and shouldn't have to wait for the job.
             return await self._compute(version_id, read) if read.is_awaited else None
@@ -139,21 +139,21 @@ class ContentChecksums:
         async with self._jobs.running(attempt, check=check):
             return await self._compute(version_id, read)
 
-    async def _compute(self, version_id: str, read: _Read) -> str:
+    async def _compute(self, version_id: str, read: _ContentRead) -> str:
         """Read a version's content from the nodes, record its digest and checksums, and return the checksums.
 
         The rate limit only applies while no client is waiting for the result. A client can join between steps.
         """
-        stored = await self._db.read(checksums.content, version_id)
-        page = functools.partial(chunk_lists.pieces, version_id, seal=stored.seal)
+        stored = await self._db.read(checksums.get_content, version_id)
+        page = functools.partial(chunk_lists.list_chunks, version_id, seal=stored.seal)
         count = chunk_count(stored.size_bytes)
-        content = Content(Checksums())
+        content = ContentDigest(Checksums())
         while content.position < count:
             end = min(count, content.position + CHUNKS_PER_STEP)
             if not read.is_awaited:
-                await self._throttle.let((end - content.position) * CHUNK_BYTES)
+                await self._throttle.acquire((end - content.position) * CHUNK_BYTES)
             async with contextlib.aclosing(
-                self._downloads.read(Chunks(stored.name, end, page), content.position)
+                self._downloads.read(FileChunks(stored.name, end, page), content.position)
             ) as step:
                 async for piece, chunk in step:
                     add = functools.partial(content.add, piece.chunk_id, chunk)
@@ -161,5 +161,5 @@ class ContentChecksums:
                         add()
                     else:
                         await asyncio.to_thread(add)
-        await self._db.run(checksums.settle, version_id, content.digest, content.checksums)
+        await self._db.run(checksums.store_computed, version_id, content.digest, content.checksums)
         return content.checksums

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.core.replication import obstacles
-from cloudgrpc.core.replication.obstacles import MIN_COPIES, Holder, Obstacle
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.core.replication import durability_blockers
+from cloudgrpc.core.replication.durability_blockers import MIN_COPIES, DurabilityBlocker, DurabilityNode
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.meta.transfers import deduplication, durability, originals
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
+    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 
 
 class Deduplication:
@@ -32,7 +32,7 @@ class Deduplication:
         self,
         database: Database,
         settings: Drive,
-        nodes: Nodes,
+        nodes: NodeRegistry,
         *,
         is_here: Callable[[NodeState], bool],
         is_key_unsaved: Callable[[], bool],
@@ -44,34 +44,34 @@ class Deduplication:
         self._is_key_unsaved = is_key_unsaved
         self._makes_backups = makes_backups
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
 
-    async def find(self, person: Person, wanted: Sequence[deduplication.Wanted]) -> list[bool]:
+    async def find(self, person: Principal, wanted: Sequence[deduplication.RequestedContent]) -> list[bool]:
         """Return whether the user's drive already contains each of the `wanted` contents."""
         return [bool(version_id) for version_id in await self._db.read(deduplication.find, person, wanted)]
 
-    async def copy(self, request: UploadRequest, digest: str) -> Answer | None:
+    async def copy(self, request: UploadRequest, digest: str) -> UploadResult | None:
         """Create a file from content that's already in the drive. Return None if it has to be uploaded.
 
         Raises: the same errors as an upload.
         """
-        wanted = deduplication.Wanted(request.size_bytes, request.attributes.modified_ns, digest)
+        wanted = deduplication.RequestedContent(request.size_bytes, request.attributes.modified_ns, digest)
         (version_id,) = await self._db.read(deduplication.find, request.person, [wanted])
         if not version_id:
             return None
         return await self._db.run(deduplication.commit, request, version_id, digest, self._lease_us, self._limits)
 
-    async def requirement(self) -> durability.Requirement | None:
+    async def get_durability_requirement(self) -> durability.DurabilityRequirement | None:
         """Return the requirement for a durable version, or None if the cluster can't currently meet it."""
-        wanted, _ = await self._nodes.copies()
+        wanted, _ = await self._nodes.copy_counts()
         remote = [key for key, node in (await self._nodes.view()).items() if node.is_online and not self._is_here(node)]
         is_possible = remote and wanted >= MIN_COPIES and not self._is_key_unsaved()
-        return durability.Requirement(wanted, remote) if is_possible else None
+        return durability.DurabilityRequirement(wanted, remote) if is_possible else None
 
-    async def obstacles(self) -> list[Obstacle]:
+    async def find_obstacles(self) -> list[DurabilityBlocker]:
         """Return the problems that the admin must fix before new versions can become durable."""
         holders = [
-            Holder(
+            DurabilityNode(
                 is_remote=not self._is_here(node),
                 is_working=node.is_online and node.distrusted_at is None,
                 is_full=node.is_read_only or node.free_bytes < CHUNK_BYTES,
@@ -81,16 +81,21 @@ class Deduplication:
         ]
         factor = self._nodes.settings.replication_factor
         is_key_unsaved = self._is_key_unsaved()
-        return list(obstacles.find(holders, factor, makes_backups=self._makes_backups, is_key_unsaved=is_key_unsaved))
+        return list(
+            durability_blockers.find(holders, factor, makes_backups=self._makes_backups, is_key_unsaved=is_key_unsaved)
+        )
 
     async def check_backup(
-        self, person: Person, files: Sequence[originals.DeviceFile], required: durability.Requirement | None
-    ) -> list[originals.Finding]:
+        self,
+        person: Principal,
+        files: Sequence[originals.DeviceFile],
+        required: durability.DurabilityRequirement | None,
+    ) -> list[originals.FileBackupResult]:
         """Return the backup state of each of a device's files."""
         findings, learned = await self._db.read(originals.check, person, files, required)
         if learned:
             await self._db.run(originals.remember, person.account_id, learned)
         return findings
 
-    async def record_backup(self, person: Person, sent: Sequence[originals.Sent]) -> None:
+    async def record_backup(self, person: Principal, sent: Sequence[originals.BackedUpFile]) -> None:
         await self._db.run(originals.record, person, sent)

@@ -12,25 +12,25 @@ import random
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicket, TicketPage, sealed_bytes
-from cloudgrpc.actions.transfers.intake import plan
+from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicket, TicketPage, encrypted_chunk_bytes
+from cloudgrpc.actions.transfers.upload_receiver import plan_chunk
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
-from cloudgrpc.core.transfers.chunking import DIRECT_BYTES, chunk_count
-from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE, Hop
+from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES, chunk_count
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE, ForwardingHop
 from cloudgrpc.errors import CloudError, InvalidField, PoolFull
-from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
-from cloudgrpc.meta.transfers.uploads import Stored
+from cloudgrpc.meta.transfers.uploads import StoredChunk
 from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
@@ -43,7 +43,7 @@ MAX_HOPS = 3
 
 
 @dataclass(frozen=True)
-class Delivery:
+class DeliveredChunk:
     """A chunk that a client claims to have sent. `receipts` contains the acknowledgements, keyed by node ID."""
 
     chunk_id: str
@@ -52,7 +52,7 @@ class Delivery:
 
 
 class DirectUploads:
-    def __init__(self, parts: Parts, direct_nodes: DirectNodes, settings: Drive) -> None:
+    def __init__(self, parts: TransferContext, direct_nodes: DirectNodes, settings: Drive) -> None:
         self._db = parts.db
         self._nodes = parts.nodes
         self._storing = parts.storing
@@ -60,7 +60,9 @@ class DirectUploads:
         self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._count = parts.meters.transferred_bytes.labels("in").inc
 
-    async def tickets(self, person: Person, upload_id: str, positions: range, avoided: Collection[str]) -> TicketPage:
+    async def issue_tickets(
+        self, person: Principal, upload_id: str, positions: range, avoided: Collection[str]
+    ) -> TicketPage:
         """Assign new IDs to the chunks at these positions, and return tickets for them.
 
         `avoided` lists the nodes that the client can't use. No tickets are issued for those nodes.
@@ -70,84 +72,93 @@ class DirectUploads:
 
         Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew.
         """
-        size_bytes, seal = await self._db.look(upload_sessions.find_writable, person, upload_id)
+        size_bytes, seal = await self._db.quick_read(upload_sessions.find_writable, person, upload_id)
         total = chunk_count(size_bytes)
         if not 0 <= positions.start < positions.stop <= min(total, positions.start + PAGE_CHUNKS):
             raise InvalidField(
                 field="first, count", reason=f"must specify between 1 and {PAGE_CHUNKS} of the {total} chunks"
             )
-        if seal is None or size_bytes <= DIRECT_BYTES:
+        if seal is None or size_bytes <= DIRECT_THRESHOLD_BYTES:
             return TicketPage()
-        planned = [plan(position) for position in positions]
-        lengths = {one.chunk_id: sealed_bytes(size_bytes, one.position) for one in planned}
+        planned = [plan_chunk(position) for position in positions]
+        lengths = {
+            planned_chunk.chunk_id: encrypted_chunk_bytes(size_bytes, planned_chunk.position)
+            for planned_chunk in planned
+        }
         try:
-            placings = await self._nodes.place_each(lengths.values())
+            placements = await self._nodes.place_many(lengths.values())
         except PoolFull:
             return TicketPage()
         if not await self._storing.admit_tickets(upload_id, sum(lengths.values())):
             return TicketPage()
-        await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
+        await self._db.run(uploads.record_progress, upload_id, [], planned, self._lease_us)
         direct = await self._direct_nodes.current()
         view = await self._nodes.view()
         chunks = []
-        for one, placing in zip(planned, placings, strict=True):
+        for planned_chunk, placing in zip(planned, placements, strict=True):
             names = [store.name for store in placing.stores]
             usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
-            terms = WRITE, one.chunk_id, lengths[one.chunk_id], person.account_id
+            terms = WRITE, planned_chunk.chunk_id, lengths[planned_chunk.chunk_id], person.account_id
             tickets = [
-                NodeTicket(name, direct[name], direct[name].ticket(*terms), name not in names[: placing.wanted])
+                NodeTicket(name, direct[name], direct[name].issue_ticket(*terms), name not in names[: placing.wanted])
                 for name in usable
             ]
-            chunks.append(ChunkTickets(one.position, one.chunk_id, _chained(tickets, one.chunk_id, view)))
-        places = [(chunk.chunk_id, ticket.node_id) for chunk in chunks for ticket in chunk.tickets]
-        await self._db.run(unused.note_tickets, places)
+            chunks.append(
+                ChunkTickets(
+                    planned_chunk.position,
+                    planned_chunk.chunk_id,
+                    _chain_tickets(tickets, planned_chunk.chunk_id, view),
+                )
+            )
+        chunk_nodes = [(chunk.chunk_id, ticket.node_id) for chunk in chunks for ticket in chunk.tickets]
+        await self._db.run(unused_chunks.record_tickets, chunk_nodes)
         return TicketPage(seal.data_key, chunks)
 
     async def record(
-        self, person: Person, upload_id: str, deliveries: Sequence[Delivery], avoided: Collection[str]
+        self, person: Principal, upload_id: str, deliveries: Sequence[DeliveredChunk], avoided: Collection[str]
     ) -> list[str]:
         """Record the chunks that reach their quorum, and return the IDs of the rest. This is idempotent.
 
         Raises: Missing, ReadOnlyShare, UploadEnded (including when a chunk no longer belongs to this upload).
         """
-        size_bytes, _ = await self._db.look(upload_sessions.find_writable, person, upload_id)
-        by_id = {one.chunk_id: one for one in deliveries}
-        positions = await self._db.look(direct_uploads.unrecorded, upload_id, list(by_id))
+        size_bytes, _ = await self._db.quick_read(upload_sessions.find_writable, person, upload_id)
+        by_id = {item.chunk_id: item for item in deliveries}
+        positions = await self._db.quick_read(direct_uploads.find_unrecorded, upload_id, list(by_id))
         direct = await self._direct_nodes.current()
-        wanted, quorum = await self._nodes.copies()
-        turns = asyncio.Semaphore(COPIES_AT_ONCE)
+        wanted, quorum = await self._nodes.copy_counts()
+        semaphore = asyncio.Semaphore(COPIES_AT_ONCE)
         suspects = set(avoided)
 
-        async def complete(one: Delivery) -> Stored:
+        async def complete(item: DeliveredChunk) -> StoredChunk:
             """Keep only the nodes with valid acknowledgements, and have other nodes make the missing copies."""
-            length = sealed_bytes(size_bytes, positions[one.chunk_id])
+            length = encrypted_chunk_bytes(size_bytes, positions[item.chunk_id])
             holders = tuple(
                 node_id
-                for node_id, receipt in one.receipts.items()
-                if node_id in direct and direct[node_id].has_confirmed(receipt, one.chunk_id, length, one.checksum)
+                for node_id, receipt in item.receipts.items()
+                if node_id in direct and direct[node_id].has_acknowledged(receipt, item.chunk_id, length, item.checksum)
             )
-            chunk = Stored(one.chunk_id, length - TAG_BYTES, one.checksum, holders)
-            async with turns:
-                return await self._copy(chunk, wanted, suspects) if 0 < len(holders) < wanted else chunk
+            chunk = StoredChunk(item.chunk_id, length - TAG_BYTES, item.checksum, holders)
+            async with semaphore:
+                return await self._replicate(chunk, wanted, suspects) if 0 < len(holders) < wanted else chunk
 
         chunks = await asyncio.gather(*(complete(by_id[chunk_id]) for chunk_id in positions))
-        if stored := [one for one in chunks if len(one.node_ids) >= quorum]:
-            await self._db.run(direct_uploads.record_receipts, upload_id, stored, self._lease_us)
-            self._count(sum(one.length for one in stored))
-        return [one.chunk_id for one in chunks if len(one.node_ids) < quorum]
+        if stored := [item for item in chunks if len(item.node_ids) >= quorum]:
+            await self._db.run(direct_uploads.record_acknowledgements, upload_id, stored, self._lease_us)
+            self._count(sum(item.length for item in stored))
+        return [item.chunk_id for item in chunks if len(item.node_ids) < quorum]
 
-    async def _copy(self, chunk: Stored, wanted: int, suspects: set[str]) -> Stored:
+    async def _replicate(self, chunk: StoredChunk, wanted: int, suspects: set[str]) -> StoredChunk:
         """Have other nodes fetch the chunk from the first node that stores it. Add any that fail to `suspects`."""
-        takers = await self._nodes.takers()
+        candidates = await self._nodes.writable_nodes()
         view = await self._nodes.view()
         holders = [view[node_id] for node_id in chunk.node_ids if node_id in view]
         others = [
-            replace(one, is_suspect=one.is_suspect or node_id in suspects)
-            for node_id, one in takers.items()
+            replace(node, is_suspect=node.is_suspect or node_id in suspects)
+            for node_id, node in candidates.items()
             if node_id in view and node_id not in chunk.node_ids
         ]
         draws = [random.uniform(1e-9, 1) for _ in others]  # noqa: S311 - no secret
-        zones = [placement.zone_key(one.node_id, one.failure_zone) for one in holders]
+        zones = [placement.zone_key(node.node_id, node.failure_zone) for node in holders]
         # Don't try every node, because the problem may be with the source.
         for candidate in placement.order(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
             if not 0 < len(holders) < wanted:
@@ -163,22 +174,22 @@ class DirectUploads:
                 suspects.add(target.node_id)
             else:
                 holders.append(target)
-        return replace(chunk, node_ids=tuple(one.node_id for one in holders))
+        return replace(chunk, node_ids=tuple(node.node_id for node in holders))
 
 
-def _chained(tickets: Sequence[NodeTicket], chunk_id: str, view: Mapping[str, NodeState]) -> list[NodeTicket]:
+def _chain_tickets(tickets: Sequence[NodeTicket], chunk_id: str, view: Mapping[str, NodeState]) -> list[NodeTicket]:
     """Chain the tickets so that each node forwards the chunk to the next node that should store it.
 
     Nodes forward to the address that the cluster uses for the next node.
     """
     chain = list(tickets)
-    for at in reversed(range(min(len(chain) - 1, MAX_HOPS))):
-        this, following = chain[at : at + 2]
-        source = view.get(this.node_id)
+    for index in reversed(range(min(len(chain) - 1, MAX_HOPS))):
+        current, following = chain[index : index + 2]
+        source = view.get(current.node_id)
         target = view.get(following.node_id)
         if following.is_spare or source is None or target is None:
             continue
         if rpc.is_loopback(source.host) or not rpc.is_loopback(target.host):
-            hop = Hop(target.node_id, target.host, following.access.port, following.ticket, following.onward)
-            chain[at] = replace(this, onward=hop.signed(this.access.keys[0], chunk_id))
+            hop = ForwardingHop(target.node_id, target.host, following.access.port, following.ticket, following.onward)
+            chain[index] = replace(current, onward=hop.sign(current.access.keys[0], chunk_id))
     return chain

@@ -9,14 +9,14 @@ import functools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.fetches import Fetches
-from cloudgrpc.actions.transfers.held_chunk import MEMORY_S, SMALL_BYTES
+from cloudgrpc.actions.transfers.access_recheck import AccessRecheck
+from cloudgrpc.actions.transfers.download_buffer import MAX_IN_MEMORY_S, SMALL_BYTES
+from cloudgrpc.actions.transfers.fetches import ChunkFetches
 from cloudgrpc.actions.transfers.read_ahead import ReadAhead
-from cloudgrpc.actions.transfers.recheck import Recheck
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
-from cloudgrpc.chunks.cache import Priority
-from cloudgrpc.core import faults
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
+from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -28,7 +28,7 @@ from cloudgrpc.errors import (
     PeerSilent,
 )
 from cloudgrpc.meta.files import chunk_lists, dates, files
-from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.links.visits import VisitorPrincipal
 from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.system import clock
@@ -36,13 +36,13 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
-    from cloudgrpc.actions.transfers.held_chunk import Bytes, HeldChunk
-    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.actions.transfers.download_buffer import Bytes, DownloadBuffer
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
     from cloudgrpc.core.transfers.preconditions import DateHistory
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.links.traffic import Payer
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.links.traffic import TrafficPayer
 
     # Returns when the client is ready for more bytes.
     Write = Callable[[memoryview], Awaitable[None]]
@@ -52,28 +52,29 @@ if TYPE_CHECKING:
 PIECES_PER_QUERY = 32
 
 # A download starts by holding the minimum number of chunks, and increases that to the maximum if it has to wait.
-MIN_AT_ONCE = 2
-MAX_AT_ONCE = 5
+MIN_HELD_CHUNKS = 2
+MAX_HELD_CHUNKS = 5
 
 # A client that takes longer than this to receive a piece is sent smaller pieces.
-SLOW_S = 1.0
+SLOW_WRITE_S = 1.0
 
 # The piece size used when progress is only visible per whole piece. Even a very slow client can receive one in time.
 SLOW_PIECE_BYTES = 64 << 10
 
 
 @dataclass(frozen=True)
-class Opened:
+class OpenDownload:
     """A byte range of a file that's ready to be sent."""
 
-    reader: Person
+    reader: Principal
     file: File
     offset: int
     length: int
-    # The result of `Gate.admit`. It has no default, so that a file can't be opened without the access check.
-    payer: Payer | None
+    # The result of `DownloadAccessCheck.admit`. It has no default, so that a file can't be opened without the access
+    # check.
+    payer: TrafficPayer | None
     # The first chunk, if it was looked up together with the file.
-    first: Piece | None = None
+    first: VersionChunk | None = None
     # The position of the content's first chunk. This is non-zero for the small copy of a video.
     first_position: int = 0
 
@@ -82,18 +83,18 @@ class Opened:
         return self.offset + self.length
 
     @property
-    def suits_direct(self) -> bool:
-        return self.file.seal is not None and self.length > DIRECT_BYTES and self.payer is None
+    def can_download_directly(self) -> bool:
+        return self.file.seal is not None and self.length > DIRECT_THRESHOLD_BYTES and self.payer is None
 
-    def priority(self, piece: Piece) -> Priority | None:
+    def cache_priority(self, piece: VersionChunk) -> CachePriority | None:
         """Return a chunk's cache priority if it's likely to be needed again, otherwise None.
 
         Caching every chunk would slow down large downloads.
         """
         # A link's visitors tend to arrive in bursts, and they all want the same chunks.
-        is_public = isinstance(self.reader, Guest) or self.payer is not None
+        is_public = isinstance(self.reader, VisitorPrincipal) or self.payer is not None
         if is_public:
-            return Priority.CONTENT
+            return CachePriority.CONTENT
 
         # A player requests many ranges, and the next range often starts or ends in this range's first or last chunk.
         is_video = self.file.media is not None and self.file.media.kind == "video"
@@ -102,35 +103,35 @@ class Opened:
         last_index = chunk_count(self.end) - 1
         index = piece.position - self.first_position
         if is_read_in_ranges and index in {first_index, last_index}:
-            return Priority.CONTENT
+            return CachePriority.CONTENT
         return None
 
 
 @dataclass(frozen=True)
-class Chunks:
+class FileChunks:
     """A file's chunks, in order.
 
-    `page(after, limit)` is a query for up to `limit` chunks after a position. For `priority`, see `Fetches.hold`.
+    `page(after, limit)` is a query for up to `limit` chunks after a position. For `priority`, see `ChunkFetches.hold`.
     Without `priority`, every chunk is fetched from a node, which proves that it's stored.
     """
 
     # The file's name.
     name: str
     count: int
-    page: Callable[[int, int], list[Piece]]
-    priority: Callable[[Piece], Priority | None] | None = None
+    page: Callable[[int, int], list[VersionChunk]]
+    priority: Callable[[VersionChunk], CachePriority | None] | None = None
 
 
 @dataclass
-class _Reading:
+class _ChunkReader:
     """One reader's reference to a chunk of the file `name`."""
 
-    fetches: Fetches
+    fetches: ChunkFetches
     name: str
-    piece: Piece
-    priority: Priority | None
+    piece: VersionChunk
+    priority: CachePriority | None
     is_proof: bool
-    held: HeldChunk | None = None
+    held: DownloadBuffer | None = None
 
     async def hold(self, earlier: int = 0) -> bool:
         self.held = await self.fetches.hold(self.piece, self.priority, is_proof=self.is_proof, earlier=earlier)
@@ -165,8 +166,8 @@ class _Reading:
 class Downloads:
     """Opens files and sends them to clients. Pass `fetches` to share chunk fetches with other downloads."""
 
-    def __init__(self, parts: Parts, fetches: Fetches | None = None) -> None:
-        self.fetches = fetches or Fetches(parts)
+    def __init__(self, parts: TransferContext, fetches: ChunkFetches | None = None) -> None:
+        self.fetches = fetches or ChunkFetches(parts)
         self.gate = parts.gate
         self._db = parts.db
         self._silence_s = parts.silence_s
@@ -175,29 +176,29 @@ class Downloads:
         self._count: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
 
     async def open(
-        self, person: Person, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
-    ) -> Opened:
+        self, person: Principal, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
+    ) -> OpenDownload:
         """Look up a byte range of a file, ready for `send`.
 
         Use `version` 0 for the latest version, and `length` None for the rest of the file. The range never extends past
         the end of the file.
 
-        Raises: Missing, InvalidField, and the same errors as `Gate.admit`.
+        Raises: Missing, InvalidField, and the same errors as `DownloadAccessCheck.admit`.
         """
         for field, value in (("version", version), ("offset", offset), ("length", length)):
             if value is not None and value < 0:
-                raise InvalidField(field=field, reason=faults.Negative())
-        file = await self._db.look(files.find_file, person, file_id, version)
-        left = file.size_bytes - offset
-        if left < 0:
+                raise InvalidField(field=field, reason=field_errors.NegativeValue())
+        file = await self._db.quick_read(files.find_file, person, file_id, version)
+        remaining = file.size_bytes - offset
+        if remaining < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file ({file.size_bytes} bytes)")
         payer = await self.gate.admit(person, file)
-        return Opened(person, file, offset, left if length is None else min(length, left), payer)
+        return OpenDownload(person, file, offset, remaining if length is None else min(length, remaining), payer)
 
-    async def date_history(self, opened: Opened) -> DateHistory:
-        return await self._db.read(dates.history, opened.reader, opened.file)
+    async def date_history(self, opened: OpenDownload) -> DateHistory:
+        return await self._db.read(dates.get_history, opened.reader, opened.file)
 
-    async def send(self, opened: Opened, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
+    async def send(self, opened: OpenDownload, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
         """Send the bytes in pieces to `write`, which returns when the client is ready for more.
 
         A client doesn't time out while `delivered_bytes()` keeps increasing, however long a piece takes.
@@ -211,23 +212,23 @@ class Downloads:
         offset = opened.offset
         first = opened.first_position
         piece_bytes = PIECE_BYTES
-        page = functools.partial(chunk_lists.pieces, file.version_id, seal=file.seal)
-        chunks = Chunks(file.name, first + chunk_count(opened.end), page, opened.priority)
-        recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file))
-        async with contextlib.aclosing(self._readings(chunks, first + offset // CHUNK_BYTES)) as readings:
+        page = functools.partial(chunk_lists.list_chunks, file.version_id, seal=file.seal)
+        chunks = FileChunks(file.name, first + chunk_count(opened.end), page, opened.cache_priority)
+        recheck = AccessRecheck(self._db, functools.partial(access.check_download, opened.reader, file))
+        async with contextlib.aclosing(self._iter_readings(chunks, first + offset // CHUNK_BYTES)) as readings:
             async for reading in readings:
                 start = (reading.piece.position - first) * CHUNK_BYTES
                 while offset < min(opened.end, start + reading.piece.length):
                     data = await reading.read(offset - start, min(piece_bytes, opened.end - offset))
                     await recheck.admit(len(data))
                     self.gate.count(opened.payer, len(data), has_more=offset + len(data) < opened.end)
-                    began = clock.monotonic()
-                    await self.pass_on(write, data, delivered_bytes)
-                    if clock.monotonic() - began > SLOW_S:
+                    started_at = clock.monotonic()
+                    await self.send_piece(write, data, delivered_bytes)
+                    if clock.monotonic() - started_at > SLOW_WRITE_S:
                         piece_bytes = SMALL_BYTES if delivered_bytes() else SLOW_PIECE_BYTES
                     offset += len(data)
 
-    async def small(self, opened: Opened) -> bytes | None:
+    async def read_small(self, opened: OpenDownload) -> bytes | None:
         """Return all the bytes if the file is no larger than a stalled client may hold anyway, otherwise None.
 
         Raises: the same errors as `send`.
@@ -238,32 +239,32 @@ class Downloads:
             return None
         content = await self._ahead.content(file, piece)
         if content is None:
-            content = await self.piece(file.name, piece, opened.priority(piece))
+            content = await self.read_chunk(file.name, piece, opened.cache_priority(piece))
         self._count(opened.length)
         self.gate.count(opened.payer, opened.length)
         return content[opened.offset : opened.end]
 
-    async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+    async def read_batch(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
         """Download a batch of small files. See `SmallDownloads.download`."""
         return await self._batches.download(person, file_ids)
 
-    async def piece(
-        self, name: str, piece: Piece, priority: Priority | None = None, *, is_proof: bool = False
+    async def read_chunk(
+        self, name: str, piece: VersionChunk, priority: CachePriority | None = None, *, is_proof: bool = False
     ) -> bytes:
-        """Return one chunk of the file `name`, using `Fetches.hold`. Raises: DataLost, CopiesUnreachable."""
-        with contextlib.closing(_Reading(self.fetches, name, piece, priority, is_proof)) as reading:
+        """Return one chunk of the file `name`, using `ChunkFetches.hold`. Raises: DataLost, CopiesUnreachable."""
+        with contextlib.closing(_ChunkReader(self.fetches, name, piece, priority, is_proof)) as reading:
             return b"".join(await reading.read_all())
 
-    async def read(self, chunks: Chunks, position: int) -> AsyncGenerator[tuple[Piece, Bytes]]:
+    async def read(self, chunks: FileChunks, position: int) -> AsyncGenerator[tuple[VersionChunk, Bytes]]:
         """Yield the chunks in order, starting at `position`. The caller must close the generator.
 
         Raises: DataLost, CopiesUnreachable, Missing, and any error from `chunks.page`.
         """
-        async with contextlib.aclosing(self._readings(chunks, position)) as readings:
+        async with contextlib.aclosing(self._iter_readings(chunks, position)) as readings:
             async for reading in readings:
                 yield reading.piece, await reading.read_all()
 
-    async def pass_on(self, write: Write, piece: memoryview, delivered_bytes: Callable[[], int]) -> None:
+    async def send_piece(self, write: Write, piece: memoryview, delivered_bytes: Callable[[], int]) -> None:
         """Send a single piece in the same way as `send`. Raises: PeerSilent."""
         loop = asyncio.get_running_loop()
         timer: asyncio.TimerHandle
@@ -276,7 +277,7 @@ class Downloads:
                 silence.reschedule(loop.time())
 
         # Delay the first check until the buffers between the gateway and the client have filled up.
-        timer = loop.call_later(MEMORY_S, check, -1)
+        timer = loop.call_later(MAX_IN_MEMORY_S, check, -1)
         try:
             async with asyncio.timeout(None) as silence:
                 await write(piece)
@@ -286,17 +287,17 @@ class Downloads:
             timer.cancel()
         self._count(len(piece))
 
-    async def _readings(self, chunks: Chunks, position: int) -> AsyncGenerator[_Reading]:
+    async def _iter_readings(self, chunks: FileChunks, position: int) -> AsyncGenerator[_ChunkReader]:
         """Yield each chunk once its fetch has finished, and prefetch the next few."""
-        ahead = collections.deque[_Reading]()
-        at_once = MIN_AT_ONCE
-        pieces = self._pieces(chunks, position)
+        ahead = collections.deque[_ChunkReader]()
+        window = MIN_HELD_CHUNKS
+        pieces = self._iter_chunk_records(chunks, position)
         try:
             upcoming = await anext(pieces, None)
             while upcoming or ahead:
-                while upcoming and len(ahead) < at_once:
+                while upcoming and len(ahead) < window:
                     priority = chunks.priority(upcoming) if chunks.priority else None
-                    reading = _Reading(self.fetches, chunks.name, upcoming, priority, is_proof=not chunks.priority)
+                    reading = _ChunkReader(self.fetches, chunks.name, upcoming, priority, is_proof=not chunks.priority)
                     if not await reading.hold(len(ahead)):
                         break
                     ahead.append(reading)
@@ -305,9 +306,9 @@ class Downloads:
                         await asyncio.sleep(0)
                 held = ahead[0].held
                 if held and not held.settled.is_set():
-                    at_once = min(at_once + 1, MAX_AT_ONCE)
+                    window = min(window + 1, MAX_HELD_CHUNKS)
                     with contextlib.suppress(TimeoutError):
-                        async with asyncio.timeout(MEMORY_S):
+                        async with asyncio.timeout(MAX_IN_MEMORY_S):
                             await held.settled.wait()
                     if not held.settled.is_set():
                         continue
@@ -315,17 +316,17 @@ class Downloads:
                 # If the chunk is no longer in memory, the client is slower than the nodes and doesn't need extra
                 # read-ahead.
                 if not (held and held.is_in_memory):
-                    at_once = MIN_AT_ONCE
+                    window = MIN_HELD_CHUNKS
                 ahead.popleft().close()
         finally:
             for reading in ahead:
                 reading.close()
             await pieces.aclose()
 
-    async def _pieces(self, chunks: Chunks, position: int) -> AsyncGenerator[Piece]:
+    async def _iter_chunk_records(self, chunks: FileChunks, position: int) -> AsyncGenerator[VersionChunk]:
         """Yield the chunks' database records from `position` onwards, reading them in pages. Raises: Missing."""
         while position < chunks.count:
-            page = await self._db.look(chunks.page, position - 1, min(PIECES_PER_QUERY, chunks.count - position))
+            page = await self._db.quick_read(chunks.page, position - 1, min(PIECES_PER_QUERY, chunks.count - position))
             if not page:
                 raise Missing(what=chunks.name)
             for piece in page:

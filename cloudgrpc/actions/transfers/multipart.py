@@ -16,16 +16,16 @@ import functools
 import itertools
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers.contents import Contents
-from cloudgrpc.actions.transfers.downloads import Chunks
-from cloudgrpc.actions.transfers.intake import EMPTY, ChunkRange, Intake
-from cloudgrpc.actions.transfers.recheck import rechecked
-from cloudgrpc.core.photos.media import kind_of
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.actions.transfers.downloads import FileChunks
+from cloudgrpc.actions.transfers.upload_digests import UploadDigests
+from cloudgrpc.actions.transfers.upload_receiver import EMPTY, ChunkRange, UploadReceiver
+from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import Checksums
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES
-from cloudgrpc.core.transfers.content import Content
-from cloudgrpc.core.transfers.multipart import Cut
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES
+from cloudgrpc.core.transfers.content import ContentDigest
+from cloudgrpc.core.transfers.multipart import ChunkSlice
 from cloudgrpc.errors import ChecksumWrong, CloudError, DataLost, UploadEnded, UploadSizeWrong, UploadUnknown
 from cloudgrpc.meta.transfers import multipart, uploads
 
@@ -33,25 +33,25 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterable, Sequence
 
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.intake import Parts, Read
+    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
-    from cloudgrpc.core.transfers.multipart import Part
-    from cloudgrpc.meta.files.chunk_lists import Piece
-    from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.transfers.multipart import Layout, Multipart
-    from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
+    from cloudgrpc.core.transfers.multipart import PartAttempt
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.transfers.multipart import MultipartLayout, MultipartUpload
+    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 
 
 class MultipartUploads:
-    def __init__(self, parts: Parts, sessions: UploadSessions, downloads: Downloads, settings: Drive) -> None:
+    def __init__(self, parts: TransferContext, sessions: UploadSessions, downloads: Downloads, settings: Drive) -> None:
         self._parts = parts
         self._db = parts.db
         self._sessions = sessions
         self._downloads = downloads
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
         # The running digests of uploads, kept in memory so that finishing doesn't have to read all the chunks back.
-        self._contents = Contents()
+        self._contents = UploadDigests()
 
     async def begin(self, name: str, request: UploadRequest) -> None:
         """Open an upload, unless it's already open.
@@ -62,11 +62,11 @@ class MultipartUploads:
         """
         await self._db.run(multipart.begin, name, request, self._sessions.lease_us, self._limits)
 
-    async def find(self, person: Person, name: str) -> Multipart:
+    async def find(self, person: Principal, name: str) -> MultipartUpload:
         """Return an upload, even if it has finished. Raises: UploadUnknown."""
         return await self._db.read(multipart.find, person, name)
 
-    async def find_open(self, person: Person, name: str) -> Multipart:
+    async def find_open(self, person: Principal, name: str) -> MultipartUpload:
         """Return an unfinished upload. Raises: UploadUnknown."""
         upload = await self.find(person, name)
         if upload.answer:
@@ -74,60 +74,62 @@ class MultipartUploads:
         return upload
 
     async def put(
-        self, person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, read: Read
+        self, person: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, read: Read
     ) -> None:
         """Store a part. On error, none of it is kept, and any earlier part with the same number remains.
 
-        Raises: UploadSizeWrong, and any error from `multipart.begin_part` or `Intake.run`.
+        Raises: UploadSizeWrong, and any error from `multipart.begin_part` or `UploadReceiver.run`.
         """
         run = self._db.run
         keep = self._limits.keep_versions
         part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
         try:
-            async with self._ending_if_lost(upload):
+            async with self._abort_on_data_loss(upload):
                 # `lead` is a stored chunk whose bytes are prepended to the part, forming the start of its first chunk.
                 if lead:
-                    read = _chained(self._reader(upload, [(lead, Cut(0, 0, lead.length))]), read)
+                    read = _chain_reads(self._make_reader(upload, [(lead, ChunkSlice(0, 0, lead.length))]), read)
                 await self._store(
-                    person, upload, part, part.positions, read, content=self._content_before(upload, part)
+                    person, upload, part, part.positions, read, content=self._get_digest_before(upload, part)
                 )
         except BaseException:
             with contextlib.suppress(CloudError):
-                await run(multipart.end_part, person, upload.upload_id, part, is_whole=False, keep=keep)
+                await run(multipart.finish_part, person, upload.upload_id, part, is_whole=False, keep=keep)
             raise
-        await run(multipart.end_part, person, upload.upload_id, part, is_whole=True, keep=keep)
+        await run(multipart.finish_part, person, upload.upload_id, part, is_whole=True, keep=keep)
 
-    async def assemble(self, upload: Multipart, parts: Sequence[Part], request: UploadRequest) -> Content:
+    async def assemble(
+        self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest
+    ) -> ContentDigest:
         """Assemble the parts into a file, ready for `finish`. An interrupted call leaves less work for the next.
 
         Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (the whole upload is discarded).
         """
-        layout = await self._db.run(multipart.lay_out, upload, parts, await self._sessions.quorum())
+        layout = await self._db.run(multipart.plan_layout, upload, parts, await self._sessions.quorum())
         stated = request.stated_checksums or ()
-        content = self._contents.furthest(upload.upload_id)
+        content = self._contents.get_latest(upload.upload_id)
         known_ids = (piece.chunk_id if piece else "" for piece in layout.ready[: content.position])
-        if not (content.is_of(known_ids) and content.expect(stated)):
-            content = Content(Checksums(stated))
-            self._contents.forget(upload.upload_id)
-        async with self._ending_if_lost(upload):
+        if not (content.covers_chunks(known_ids) and content.expect(stated)):
+            content = ContentDigest(Checksums(stated))
+            self._contents.discard(upload.upload_id)
+        async with self._abort_on_data_loss(upload):
             for is_ready, group in itertools.groupby(layout.ready[content.position :], key=bool):
                 positions = range(content.position, content.position + len(list(group)))
                 if is_ready:
                     await self._read_back(upload, layout, positions.stop, content)
                 else:
                     cuts = ((layout.pieces[cut.slot], cut) for position in positions for cut in layout.cuts[position])
-                    read = self._reader(upload, cuts)
+                    read = self._make_reader(upload, cuts)
                     await self._store(request.person, upload, layout.joined, positions, read, content=content)
         try:
-            content.check_stated(request.name)
+            content.verify_checksums(request.name)
         except ChecksumWrong:
             await self.cancel(upload)
             raise
         return content
 
     async def finish(
-        self, upload: Multipart, parts: Sequence[Part], request: UploadRequest, content: Content
-    ) -> Answer:
+        self, upload: MultipartUpload, parts: Sequence[PartAttempt], request: UploadRequest, content: ContentDigest
+    ) -> UploadResult:
         """Commit the file that `assemble` prepared. The parts are kept if this fails.
 
         Raises: the same errors as `multipart.finish`.
@@ -143,29 +145,36 @@ class MultipartUploads:
             limits=self._limits,
         )
         # Only drop the running digests on success, because a retry needs them.
-        self._contents.forget(upload.upload_id)
+        self._contents.discard(upload.upload_id)
         return answer
 
-    async def set_aside(self, upload: Multipart, refused_part_bytes: int) -> None:
+    async def reset_over_quota(self, upload: MultipartUpload, refused_part_bytes: int) -> None:
         """Drop the parts of an upload that exceeds the quota, and block a restart until there's enough space."""
-        await self._db.run(multipart.set_aside, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
-        self._contents.forget(upload.upload_id)
+        await self._db.run(multipart.reset_over_quota, upload.upload_id, refused_part_bytes, self._sessions.lease_us)
+        self._contents.discard(upload.upload_id)
 
-    async def cancel(self, upload: Multipart) -> None:
-        await self._db.run(uploads.abandon, upload.upload_id)
-        self._contents.forget(upload.upload_id)
+    async def cancel(self, upload: MultipartUpload) -> None:
+        await self._db.run(uploads.abort, upload.upload_id)
+        self._contents.discard(upload.upload_id)
 
-    def _content_before(self, upload: Multipart, part: Part) -> Content | None:
+    def _get_digest_before(self, upload: MultipartUpload, part: PartAttempt) -> ContentDigest | None:
         """Return the running digest up to the part's first chunk, if it's known."""
         if not part.size_bytes:
             return None
-        content = self._contents.take_up(upload.upload_id, part.positions.start)
+        content = self._contents.resume_at(upload.upload_id, part.positions.start)
         if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
             return None
-        return content if part.positions.start else Content(Checksums())
+        return content if part.positions.start else ContentDigest(Checksums())
 
     async def _store(
-        self, person: Person, upload: Multipart, part: Part, positions: range, read: Read, *, content: Content | None
+        self,
+        person: Principal,
+        upload: MultipartUpload,
+        part: PartAttempt,
+        positions: range,
+        read: Read,
+        *,
+        content: ContentDigest | None,
     ) -> None:
         """Store a part's chunks at these positions in the file, using the bytes from `read`.
 
@@ -183,21 +192,24 @@ class MultipartUploads:
             wrong_size=UploadSizeWrong,
             start_bytes=part.start_bytes - part.lead_bytes,
             shift=shift,
-            may_grow=part.number != multipart.JOINED and not 0 < upload.announced_bytes <= DIRECT_BYTES,
+            may_grow=part.number != multipart.ASSEMBLED_PART
+            and not 0 < upload.announced_bytes <= DIRECT_THRESHOLD_BYTES,
             # The kind determines which chunks previews will read. There's no MIME type, so it's based on the name.
-            media_kind=kind_of(upload.name, ""),
+            media_kind=detect_kind(upload.name, ""),
         )
-        read = rechecked(self._db, person, upload.parent_id, self._unless_dropped(upload, part, read))
+        read = with_access_checks(self._db, person, upload.parent_id, self._with_drop_check(upload, part, read))
         planned = chunk_range.plan()
-        note = functools.partial(self._contents.note, upload.upload_id)
-        await Intake(self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note).run_alone()
+        note = functools.partial(self._contents.save, upload.upload_id)
+        await UploadReceiver(
+            self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note
+        ).run_and_record()
 
-    def _unless_dropped(self, upload: Multipart, part: Part, read: Read) -> Read:
+    def _with_drop_check(self, upload: MultipartUpload, part: PartAttempt, read: Read) -> Read:
         """Wrap `read` so that its first call checks that the part hasn't been dropped.
 
-        By then, `Intake` has recorded the part's first chunks. Dropping the part later discards those chunks, which
-        stops `Intake`. But if the part was dropped earlier, the chunks would be stored without counting against the
-        quota.
+        By then, `UploadReceiver` has recorded the part's first chunks. Dropping the part later discards those chunks,
+        which stops `UploadReceiver`. But if the part was dropped earlier, the chunks would be stored without counting
+        against the quota.
         """
         is_checked = False
 
@@ -210,32 +222,36 @@ class MultipartUploads:
 
         return checked
 
-    async def _read_back(self, upload: Multipart, layout: Layout, stop: int, content: Content) -> None:
-        def page(after: int, limit: int) -> list[Piece]:
+    async def _read_back(
+        self, upload: MultipartUpload, layout: MultipartLayout, stop: int, content: ContentDigest
+    ) -> None:
+        def page(after: int, limit: int) -> list[VersionChunk]:
             return [piece for piece in layout.ready[after + 1 : after + 1 + limit] if piece]
 
-        async with contextlib.aclosing(self._downloads.read(Chunks(upload.name, stop, page), content.position)) as read:
+        async with contextlib.aclosing(
+            self._downloads.read(FileChunks(upload.name, stop, page), content.position)
+        ) as read:
             async for piece, chunk in read:
                 await asyncio.to_thread(content.add, piece.chunk_id, chunk)
-                self._contents.note(upload.upload_id, content)
+                self._contents.save(upload.upload_id, content)
 
-    def _reader(self, upload: Multipart, cuts: Iterable[tuple[Piece, Cut]]) -> Read:
+    def _make_reader(self, upload: MultipartUpload, cuts: Iterable[tuple[VersionChunk, ChunkSlice]]) -> Read:
         """Return a `read` function for these slices of stored chunks.
 
-        Each chunk is only fetched when `Intake` has memory for it.
+        Each chunk is only fetched when `UploadReceiver` has memory for it.
         """
-        left = iter(cuts)
+        remaining = iter(cuts)
 
         async def read() -> memoryview:
-            for piece, cut in left:
-                whole = await self._downloads.piece(upload.name, piece, is_proof=True)
-                return memoryview(whole[cut.start : cut.stop])
+            for piece, cut in remaining:
+                data = await self._downloads.read_chunk(upload.name, piece, is_proof=True)
+                return memoryview(data[cut.start : cut.stop])
             return EMPTY
 
         return read
 
     @contextlib.asynccontextmanager
-    async def _ending_if_lost(self, upload: Multipart) -> AsyncIterator[None]:
+    async def _abort_on_data_loss(self, upload: MultipartUpload) -> AsyncIterator[None]:
         """Abort the upload if it has lost a chunk.
 
         Some clients wouldn't notice that a part is missing, and would keep appending to the remaining parts.
@@ -247,7 +263,7 @@ class MultipartUploads:
             raise UploadEnded from error
 
 
-def _chained(first: Read, then: Read) -> Read:
+def _chain_reads(first: Read, then: Read) -> Read:
     async def read() -> memoryview:
         return await first() or await then()
 

@@ -9,37 +9,39 @@ import asyncio
 from collections import deque
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.intake import EMPTY
-from cloudgrpc.actions.transfers.recheck import rechecked
+from cloudgrpc.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.actions.transfers.upload_receiver import EMPTY
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.errors import PartSizeWrong, PeerSilent, TooManySlow, UploadMoved
 from cloudgrpc.meta.transfers import upload_tails
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.intake import Parts, Read
+    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.upload_tails import Progress
+    from cloudgrpc.meta.transfers.upload_tails import OrderedUploadProgress
 
 # The number of tail bytes stored per transaction. They're held in memory outside the budget.
 BATCH_BYTES = 256 << 10
 
 
 class OrderedUploads:
-    def __init__(self, parts: Parts, sessions: UploadSessions) -> None:
+    def __init__(self, parts: TransferContext, sessions: UploadSessions) -> None:
         self.sessions = sessions
         self._db = parts.db
         self._silence_s = parts.silence_s
 
-    async def describe(self, upload_id: str, metadata: str) -> None:
-        await self._db.run(upload_tails.describe, upload_id, metadata)
+    async def set_metadata(self, upload_id: str, metadata: str) -> None:
+        await self._db.run(upload_tails.set_metadata, upload_id, metadata)
 
-    async def find(self, person: Person, upload_id: str) -> Progress:
+    async def find(self, person: Principal, upload_id: str) -> OrderedUploadProgress:
         """Return an upload's progress. Raises: the same errors as `UploadSessions.find`."""
-        return await self._db.read(upload_tails.progress, person, upload_id, await self.sessions.quorum())
+        return await self._db.read(upload_tails.get_progress, person, upload_id, await self.sessions.quorum())
 
-    async def put(self, person: Person, session: Session, offset: int, length: int | None, read: Read) -> Progress:
+    async def put(
+        self, person: Principal, session: Session, offset: int, length: int | None, read: Read
+    ) -> OrderedUploadProgress:
         """Store a part that starts at `offset`, and return the upload's new progress.
 
         `length` is None if unknown. `read` must not go past the end of the file, and must raise an error if the
@@ -47,16 +49,16 @@ class OrderedUploads:
 
         Raises: UploadMoved, TooManySlow, and any error from `UploadSessions.put`.
         """
-        part = _Part(read, offset, self._silence_s)
+        part = _RequestPart(read, offset, self._silence_s)
         # Peek to find the length of a short part, so that it doesn't require reading the whole tail.
         if length is None:
             first = await part.peek(BATCH_BYTES)
             length = first if first < BATCH_BYTES else None
         end = session.size_bytes if length is None else offset + length
-        whole_end = end if end == session.size_bytes else end - end % CHUNK_BYTES
-        if whole_end > offset:
+        chunks_end = end if end == session.size_bytes else end - end % CHUNK_BYTES
+        if chunks_end > offset:
             try:
-                await self._put_chunks(person, session, part, whole_end)
+                await self._put_chunks(person, session, part, chunks_end)
             except PartSizeWrong:
                 if length is not None:
                     raise
@@ -69,7 +71,7 @@ class OrderedUploads:
                 raise
         return await self.find(person, session.upload_id)
 
-    async def _put_chunks(self, person: Person, session: Session, part: _Part, end: int) -> None:
+    async def _put_chunks(self, person: Principal, session: Session, part: _RequestPart, end: int) -> None:
         """Store complete chunks up to offset `end`. The first chunk starts with the tail left by earlier parts."""
         first, tail_bytes = divmod(part.offset, CHUNK_BYTES)
 
@@ -83,9 +85,9 @@ class OrderedUploads:
 
         await self.sessions.put(person, session.upload_id, first, chunk_count(end) - first, read)
 
-    async def _put_tail(self, person: Person, session: Session, part: _Part) -> None:
+    async def _put_tail(self, person: Principal, session: Session, part: _RequestPart) -> None:
         """Append the rest of a part to the upload's tail, where the database keeps an incomplete chunk's bytes."""
-        read = rechecked(self._db, person, session.parent_id, part.read_batch)
+        read = with_access_checks(self._db, person, session.parent_id, part.read_batch)
         while data := bytes(await read()):
             quorum = await self.sessions.quorum()
             offset = part.offset - len(data)
@@ -100,7 +102,7 @@ class OrderedUploads:
             )
 
 
-class _Part:
+class _RequestPart:
     """The body of one request. `offset` is the file offset of the next byte to be read."""
 
     def __init__(self, read: Read, offset: int, silence_s: float) -> None:
@@ -116,17 +118,17 @@ class _Part:
 
         Raises: PeerSilent.
         """
-        present = sum(map(len, self._ahead))
+        buffered = sum(map(len, self._ahead))
         try:
-            while present < length:
+            while buffered < length:
                 async with asyncio.timeout(self._silence_s):
                     if not (data := await self._read()):
                         break
                 self._ahead.append(data)
-                present += len(data)
+                buffered += len(data)
         except TimeoutError as error:
             raise PeerSilent(seconds=self._silence_s) from error
-        return present
+        return buffered
 
     async def read(self, max_bytes: int) -> memoryview:
         """Return the next bytes without crossing a chunk boundary, or an empty view at the end."""

@@ -11,22 +11,22 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers.small_downloads import content_of
+from cloudgrpc.actions.transfers.small_downloads import decrypt_content
 from cloudgrpc.meta.transfers import small_downloads
 from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.descriptions import File
 
-FILE_BYTES = BATCH_BYTES // BATCH_FILES
+MAX_FILE_BYTES = BATCH_BYTES // BATCH_FILES
 
 # Together, these two limits keep prefetched chunks to at most 40 MiB.
-FOLDERS = 16
-CHUNKS_OF_FOLDER = BATCH_FILES + 16
-KEPT_S = 2.0
+MAX_FOLDERS = 16
+MAX_CHUNKS_PER_FOLDER = BATCH_FILES + 16
+TTL_S = 2.0
 
 # Kept short, because an unresponsive node must not delay files that are stored on other nodes.
 PATIENCE_S = 0.3
@@ -38,7 +38,7 @@ MIN_CREDIT = 4 * CREDIT_PER_READ
 
 
 @dataclass
-class _Folder:
+class _ReadAheadFolder:
     credit: int = 0
     # Keyed by chunk ID, oldest first.
     chunks: dict[str, bytes] = field(default_factory=dict)
@@ -49,33 +49,33 @@ class ReadAhead:
     def __init__(self, database: Database, batches: SmallDownloads) -> None:
         self._db = database
         self._batches = batches
-        self._folders: dict[str, _Folder] = {}
+        self._folders: dict[str, _ReadAheadFolder] = {}
 
-    async def content(self, file: File, piece: Piece) -> bytes | None:
+    async def content(self, file: File, piece: VersionChunk) -> bytes | None:
         """Return a file's verified content, or None if the caller must fetch it. `piece` is its first chunk."""
-        if file.size_bytes > FILE_BYTES or not file.parent_id:
+        if file.size_bytes > MAX_FILE_BYTES or not file.parent_id:
             return None
-        folder = self._folder(file.parent_id)
+        folder = self._get_folder(file.parent_id)
         folder.credit = min(folder.credit + CREDIT_PER_READ, BATCH_FILES)
         if piece.chunk_id not in folder.chunks:
             with suppress(TimeoutError):
                 async with asyncio.timeout(PATIENCE_S), folder.fetching:
                     if piece.chunk_id not in folder.chunks and folder.credit >= MIN_CREDIT:
-                        await self._fetch_from(file, folder)
-        return content_of(piece, folder.chunks.pop(piece.chunk_id, None))
+                        await self._prefetch_from(file, folder)
+        return decrypt_content(piece, folder.chunks.pop(piece.chunk_id, None))
 
-    def _folder(self, folder_id: str) -> _Folder:
+    def _get_folder(self, folder_id: str) -> _ReadAheadFolder:
         if folder_id not in self._folders:
-            if len(self._folders) == FOLDERS:
+            if len(self._folders) == MAX_FOLDERS:
                 del self._folders[next(iter(self._folders))]
-            self._folders[folder_id] = _Folder()
-            asyncio.get_running_loop().call_later(KEPT_S, self._folders.pop, folder_id, None)
+            self._folders[folder_id] = _ReadAheadFolder()
+            asyncio.get_running_loop().call_later(TTL_S, self._folders.pop, folder_id, None)
         return self._folders[folder_id]
 
-    async def _fetch_from(self, file: File, folder: _Folder) -> None:
+    async def _prefetch_from(self, file: File, folder: _ReadAheadFolder) -> None:
         count = folder.credit
         folder.credit = 0
-        pieces = await self._db.look(small_downloads.chunks_from, file, count)
-        wanted = [piece for piece in pieces if piece.length <= FILE_BYTES and piece.chunk_id not in folder.chunks]
+        pieces = await self._db.quick_read(small_downloads.first_chunks_from, file, count)
+        wanted = [piece for piece in pieces if piece.length <= MAX_FILE_BYTES and piece.chunk_id not in folder.chunks]
         fetched = await self._batches.fetch(wanted)
-        folder.chunks = dict([*folder.chunks.items(), *fetched.items()][-CHUNKS_OF_FOLDER:])
+        folder.chunks = dict([*folder.chunks.items(), *fetched.items()][-MAX_CHUNKS_PER_FOLDER:])

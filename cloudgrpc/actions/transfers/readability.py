@@ -12,16 +12,16 @@ from cloudgrpc.errors import CopiesUnreachable, DataLost
 from cloudgrpc.meta.files import chunk_lists
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
 
 CHUNKS_PER_QUERY = 256
 
-# The largest number of chunks for which the query is quick enough for `Database.look`.
-FEW_CHUNKS = 32
+# The largest number of chunks for which the query is quick enough for `Database.quick_read`.
+MAX_QUICK_QUERY_CHUNKS = 32
 
 
-async def check_readable(parts: Parts, name: str, version_id: str, *, offset: int = 0, length: int) -> None:
+async def check_readable(parts: TransferContext, name: str, version_id: str, *, offset: int = 0, length: int) -> None:
     """Check that online nodes have good copies of this byte range of the file `name`.
 
     Raises: CopiesUnreachable, DataLost.
@@ -31,12 +31,12 @@ async def check_readable(parts: Parts, name: str, version_id: str, *, offset: in
     end = chunk_count(offset + length)
     for first in range(offset // CHUNK_BYTES, end, CHUNKS_PER_QUERY):
         count = min(CHUNKS_PER_QUERY, end - first)
-        read = parts.db.look if count <= FEW_CHUNKS else parts.db.read
-        for piece in await read(chunk_lists.pieces, version_id, first - 1, count):
+        read = parts.db.quick_read if count <= MAX_QUICK_QUERY_CHUNKS else parts.db.read
+        for piece in await read(chunk_lists.list_chunks, version_id, first - 1, count):
             _check_holders(name, piece, online_ids)
 
 
-def _check_holders(name: str, piece: Piece, online_ids: set[str]) -> None:
+def _check_holders(name: str, piece: VersionChunk, online_ids: set[str]) -> None:
     if any(holder.is_good and holder.node_id in online_ids for holder in piece.holders):
         return
     # Even a copy that's marked as bad may turn out to be readable when its node comes back online.

@@ -6,27 +6,27 @@ import asyncio
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.transfers import holders
-from cloudgrpc.chunks.base import Chunk, checksum_of, expected
-from cloudgrpc.chunks.cache import Priority
-from cloudgrpc.chunks.sealed import opened
+from cloudgrpc.actions.transfers import replica_selection
+from cloudgrpc.chunks.base import ChunkData, compute_checksum, require_checksum
+from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.chunks.sealed_store import opened
 from cloudgrpc.errors import ChunkCorrupt, CloudError
-from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.links.visits import VisitorPrincipal
 from cloudgrpc.meta.transfers import small_downloads
 from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import NodeStore
-    from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.actions.nodes.nodes import NodeClient
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
 class SmallDownloads:
-    def __init__(self, parts: Parts) -> None:
+    def __init__(self, parts: TransferContext) -> None:
         self._db = parts.db
         self._nodes = parts.nodes
         self._budget = parts.budget
@@ -34,7 +34,7 @@ class SmallDownloads:
         self._gate = parts.gate
         self._count_out = parts.meters.transferred_bytes.labels("out").inc
 
-    async def download(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+    async def download(self, person: Principal, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
         """Return files with their verified contents.
 
         Files that don't fit, have no reachable good copy or have been taken down are left to `Downloads`, which tries
@@ -42,13 +42,13 @@ class SmallDownloads:
 
         Raises: Missing, MasterKeyMissing, KeyDamaged, and the same errors as `Gate`.
         """
-        found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
-        payers = await self._gate.admit_all(person, [file for file, _ in found])
-        admitted = [(file, piece) for file, piece in found if file.file_id in payers]
+        candidates = list(_filter_to_batch_size(await self._db.read(small_downloads.find, person, file_ids)))
+        payers = await self._gate.admit_all(person, [file for file, _ in candidates])
+        admitted = [(file, piece) for file, piece in candidates if file.file_id in payers]
 
         # A small file has one chunk, and an empty file has none. Other visitors to a link will want the same chunks.
         pieces = [piece for _, piece in admitted if piece]
-        contents = await self._contents(pieces, is_kept=isinstance(person, Guest))
+        contents = await self._load_contents(pieces, is_kept=isinstance(person, VisitorPrincipal))
 
         delivered = []
         for file, piece in admitted:
@@ -59,31 +59,37 @@ class SmallDownloads:
         self._count_out(sum(file.size_bytes for file, _ in delivered))
         return delivered
 
-    async def fetch(self, pieces: Sequence[Piece]) -> dict[str, bytes]:
+    async def fetch(self, pieces: Sequence[VersionChunk]) -> dict[str, bytes]:
         """Return the stored bytes of a batch of chunks by ID, omitting chunks with no reachable good copy."""
-        with await self._budget.to_send(sum(piece.length for piece in pieces)):
+        with await self._budget.reserve_download(sum(piece.length for piece in pieces)):
             return await self._fetch({piece.chunk_id: piece for piece in pieces}.values())
 
-    async def _contents(self, pieces: Sequence[Piece], *, is_kept: bool) -> dict[str, bytes | None]:
+    async def _load_contents(self, pieces: Sequence[VersionChunk], *, is_kept: bool) -> dict[str, bytes | None]:
         """Return the chunks' plaintext from the cache or from nodes. With `is_kept`, cache the fetched chunks."""
-        contents = {one.chunk_id: content_of(one, await self._cache.get(one.chunk_id)) for one in pieces if one.seal}
+        contents = {
+            piece.chunk_id: decrypt_content(piece, await self._cache.get(piece.chunk_id))
+            for piece in pieces
+            if piece.seal
+        }
         missing = [piece for piece in pieces if contents.get(piece.chunk_id) is None]
         chunks = await self.fetch(missing) if missing else {}
         for piece in missing:
             # If the chunk is in the cache, the cached copy is damaged.
             self._cache.discard(piece.chunk_id)
-            contents[piece.chunk_id] = content_of(piece, chunks.get(piece.chunk_id))
+            contents[piece.chunk_id] = decrypt_content(piece, chunks.get(piece.chunk_id))
             if is_kept and piece.seal and contents[piece.chunk_id]:
-                self._cache.put(Chunk(piece.chunk_id, chunks[piece.chunk_id], piece.checksum), Priority.CONTENT)
+                self._cache.put(
+                    ChunkData(piece.chunk_id, chunks[piece.chunk_id], piece.checksum), CachePriority.CONTENT
+                )
         return contents
 
-    async def _fetch(self, pieces: Collection[Piece]) -> dict[str, bytes]:
+    async def _fetch(self, pieces: Collection[VersionChunk]) -> dict[str, bytes]:
         """Fetch chunks in rounds, each time requesting every missing chunk from its best untried node."""
         view = await self._nodes.view()
         # Using one node order for the whole batch minimises requests, and its randomness spreads batches across nodes.
         online = [node_id for node_id, node in view.items() if node.is_online]
         length = sum(piece.length for piece in pieces)
-        order = sorted(online, key=lambda node_id: holders.rank(self._nodes, view[node_id], length))
+        order = sorted(online, key=lambda node_id: replica_selection.rank(self._nodes, view[node_id], length))
 
         untried = {}
         for piece in pieces:
@@ -100,7 +106,7 @@ class SmallDownloads:
             missing = [piece for piece in missing if piece.chunk_id not in contents]
         return contents
 
-    async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
+    async def _fetch_from(self, store: NodeClient, pieces: Sequence[VersionChunk]) -> dict[str, bytes]:
         """Fetch chunks from one node in one request, and return the intact chunks' stored bytes by chunk ID.
 
         Failures are reported against the node instead of being raised, and the affected chunks are omitted from the
@@ -116,13 +122,15 @@ class SmallDownloads:
         contents = {}
         for piece, outcome in zip(pieces, outcomes, strict=True):
             try:
-                contents[piece.chunk_id] = _verified(piece, outcome)
+                contents[piece.chunk_id] = _verify_copy(piece, outcome)
             except CloudError as error:
                 self._nodes.report(store.name, piece.chunk_id, error)
         return contents
 
 
-def _next_requests(pieces: list[Piece], untried: dict[str, set[str]], order: list[str]) -> dict[str, list[Piece]]:
+def _next_requests(
+    pieces: list[VersionChunk], untried: dict[str, set[str]], order: list[str]
+) -> dict[str, list[VersionChunk]]:
     """Group the chunks by their first untried node in `order`, and remove that node from `untried`."""
     requests = defaultdict(list)
     for piece in pieces:
@@ -134,29 +142,33 @@ def _next_requests(pieces: list[Piece], untried: dict[str, set[str]], order: lis
     return requests
 
 
-def _fitting(found: Iterable[tuple[File, Piece | None]]) -> Iterator[tuple[File, Piece | None]]:
+def _filter_to_batch_size(
+    files: Iterable[tuple[File, VersionChunk | None]],
+) -> Iterator[tuple[File, VersionChunk | None]]:
     free_bytes = BATCH_BYTES
-    for file, piece in found:
+    for file, piece in files:
         if file.size_bytes <= min(SMALL_FILE_BYTES, free_bytes):
             free_bytes -= file.size_bytes
             yield file, piece
 
 
-def _verified(piece: Piece, outcome: Chunk | CloudError) -> bytes:
+def _verify_copy(piece: VersionChunk, outcome: ChunkData | CloudError) -> bytes:
     """Return the bytes of a node's copy. Raises: the node's error, ChunkCorrupt."""
     if isinstance(outcome, CloudError):
         raise outcome
-    if checksum_of(expected(outcome, piece.checksum).data) != piece.checksum:
+    if compute_checksum(require_checksum(outcome, piece.checksum).data) != piece.checksum:
         raise ChunkCorrupt(chunk_id=piece.chunk_id)
     return bytes(outcome.data)
 
 
-def content_of(piece: Piece, stored: bytes | memoryview | None) -> bytes | None:
+def decrypt_content(piece: VersionChunk, stored: bytes | memoryview | None) -> bytes | None:
     """Decrypt a file's only chunk. Return None if that fails, as clients can upload undecryptable bytes."""
     seal = piece.seal
     if stored is None or seal is None:
         return None if stored is None else bytes(stored)
     try:
-        return b"".join(opened(seal, 0, Chunk(piece.chunk_id, stored, piece.checksum), piece.length, SMALL_FILE_BYTES))
+        return b"".join(
+            opened(seal, 0, ChunkData(piece.chunk_id, stored, piece.checksum), piece.length, SMALL_FILE_BYTES)
+        )
     except ChunkCorrupt:
         return None

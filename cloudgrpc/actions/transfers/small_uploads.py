@@ -16,34 +16,34 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers import refused_overwrites
-from cloudgrpc.chunks.cache import Priority
-from cloudgrpc.chunks.sealed import INLINE_BYTES, build_chunk, saved_bytes
-from cloudgrpc.core.photos.media import kind_of
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.actions.transfers import rejected_overwrites
+from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, saved_bytes
+from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
-from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
-from cloudgrpc.meta.transfers import beginning, committing
-from cloudgrpc.meta.transfers.beginning import PlannedUpload
-from cloudgrpc.meta.transfers.committing import Sent
-from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored, abandon_all
+from cloudgrpc.meta.transfers import upload_commit, upload_start
+from cloudgrpc.meta.transfers.upload_commit import StoredUpload
+from cloudgrpc.meta.transfers.upload_start import PlannedUpload
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadResult, abort_all
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.actions.nodes.nodes import Placing
-    from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.actions.nodes.nodes import ChunkPlacement
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.chunks.base import ChunkData
     from cloudgrpc.config import Drive
-    from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.meta.transfers.beginning import Opened
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.meta.transfers.upload_start import StartedUpload
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 # Unlike a stream, a batch is loaded into memory before it's counted against the memory budget, so it needs its own
 # limit.
-BATCHES_OF_ONE = 16
+MAX_CONCURRENT_BATCHES_PER_ACCOUNT = 16
 # All IDs in a batch share a prefix, so that a node only has to flush one folder and the database only changes a few
 # index pages. This doesn't weaken the nonces, because each of these chunks has its own key.
 PREFIX_BYTES = 2
@@ -63,47 +63,47 @@ class _Upload:
 
     file: SmallFile
     plan: PlannedUpload
-    opened: Opened | None = None
-    outcome: Answer | CloudError | None = None
-    chunks: list[Chunk] = field(default_factory=list)
-    stored: list[Stored] = field(default_factory=list)
+    opened: StartedUpload | None = None
+    outcome: UploadResult | CloudError | None = None
+    chunks: list[ChunkData] = field(default_factory=list)
+    stored: list[StoredChunk] = field(default_factory=list)
     digest: str = ""
     checksums: str = ""
     quorum: int = 1
     is_admitted: bool = False
 
     @classmethod
-    def of(cls, file: SmallFile, prefix: str) -> _Upload:
-        planned = [Planned(position, _new_id(prefix)) for position in range(chunk_count(len(file.content)))]
+    def from_file(cls, file: SmallFile, prefix: str) -> _Upload:
+        planned = [PlannedChunk(position, _new_id(prefix)) for position in range(chunk_count(len(file.content)))]
         return cls(file, PlannedUpload(_new_id(prefix), file.request, planned))
 
     @property
-    def is_lost(self) -> bool:
+    def needs_abort(self) -> bool:
         """Whether the upload may still be open in the database even though it won't be committed."""
-        return not isinstance(self.outcome, Answer) and (self.opened is not None or self.outcome is None)
+        return not isinstance(self.outcome, UploadResult) and (self.opened is not None or self.outcome is None)
 
     @property
-    def key(self) -> Seal | None:
+    def key(self) -> ContentCipher | None:
         return self.opened.seal if self.opened else None
 
-    def note(self, begun: Answer | Opened | CloudError) -> None:
-        if isinstance(begun, Answer | CloudError):
+    def record_start(self, begun: UploadResult | StartedUpload | CloudError) -> None:
+        if isinstance(begun, UploadResult | CloudError):
             self.outcome = begun
         else:
             self.opened = begun
 
-    def seal(self, *, compress: bool) -> None:
+    def encrypt(self, *, compress: bool) -> None:
         request = self.file.request
-        content = Content(for_upload(request.size_bytes, request.stated_checksums))
+        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
         # A small file has one chunk, or none if it is empty.
-        for one in self.plan.planned:
+        for chunk in self.plan.planned:
             parts = [self.file.content]
-            content.add(one.chunk_id, parts)
-            self.chunks.append(build_chunk(self.key, one.chunk_id, one.position, parts, compress=compress))
+            content.add(chunk.chunk_id, parts)
+            self.chunks.append(build_chunk(self.key, chunk.chunk_id, chunk.position, parts, compress=compress))
         self.digest = content.digest
         self.checksums = content.checksums
         try:
-            content.check_stated(request.name)
+            content.verify_checksums(request.name)
         except CloudError as error:
             self.outcome = error
             self.chunks = []
@@ -115,11 +115,11 @@ class SmallUploads:
     `refused` is called with the error for each file that isn't stored, because the request as a whole still succeeds.
     """
 
-    def __init__(self, parts: Parts, settings: Drive, refused: Callable[[CloudError], None]) -> None:
+    def __init__(self, parts: TransferContext, settings: Drive, refused: Callable[[CloudError], None]) -> None:
         self._parts = parts
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._keep = settings.keep_versions
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
         self._count_in = parts.meters.transferred_bytes.labels("in").inc
         self._refused = refused
         # The number of running batches per account.
@@ -128,7 +128,7 @@ class SmallUploads:
         # doesn't slow down an account's batches, because they wait for the drive's database lock anyway.
         self._begin_locks: weakref.WeakValueDictionary[str, asyncio.Lock] = weakref.WeakValueDictionary()
 
-    async def upload(self, account_id: str, files: Sequence[SmallFile | CloudError]) -> list[Answer | CloudError]:
+    async def upload(self, account_id: str, files: Sequence[SmallFile | CloudError]) -> list[UploadResult | CloudError]:
         """Store the files. For each, in order, return its result or the error that `Uploads.upload` would raise.
 
         Errors in `files` are returned unchanged. `account_id` is the sender's account. Together, the files and their
@@ -137,10 +137,10 @@ class SmallUploads:
         Raises: TooManyCalls, TooMuchDeleted.
         """
         prefix = secrets.token_hex(PREFIX_BYTES)
-        uploads = [_Upload.of(file, prefix) for file in files if isinstance(file, SmallFile)]
+        uploads = [_Upload.from_file(file, prefix) for file in files if isinstance(file, SmallFile)]
         with self._count_batch(account_id):
             await self._store_all(account_id, uploads)
-        await refused_overwrites.note(self._parts.db, ((upload.file.request, upload.outcome) for upload in uploads))
+        await rejected_overwrites.record(self._parts.db, ((upload.file.request, upload.outcome) for upload in uploads))
         stored = (upload.outcome for upload in uploads if upload.outcome is not None)
         outcomes = [file if isinstance(file, CloudError) else next(stored) for file in files]
         for outcome in outcomes:
@@ -151,7 +151,7 @@ class SmallUploads:
     @contextmanager
     def _count_batch(self, account_id: str) -> Iterator[None]:
         """Count a running batch against its account's limit. Raises: TooManyCalls."""
-        if self._running[account_id] >= BATCHES_OF_ONE:
+        if self._running[account_id] >= MAX_CONCURRENT_BATCHES_PER_ACCOUNT:
             raise TooManyCalls(seconds=1)
         self._running[account_id] += 1
         try:
@@ -176,15 +176,15 @@ class SmallUploads:
             # Don't reserve memory until now: `_begin` can wait a long time for a locked drive, and must not block other
             # transfers while it does.
             budget = self._parts.budget
-            is_lagging = self._parts.nodes.are_lines_crowded()
-            share = await budget.to_store(size_bytes, account_id, is_lagging=is_lagging)
-            with share, budget.making_way(share):
+            is_lagging = self._parts.nodes.is_congested()
+            share = await budget.reserve_upload(size_bytes, account_id, is_lagging=is_lagging)
+            with share, budget.demote_if_slow(share):
                 await self._send_all(pending())
             await self._commit(pending())
         finally:
-            await self._abandon([upload for upload in uploads if upload.is_lost])
+            await self._abort([upload for upload in uploads if upload.needs_abort])
 
-    async def _abandon(self, lost: Sequence[_Upload]) -> None:
+    async def _abort(self, lost: Sequence[_Upload]) -> None:
         """Abort uploads that won't be committed, and delete the records of their unsent chunks."""
         if not lost:
             return
@@ -192,16 +192,16 @@ class SmallUploads:
         for upload in lost:
             if not upload.is_admitted:
                 unsent_chunk_ids += [chunk.chunk_id for chunk in upload.plan.planned]
-        await self._parts.db.run(abandon_all, [upload.plan.upload_id for upload in lost], unsent_chunk_ids)
+        await self._parts.db.run(abort_all, [upload.plan.upload_id for upload in lost], unsent_chunk_ids)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
-        wanted = [upload.plan for upload in uploads]
-        begun = await self._parts.db.run(beginning.begin_all, wanted, self._lease_us, self._limits)
-        for upload, one in zip(uploads, begun, strict=True):
-            upload.note(one)
+        plans = [upload.plan for upload in uploads]
+        results = await self._parts.db.run(upload_start.begin_all, plans, self._lease_us, self._limits)
+        for upload, result in zip(uploads, results, strict=True):
+            upload.record_start(result)
 
     async def _admit(self, uploads: Sequence[_Upload]) -> None:
-        by_chunk = {one.chunk_id: upload for upload in uploads for one in upload.plan.planned}
+        by_chunk = {chunk.chunk_id: upload for upload in uploads for chunk in upload.plan.planned}
         lengths = {chunk_id: len(upload.file.content) for chunk_id, upload in by_chunk.items()}
         admitted = await self._parts.storing.admit(lengths)
         for chunk_id, upload in by_chunk.items():
@@ -210,36 +210,37 @@ class SmallUploads:
                 upload.outcome = UploadEnded()
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
-        await _seal(uploads, compress=self._parts.may_compress())
+        await _encrypt_all(uploads, compress=self._parts.may_compress())
         length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
-        placing = await self._parts.storing.place_together(length)
+        placement = await self._parts.storing.place_together(length)
         async with asyncio.TaskGroup() as sending:
             for upload in uploads:
-                sending.create_task(self._send(upload, placing))
+                sending.create_task(self._send(upload, placement))
 
-    async def _send(self, upload: _Upload, placing: Placing | None) -> None:
+    async def _send(self, upload: _Upload, placement: ChunkPlacement | None) -> None:
         # Drop the upload's reference to its chunks, so their memory is freed before others get its share of the budget.
         chunks = upload.chunks
         upload.chunks = []
         try:
             for chunk in chunks:
-                copies = await self._parts.storing.store(chunk, placing)
-                if upload.key and kind_of(upload.file.request.name, upload.file.request.mime_type):
+                copies = await self._parts.storing.store(chunk, placement)
+                if upload.key and detect_kind(upload.file.request.name, upload.file.request.mime_type):
                     # Cache the chunk, because the file's previews will be generated soon.
-                    self._parts.cache.put(chunk, Priority.CONTENT)
+                    self._parts.cache.put(chunk, CachePriority.CONTENT)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
                 saved = saved_bytes(upload.key, chunk, length)
-                upload.stored.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
+                upload.stored.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
         except CloudError as error:
             upload.outcome = error
 
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
         sent = [
-            Sent(one.plan.upload_id, one.stored, one.digest, one.quorum, checksums=one.checksums) for one in uploads
+            StoredUpload(upload.plan.upload_id, upload.stored, upload.digest, upload.quorum, checksums=upload.checksums)
+            for upload in uploads
         ]
         for upload, outcome in zip(
-            uploads, await self._parts.db.run(committing.commit_all, sent, self._keep), strict=True
+            uploads, await self._parts.db.run(upload_commit.commit_all, sent, self._keep), strict=True
         ):
             upload.outcome = outcome
 
@@ -248,12 +249,12 @@ def _new_id(prefix: str) -> str:
     return prefix + secrets.token_hex(16 - PREFIX_BYTES)
 
 
-async def _seal(uploads: Sequence[_Upload], *, compress: bool) -> None:
+async def _encrypt_all(uploads: Sequence[_Upload], *, compress: bool) -> None:
     """Encrypt a batch's files. Unless they're all small, use a thread to avoid blocking the event loop."""
 
     def work() -> None:
         for upload in uploads:
-            upload.seal(compress=compress)
+            upload.encrypt(compress=compress)
 
     if all(len(upload.file.content) < INLINE_BYTES for upload in uploads):
         work()

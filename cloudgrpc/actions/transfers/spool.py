@@ -15,7 +15,7 @@ from typing import IO, TYPE_CHECKING
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from cloudgrpc.core.units import Size
+from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import BodyTooLarge
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ MEMORY_BYTES = 32 << 10
 BLOCK_BYTES = 16
 
 
-class Spool:
+class SpoolFile:
     """A file that is written once and then read."""
 
     def __init__(self, file: IO[bytes], folder: Path, reserve_bytes: int, min_reserve_bytes: int) -> None:
@@ -57,7 +57,7 @@ class Spool:
 
         def write_all() -> None:
             for piece in pieces:
-                self.write_now(piece)
+                self.write_sync(piece)
 
         await asyncio.to_thread(write_all)
 
@@ -69,11 +69,11 @@ class Spool:
         """Return all remaining bytes in pieces."""
         return await asyncio.to_thread(lambda: [memoryview(piece) for piece in iter(self._read, b"")])
 
-    def write_now(self, data: bytes | bytearray | memoryview) -> None:
+    def write_sync(self, data: bytes | bytearray | memoryview) -> None:
         """Append bytes like `write`, but in the current thread."""
         reserve_bytes = self._reserve_bytes if self.size_bytes >= PIECE_BYTES else self._min_reserve_bytes
         if self.size_bytes + len(data) > MEMORY_BYTES and shutil.disk_usage(self._folder).free < reserve_bytes:
-            raise BodyTooLarge(most=Size(size_bytes=self.size_bytes))
+            raise BodyTooLarge(most=SizeFact(size_bytes=self.size_bytes))
         self.size_bytes += self._file.write(self._encryptor.update(data))
 
     def read_at(self, offset: int, length: int) -> memoryview:
@@ -91,9 +91,9 @@ class Spool:
 
 
 @contextlib.contextmanager
-def spooled(
+def open_spool(
     folder: Path, reserve_bytes: int = RESERVE_BYTES, min_reserve_bytes: int = MIN_RESERVE_BYTES
-) -> Iterator[Spool]:
+) -> Iterator[SpoolFile]:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with tempfile.SpooledTemporaryFile(MEMORY_BYTES, dir=str(folder)) as file:
-        yield Spool(file, folder, reserve_bytes, min_reserve_bytes)
+        yield SpoolFile(file, folder, reserve_bytes, min_reserve_bytes)

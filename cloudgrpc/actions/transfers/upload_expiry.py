@@ -5,17 +5,17 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.meta.transfers import lapsed, uploads
+from cloudgrpc.meta.transfers import revoked_uploads, uploads
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 log = logging.getLogger(__name__)
 
-EXPIRED_AT_ONCE = 100
+UPLOADS_PER_RUN = 100
 
 # The number of drives checked for lapsed uploads and locks in each run.
-DRIVES_AT_ONCE = 100
+DRIVES_PER_RUN = 100
 
 
 class UploadExpiry:
@@ -27,14 +27,16 @@ class UploadExpiry:
         # The ID of the last drive checked for lapsed uploads and locks. The next run continues after it.
         self._examined_id = ""
 
-    async def abandon_expired(self) -> None:
-        for upload_id in await self._db.read(uploads.expired, EXPIRED_AT_ONCE):
-            if await self._db.run(uploads.abandon, upload_id):
+    async def abort_expired(self) -> None:
+        for upload_id in await self._db.read(uploads.find_expired, UPLOADS_PER_RUN):
+            if await self._db.run(uploads.abort, upload_id):
                 log.info("aborted upload %s: no data received", upload_id)
-        await self._db.run(uploads.forget, self._record_us)
+        await self._db.run(uploads.delete_old_records, self._record_us)
 
-    async def end_lapsed(self) -> None:
+    async def clean_up_lapsed(self) -> None:
         """Abort uploads and release locks whose holders have lost access, in the next DRIVES_AT_ONCE drives."""
-        found, self._examined_id = await self._db.read(lapsed.drives, self._examined_id, DRIVES_AT_ONCE)
-        for owner_id in found:
-            await self._db.run(lapsed.end, owner_id)
+        owner_ids, self._examined_id = await self._db.read(
+            revoked_uploads.find_drives, self._examined_id, DRIVES_PER_RUN
+        )
+        for owner_id in owner_ids:
+            await self._db.run(revoked_uploads.clean_up, owner_id)

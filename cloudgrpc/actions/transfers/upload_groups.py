@@ -14,23 +14,23 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
-from cloudgrpc.meta.files.tree import key_id_of
+from cloudgrpc.meta.files.tree import get_key_id
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_uploads import SmallFile, SmallUploads
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.uploads import UploadResult
 
-    Storing = asyncio.Task[list[Answer | CloudError]]
+    Storing = asyncio.Task[list[UploadResult | CloudError]]
 
 # These limits ensure that a group is never larger than a batch.
-FILE_BYTES = 64 << 10
+MAX_FILE_BYTES = 64 << 10
 MAX_FILES = 32
-LONGEST_WAIT_S = 0.02
+MAX_WAIT_S = 0.02
 
 
 @dataclass
-class _Sender:
+class _SenderQueue:
     """The upload groups of one user or access key, which are stored one after another."""
 
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
@@ -46,31 +46,33 @@ class _Sender:
 class UploadGroups:
     def __init__(self, uploads: SmallUploads) -> None:
         self._uploads = uploads
-        self._senders: weakref.WeakValueDictionary[tuple[str, str], _Sender] = weakref.WeakValueDictionary()
+        self._senders: weakref.WeakValueDictionary[tuple[str, str], _SenderQueue] = weakref.WeakValueDictionary()
 
-    async def upload(self, file: SmallFile) -> Answer:
+    async def upload(self, file: SmallFile) -> UploadResult:
         """Store a file of at most FILE_BYTES. Raises: the same errors as `Uploads.upload`."""
         person = file.request.person
-        sender = self._senders.setdefault((person.account_id, key_id_of(person)), _Sender())
+        sender = self._senders.setdefault((person.account_id, get_key_id(person)), _SenderQueue())
         if sender.storing is None or len(sender.files) == MAX_FILES:
             sender.files = []
             sender.storing = asyncio.create_task(self._store(person.account_id, sender, sender.files))
-        place = len(sender.files)
+        index = len(sender.files)
         sender.files.append(file)
         if len(sender.files) >= sender.expected:
             sender.is_whole.set()
-        outcome = (await shielded(sender.storing))[place]
+        outcome = (await shielded(sender.storing))[index]
         if isinstance(outcome, CloudError):
             raise outcome
         return outcome
 
-    async def _store(self, account_id: str, sender: _Sender, files: list[SmallFile]) -> list[Answer | CloudError]:
+    async def _store(
+        self, account_id: str, sender: _SenderQueue, files: list[SmallFile]
+    ) -> list[UploadResult | CloudError]:
         """Store a group after the sender's previous group, waiting briefly for any files that are still expected."""
         async with sender.turn:
             if len(files) < sender.expected:
                 sender.is_whole.clear()
                 with suppress(TimeoutError):
-                    async with asyncio.timeout(LONGEST_WAIT_S):
+                    async with asyncio.timeout(MAX_WAIT_S):
                         await sender.is_whole.wait()
             if sender.files is files:
                 sender.storing = None
@@ -78,5 +80,5 @@ class UploadGroups:
             sender.expected = min(MAX_FILES, len(files) + (len(sender.files) if sender.storing else 0))
             # The timer holds a reference to the sender, which keeps it in `_senders` until its next files have had time
             # to arrive.
-            asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)
+            asyncio.get_running_loop().call_later(MAX_WAIT_S, lambda: sender)
             return outcomes

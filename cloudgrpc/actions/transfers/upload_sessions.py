@@ -15,20 +15,20 @@ import secrets
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.files.files import limits_from_settings
 from cloudgrpc.actions.page_tokens import read_token, write_token
-from cloudgrpc.actions.transfers import refused_overwrites
-from cloudgrpc.actions.transfers.budget import let_small_pass
-from cloudgrpc.actions.transfers.contents import Contents
-from cloudgrpc.actions.transfers.downloads import Chunks
-from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
-from cloudgrpc.actions.transfers.recheck import rechecked
-from cloudgrpc.core import faults
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
-from cloudgrpc.core.paging import check_page_size, how_many_fit
-from cloudgrpc.core.photos.media import kind_of
-from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
-from cloudgrpc.core.transfers.content import Content, ReportedContent
+from cloudgrpc.actions.transfers import rejected_overwrites
+from cloudgrpc.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.actions.transfers.budget import deprioritise_if_large
+from cloudgrpc.actions.transfers.downloads import FileChunks
+from cloudgrpc.actions.transfers.upload_digests import UploadDigests
+from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
+from cloudgrpc.core.paging import check_page_size, count_fitting
+from cloudgrpc.core.photos.media import detect_kind
+from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES
+from cloudgrpc.core.transfers.content import ContentDigest, ReportedContent
 from cloudgrpc.errors import (
     DataLost,
     InvalidField,
@@ -39,17 +39,17 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
-from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.links.visits import VisitorPrincipal
 from cloudgrpc.meta.transfers import upload_sessions as sessions
 from cloudgrpc.meta.transfers import uploads
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.actions.transfers.intake import Parts, Read
+    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
+    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 
 MAX_PAGE_SIZE = 100
 
@@ -58,7 +58,7 @@ SESSION_BYTES = 1300
 SPAN_BYTES = 14
 
 # Minimum interval between lease renewals while content is being read back.
-RENEW_S = 1.0
+LEASE_RENEW_INTERVAL_S = 1.0
 
 # How long after its last chunk a visitor's upload expires. This is limited because the upload ties up the owner's quota
 # and counts against the link's limit.
@@ -66,15 +66,15 @@ GUEST_LEASE_US = 3600 * 1_000_000
 
 
 class UploadSessions:
-    def __init__(self, parts: Parts, downloads: Downloads, settings: Drive) -> None:
+    def __init__(self, parts: TransferContext, downloads: Downloads, settings: Drive) -> None:
         self._parts = parts
         self._db = parts.db
         self._downloads = downloads
         self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._keep = settings.keep_versions
-        self._limits = limits_of(settings)
+        self._limits = limits_from_settings(settings)
         # In-memory running digests of uploads, so that finishing doesn't have to read every chunk again.
-        self._contents = Contents()
+        self._contents = UploadDigests()
 
     async def begin(self, request: UploadRequest, fingerprint: str, *, is_resumed: bool = False) -> Session:
         """Open a resumable upload.
@@ -83,7 +83,7 @@ class UploadSessions:
 
         Raises: see `begin` in `meta.transfers.upload_sessions`.
         """
-        let_small_pass(request.size_bytes)
+        deprioritise_if_large(request.size_bytes)
         upload_id = secrets.token_hex(16)
         quorum = await self.quorum()
         try:
@@ -92,38 +92,40 @@ class UploadSessions:
                 upload_id,
                 request,
                 fingerprint,
-                self._lease_us_of(request.person),
+                self._get_lease_us(request.person),
                 self._limits,
                 quorum=quorum,
                 is_resumed=is_resumed,
             )
         except QuotaExceeded as error:
-            await refused_overwrites.note(self._db, [(request, error)])
+            await rejected_overwrites.record(self._db, [(request, error)])
             raise
 
-    async def put(self, person: Person, upload_id: str, first: int, count: int, read: Read) -> int:
+    async def put(self, person: Principal, upload_id: str, first: int, count: int, read: Read) -> int:
         """Store `count` chunks starting at position `first`, and return `count`.
 
         Fully received chunks are kept even if an error occurs.
 
-        Raises: Missing, UploadEnded, InvalidField, PartSizeWrong, and anything `Intake.run` raises.
+        Raises: Missing, UploadEnded, InvalidField, PartSizeWrong, and anything `UploadReceiver.run` raises.
         """
         session = await self._find_open(person, upload_id)
         chunk_range = self._chunk_range(person, session, first, count)
-        let_small_pass(chunk_range.size_bytes)
-        read = rechecked(self._db, person, session.parent_id, read)
+        deprioritise_if_large(chunk_range.size_bytes)
+        read = with_access_checks(self._db, person, session.parent_id, read)
         planned = chunk_range.plan()
-        content = self._contents.take_up(upload_id, first)
-        note = functools.partial(self._contents.note, upload_id)
-        await Intake(self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=note).run_alone()
+        content = self._contents.resume_at(upload_id, first)
+        record_progress = functools.partial(self._contents.save, upload_id)
+        await UploadReceiver(
+            self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=record_progress
+        ).run_and_record()
         return count
 
-    async def find(self, person: Person, upload_id: str) -> Session:
+    async def find(self, person: Principal, upload_id: str) -> Session:
         """Return the state of an upload. Raises: Missing, UploadEnded."""
         return await self._db.read(sessions.find, person, upload_id, await self.quorum())
 
     async def list(
-        self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
+        self, person: Principal, page_size: int, page_token: str, *, whole_drive: bool = False
     ) -> tuple[list[Session], str]:
         """Return a page of unfinished uploads and the next page token ("" on the last page).
 
@@ -134,22 +136,24 @@ class UploadSessions:
         """
         size = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
-        found = await self._db.read(
-            sessions.page, person, after, size + 1, await self.quorum(), whole_drive=whole_drive
+        uploads_page = await self._db.read(
+            sessions.list_unfinished, person, after, size + 1, await self.quorum(), whole_drive=whole_drive
         )
-        fitting = how_many_fit(SESSION_BYTES + SPAN_BYTES * len(session.stored) for session in found[:size])
-        return found[:fitting], write_token(found[fitting - 1].upload_id) if len(found) > fitting else ""
+        fitting = count_fitting(SESSION_BYTES + SPAN_BYTES * len(session.stored) for session in uploads_page[:size])
+        return uploads_page[:fitting], write_token(uploads_page[fitting - 1].upload_id) if len(
+            uploads_page
+        ) > fitting else ""
 
     async def finish(
         self,
-        person: Person,
+        person: Principal,
         upload_id: str,
         checksum: str,
         expected_version: int | None = None,
-        attributes: Attributes = NO_ATTRIBUTES,
+        attributes: FileAttributes = NO_ATTRIBUTES,
         *,
         chunk_ids_digest: bytes = b"",
-    ) -> Answer:
+    ) -> UploadResult:
         """Commit the upload as the file's latest version, or return the earlier result if already committed.
 
         `checksum` is the client's digest of the content, or "" if it has none. If `expected_version` is None, the value
@@ -167,32 +171,32 @@ class UploadSessions:
                 return await self._finish(
                     person, upload_id, checksum, expected_version, reported, attributes=attributes
                 )
-        known = self._contents.furthest(upload_id)
-        is_fresh = known.position == 0
+        cached = self._contents.get_latest(upload_id)
+        is_fresh = cached.position == 0
         try:
-            return await self._finish(person, upload_id, checksum, expected_version, known, attributes=attributes)
+            return await self._finish(person, upload_id, checksum, expected_version, cached, attributes=attributes)
         except UploadBusy:
-            self._contents.forget(upload_id)
+            self._contents.discard(upload_id)
             if is_fresh:
                 raise
         # The chunks have changed since the in-memory digest was computed, so read them all back.
-        return await self._finish(person, upload_id, checksum, expected_version, Content(), attributes=attributes)
+        return await self._finish(person, upload_id, checksum, expected_version, ContentDigest(), attributes=attributes)
 
-    async def cancel(self, person: Person, upload_id: str) -> None:
+    async def cancel(self, person: Principal, upload_id: str) -> None:
         """Abort an unfinished upload. Raises: Missing, UploadEnded."""
         await self._db.run(sessions.cancel, person, upload_id)
-        self._contents.forget(upload_id)
+        self._contents.discard(upload_id)
 
     async def _finish(
         self,
-        person: Person,
+        person: Principal,
         upload_id: str,
         checksum: str,
         expected_version: int | None,
-        content: Content | ReportedContent,
+        content: ContentDigest | ReportedContent,
         *,
-        attributes: Attributes,
-    ) -> Answer:
+        attributes: FileAttributes,
+    ) -> UploadResult:
         """Finish computing the digest in `content`, reading from the nodes if needed, and commit the upload.
 
         A `ReportedContent` is a digest computed by the client, so nothing is read back for it. The upload is aborted if
@@ -200,13 +204,15 @@ class UploadSessions:
         """
         quorum = await self.quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
-        if isinstance(content, ReportedContent) and (session.seal is None or session.size_bytes <= DIRECT_BYTES):
+        if isinstance(content, ReportedContent) and (
+            session.seal is None or session.size_bytes <= DIRECT_THRESHOLD_BYTES
+        ):
             # These uploads aren't issued tickets, so the gateway computes the digest itself.
-            content = Content()
-        if session.answer is None and isinstance(content, Content):
+            content = ContentDigest()
+        if session.answer is None and isinstance(content, ContentDigest):
             await self._read_back(session, content)
         try:
-            answer = await self._db.run(
+            result = await self._db.run(
                 sessions.finish,
                 person,
                 upload_id,
@@ -218,59 +224,59 @@ class UploadSessions:
                 attributes=attributes,
             )
         except (UploadDiffers, InvalidField):
-            await self._db.run(uploads.abandon, upload_id)
-            self._contents.forget(upload_id)
+            await self._db.run(uploads.abort, upload_id)
+            self._contents.discard(upload_id)
             raise
-        self._contents.forget(upload_id)
-        return answer
+        self._contents.discard(upload_id)
+        return result
 
-    async def _read_back(self, session: Session, content: Content) -> None:
+    async def _read_back(self, session: Session, content: ContentDigest) -> None:
         """Fetch the chunks not yet hashed into `content` from the nodes, and add them to the digest."""
-        page = functools.partial(sessions.pieces, session.upload_id, seal=session.seal)
-        chunks = Chunks(session.name, session.chunk_count, page)
+        page = functools.partial(sessions.list_chunks, session.upload_id, seal=session.seal)
+        chunks = FileChunks(session.name, session.chunk_count, page)
         loop = asyncio.get_running_loop()
         renew_at = loop.time()
         try:
             async with contextlib.aclosing(self._downloads.read(chunks, content.position)) as chunks_read:
                 async for piece, chunk in chunks_read:
                     await asyncio.to_thread(content.add, piece.chunk_id, chunk)
-                    self._contents.note(session.upload_id, content)
+                    self._contents.save(session.upload_id, content)
                     if loop.time() >= renew_at:
-                        await self._db.run(uploads.receive, session.upload_id, [], [], self.lease_us)
-                        renew_at = loop.time() + RENEW_S
+                        await self._db.run(uploads.record_progress, session.upload_id, [], [], self.lease_us)
+                        renew_at = loop.time() + LEASE_RENEW_INTERVAL_S
         except DataLost as error:
-            await self._db.run(sessions.lose, session.upload_id, content.position, self.lease_us)
+            await self._db.run(sessions.discard_lost_chunk, session.upload_id, content.position, self.lease_us)
             raise UploadUnfinished(name=session.name, missing=1, total=session.chunk_count) from error
 
-    async def _find_open(self, person: Person, upload_id: str) -> Session:
+    async def _find_open(self, person: Principal, upload_id: str) -> Session:
         session = await self.find(person, upload_id)
         if session.answer is not None:
             raise UploadEnded
         return session
 
-    def _chunk_range(self, person: Person, session: Session, first: int, count: int) -> ChunkRange:
+    def _chunk_range(self, person: Principal, session: Session, first: int, count: int) -> ChunkRange:
         total = session.chunk_count
         if not 0 <= first < total:
             raise InvalidField(field="first", reason=f"is out of range; the file has {total} chunks")
         if not 0 < count <= total - first:
-            raise InvalidField(field="count", reason=faults.NotInRange(minimum=1, maximum=total - first))
+            raise InvalidField(field="count", reason=field_errors.NotInRange(minimum=1, maximum=total - first))
         return ChunkRange(
             session.upload_id,
             person.account_id,
             session.size_bytes,
             range(first, first + count),
-            self._lease_us_of(person),
+            self._get_lease_us(person),
             is_kept=True,
-            is_guest=isinstance(person, Guest),
+            is_guest=isinstance(person, VisitorPrincipal),
             wrong_size=PartSizeWrong,
             # The media kind determines which chunks previews will read. There's no MIME type here, so use only the file
             # name.
-            media_kind=kind_of(session.name, ""),
+            media_kind=detect_kind(session.name, ""),
         )
 
-    def _lease_us_of(self, person: Person) -> int:
-        return min(self.lease_us, GUEST_LEASE_US) if isinstance(person, Guest) else self.lease_us
+    def _get_lease_us(self, person: Principal) -> int:
+        return min(self.lease_us, GUEST_LEASE_US) if isinstance(person, VisitorPrincipal) else self.lease_us
 
     async def quorum(self) -> int:
-        _, quorum = await self._parts.nodes.copies()
+        _, quorum = await self._parts.nodes.copy_counts()
         return quorum

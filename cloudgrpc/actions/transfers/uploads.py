@@ -14,45 +14,45 @@ import secrets
 import weakref
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers import refused_overwrites
-from cloudgrpc.actions.transfers.budget import let_small_pass
-from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
-from cloudgrpc.actions.transfers.recheck import rechecked
-from cloudgrpc.core.photos.media import kind_of
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.actions.transfers import rejected_overwrites
+from cloudgrpc.actions.transfers.access_recheck import with_access_checks
+from cloudgrpc.actions.transfers.budget import deprioritise_if_large
+from cloudgrpc.actions.transfers.upload_receiver import ChunkRange, UploadReceiver
+from cloudgrpc.core.photos.media import detect_kind
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
-from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.transfers.content import ContentDigest
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
-from cloudgrpc.meta.transfers import beginning, committing, lapsed, uploads
-from cloudgrpc.meta.transfers.uploads import Answer
+from cloudgrpc.meta.transfers import revoked_uploads, upload_commit, upload_start, uploads
+from cloudgrpc.meta.transfers.uploads import UploadResult
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.transfers.intake import Parts, Read
+    from cloudgrpc.actions.transfers.upload_receiver import Read, TransferContext
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 
 class Uploads:
-    def __init__(self, parts: Parts, settings: Drive) -> None:
+    def __init__(self, parts: TransferContext, settings: Drive) -> None:
         self._parts = parts
         self._lease_us = int(settings.upload_lease_s * 1_000_000)
         self._keep = settings.keep_versions
-        self.limits = limits_of(settings)
+        self.limits = limits_from_settings(settings)
         # Locks keyed by account and request_id, so that attempts at the same upload begin in arrival order. Each
         # attempt replaces the one that began before it. Without the lock, the first attempt could begin after its retry
         # and replace it, even though the client is only waiting for the retry.
         self._begin_locks: weakref.WeakValueDictionary[tuple[str, str], asyncio.Lock] = weakref.WeakValueDictionary()
 
-    async def upload(self, request: UploadRequest, read: Read) -> Answer:
+    async def upload(self, request: UploadRequest, read: Read) -> UploadResult:
         """Store the bytes returned by `read` as the latest version of the requested file.
 
         Nothing is kept if an error occurs.
 
         Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved, QuotaExceeded, RequestIdReused,
-        UploadSizeWrong, ChecksumWrong, and anything `Intake.run` raises.
+        UploadSizeWrong, ChecksumWrong, and anything `UploadReceiver.run` raises.
         """
-        let_small_pass(request.size_bytes)
+        deprioritise_if_large(request.size_bytes)
         run = self._parts.db.run
         upload_id = secrets.token_hex(16)
         chunk_range = ChunkRange(
@@ -65,22 +65,22 @@ class Uploads:
             wrong_size=UploadSizeWrong,
             is_guest=bool(request.link_id),
             # The media kind determines which chunks previews will read.
-            media_kind=kind_of(request.name, request.mime_type),
+            media_kind=detect_kind(request.name, request.mime_type),
         )
-        read = rechecked(self._parts.db, request.person, request.parent_id, read)
+        read = with_access_checks(self._parts.db, request.person, request.parent_id, read)
         planned = chunk_range.plan()
-        content = Content(for_upload(request.size_bytes, request.stated_checksums))
+        content = ContentDigest(for_upload(request.size_bytes, request.stated_checksums))
         try:
             async with self._begin_lock(request):
-                begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self.limits)
+                begun = await run(upload_start.begin, upload_id, request, planned, self._lease_us, self.limits)
             # An earlier attempt with this request ID already succeeded.
-            if isinstance(begun, Answer):
+            if isinstance(begun, UploadResult):
                 return begun
-            intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
+            intake = UploadReceiver(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()
-            content.check_stated(request.name)
+            content.verify_checksums(request.name)
             return await run(
-                committing.commit,
+                upload_commit.commit,
                 upload_id,
                 intake.unwritten,
                 content.digest,
@@ -89,10 +89,10 @@ class Uploads:
                 checksums=content.checksums,
             )
         except BaseException as error:
-            await run(uploads.abandon_all, [upload_id], sorted(chunk_range.unsent))
-            await refused_overwrites.note(self._parts.db, [(request, error)])
+            await run(uploads.abort_all, [upload_id], sorted(chunk_range.unsent))
+            await rejected_overwrites.record(self._parts.db, [(request, error)])
             if isinstance(error, UploadEnded):
-                await self._parts.db.read(lapsed.explain, request)
+                await self._parts.db.read(revoked_uploads.raise_if_access_lost, request)
             raise
 
     def _begin_lock(self, request: UploadRequest) -> asyncio.Lock:

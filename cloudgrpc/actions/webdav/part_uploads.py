@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.webdav.path_uploads import upload_request
+from cloudgrpc.actions.webdav.path_uploads import make_upload_request
 from cloudgrpc.core.transfers.multipart import is_complete
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import PartsMissing, QuotaExceeded, UploadUnknown
@@ -14,9 +14,9 @@ from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.multipart import MultipartUploads
-    from cloudgrpc.actions.webdav.path_uploads import Incoming, PathUploads
-    from cloudgrpc.meta.transfers.uploads import Answer
-    from cloudgrpc.meta.webdav.places import DavRequest
+    from cloudgrpc.actions.webdav.path_uploads import IncomingFile, PathUploads
+    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
 
 
 class PartUploads:
@@ -30,38 +30,38 @@ class PartUploads:
         Older apps only send the path at the end. Until then, the parts count against the caller's own quota or, if they
         don't fit, against the quota of a share that the caller can edit.
 
-        Raises: see `PathUploads.target` and `MultipartUploads.begin`.
+        Raises: see `PathUploads.resolve_target` and `MultipartUploads.begin`.
         """
-        parent_id = (await self._paths.target(request)).parent_id if request.names else ""
+        parent_id = (await self._paths.resolve_target(request)).parent_id if request.names else ""
         file_name = request.names[-1] if request.names else f"upload {name}"
-        wanted = UploadRequest(request.person, parent_id, file_name, size_bytes or 0, "", "")
+        new_upload = UploadRequest(request.person, parent_id, file_name, size_bytes or 0, "", "")
         try:
-            await self.parts.begin(name, wanted)
+            await self.parts.begin(name, new_upload)
         except QuotaExceeded:
-            for share_id in () if request.names else await self._paths.writable_shares(request.person):
+            for share_id in () if request.names else await self._paths.list_writable_shares(request.person):
                 with suppress(QuotaExceeded):
-                    return await self.parts.begin(name, replace(wanted, parent_id=share_id))
+                    return await self.parts.begin(name, replace(new_upload, parent_id=share_id))
             raise
 
-    async def finish(self, name: str, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
+    async def finish(self, name: str, request: DavRequest, file: IncomingFile) -> tuple[UploadResult, bool]:
         """Assemble the parts into the file at the request's path. Return the result and whether the file is new.
 
-        Raises: UploadUnknown, PartsMissing, and anything `PathUploads.target` or `MultipartUploads` raises.
+        Raises: UploadUnknown, PartsMissing, and anything `PathUploads.resolve_target` or `MultipartUploads` raises.
         """
         upload = await self.parts.find(request.person, name)
         # The upload has already finished, so the first response was lost. Ignore the request's conditions, which
         # describe the file before the upload.
         if upload.answer:
-            target = await self._paths.target(replace(request, conditions=NO_CONDITIONS))
+            target = await self._paths.resolve_target(replace(request, conditions=NO_CONDITIONS))
             if target.parent_id != upload.answer.file_id:
                 raise UploadUnknown(upload_id=name)
             return upload.answer, upload.answer.version == 1
         size_bytes = (upload.announced_bytes or None) if file.size_bytes is None else file.size_bytes
         if not is_complete(upload.parts, size_bytes):
             raise PartsMissing(name=request.names[-1])
-        wanted = upload_request(request, await self._paths.target(request), file)
-        content = await self.parts.assemble(upload, upload.parts, wanted)
+        final_request = make_upload_request(request, await self._paths.resolve_target(request), file)
+        content = await self.parts.assemble(upload, upload.parts, final_request)
         # Look up the target again, because assembly can take a long time.
-        target = await self._paths.target(request)
-        answer = await self.parts.finish(upload, upload.parts, upload_request(request, target, file), content)
-        return answer, target.is_new
+        target = await self._paths.resolve_target(request)
+        result = await self.parts.finish(upload, upload.parts, make_upload_request(request, target, file), content)
+        return result, target.is_new

@@ -8,52 +8,52 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers.intake import ByteReader
-from cloudgrpc.actions.transfers.recheck import rechecked
+from cloudgrpc.actions.files.files import limits_from_settings
+from cloudgrpc.actions.transfers.access_recheck import with_access_checks
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
-from cloudgrpc.actions.transfers.upload_groups import FILE_BYTES, UploadGroups
-from cloudgrpc.core.files.saves import STEP_US
+from cloudgrpc.actions.transfers.spool import PIECE_BYTES, open_spool
+from cloudgrpc.actions.transfers.upload_groups import MAX_FILE_BYTES, UploadGroups
+from cloudgrpc.actions.transfers.upload_receiver import ByteReader
+from cloudgrpc.core.files.saves import MAX_STEP_GAP_US
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PeerSilent, UploadSizeWrong
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import stamps
-from cloudgrpc.meta.files.tree import key_id_of
+from cloudgrpc.meta.files import change_tokens
+from cloudgrpc.meta.files.tree import get_key_id
 from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.meta.webdav import checks, reading, writing
+from cloudgrpc.meta.webdav import checks, read_operations, write_operations
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from cloudgrpc.actions.transfers.intake import Read
+    from cloudgrpc.actions.transfers.upload_receiver import Read
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.config import Drive
-    from cloudgrpc.core.files.attributes import Attributes
-    from cloudgrpc.core.transfers.checksums import Stated
+    from cloudgrpc.core.files.attributes import FileAttributes
+    from cloudgrpc.core.transfers.checksums import DeclaredChecksums
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.transfers.uploads import Answer
-    from cloudgrpc.meta.webdav.places import DavRequest
-    from cloudgrpc.meta.webdav.reading import UploadTarget
+    from cloudgrpc.meta.transfers.uploads import UploadResult
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.meta.webdav.read_operations import DavUploadTarget
 
 # Uploads that take longer than this check for new locks before committing.
-RECHECK_S = 0.1
+LOCK_RECHECK_AFTER_S = 0.1
 
 
 @dataclass(frozen=True)
-class Incoming:
+class IncomingFile:
     """A file sent by a client. If its size is None, `read` must raise an error when the connection drops."""
 
     size_bytes: int | None
     mime_type: str
-    attributes: Attributes
+    attributes: FileAttributes
     read: Read
-    stated_checksums: Stated | None = None
+    stated_checksums: DeclaredChecksums | None = None
 
 
-def upload_request(request: DavRequest, target: UploadTarget, file: Incoming) -> UploadRequest:
+def make_upload_request(request: DavRequest, target: DavUploadTarget, file: IncomingFile) -> UploadRequest:
     return UploadRequest(
         person=request.person,
         parent_id=target.parent_id,
@@ -69,7 +69,7 @@ def upload_request(request: DavRequest, target: UploadTarget, file: Incoming) ->
 
 
 def _is_recent(failed_at: float) -> bool:
-    return failed_at > clock.monotonic_us() - STEP_US
+    return failed_at > clock.monotonic_us() - MAX_STEP_GAP_US
 
 
 class PathUploads:
@@ -88,92 +88,100 @@ class PathUploads:
         # Keyed by access key ID and path.
         self._failed_at: dict[tuple[str, tuple[str, ...]], float] = {}
 
-    async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
+    async def put(self, request: DavRequest, file: IncomingFile) -> tuple[UploadResult, bool]:
         """Store a file, and return the result and whether the file is new.
 
-        Raises: see `reading.upload_target` and `Uploads.upload`.
+        Raises: see `read_operations.find_upload_target` and `Uploads.upload`.
         """
-        began = clock.monotonic()
-        target = await self.target(request)
+        started = clock.monotonic()
+        target = await self.resolve_target(request)
         store = self._spool if file.size_bytes is None else self._store
-        place = key_id_of(request.person), request.names
+        upload_key = get_key_id(request.person), request.names
         # Treat the upload as failed until it succeeds, because the client notices a dead connection before we do.
-        self._failed_at[place] = math.inf
+        self._failed_at[upload_key] = math.inf
         try:
-            answer = await store(request, target, file, began)
+            result = await store(request, target, file, started)
         except BaseException:
-            self._failed_at = {one: at for one, at in self._failed_at.items() if _is_recent(at)}
-            self._failed_at[place] = clock.monotonic_us()
+            self._failed_at = {key: at for key, at in self._failed_at.items() if _is_recent(at)}
+            self._failed_at[upload_key] = clock.monotonic_us()
             raise
-        self._failed_at.pop(place, None)
-        return answer, target.is_new
+        self._failed_at.pop(upload_key, None)
+        return result, target.is_new
 
     def has_just_failed(self, request: DavRequest) -> bool:
         """Return whether the key's last upload to the path via this gateway is unfinished or has just failed."""
-        return _is_recent(self._failed_at.get((key_id_of(request.person), request.names), -math.inf))
+        return _is_recent(self._failed_at.get((get_key_id(request.person), request.names), -math.inf))
 
-    async def target(self, request: DavRequest) -> UploadTarget:
-        """Return the upload target. Raises: see `reading.upload_target`."""
-        read = self._db.look if request.is_plain else self._db.read
-        target = await read(reading.upload_target, request)
+    async def resolve_target(self, request: DavRequest) -> DavUploadTarget:
+        """Return the upload target. Raises: see `read_operations.find_upload_target`."""
+        read = self._db.quick_read if request.is_cheap else self._db.read
+        target = await read(read_operations.find_upload_target, request)
         if target is None:
-            target = await self._db.run(writing.make_way_for_upload, request, limits_of(self._settings))
+            target = await self._db.run(
+                write_operations.prepare_upload_target, request, limits_from_settings(self._settings)
+            )
         return target
 
-    async def writable_shares(self, person: Caller) -> list[str]:
+    async def list_writable_shares(self, person: Caller) -> list[str]:
         """Return the ID of one entry that the user can edit in each other user's drive."""
-        shares = await self._db.read(stamps.received, person)
-        return list({one.owner_email: one.entry_id for one in shares if one.permission == "write"}.values())
+        shares = await self._db.read(change_tokens.list_received_shares, person)
+        return list({share.owner_email: share.entry_id for share in shares if share.permission == "write"}.values())
 
-    async def _store(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+    async def _store(
+        self, request: DavRequest, target: DavUploadTarget, file: IncomingFile, started: float
+    ) -> UploadResult:
         """Store a file of known size, batching small files. Slow uploads recheck the locks at the end."""
-        look_up = self._db.look if request.is_plain else self._db.read
+        look_up = self._db.quick_read if request.is_cheap else self._db.read
 
         async def read() -> memoryview:
             data = await file.read()
-            if not data and clock.monotonic() - began > RECHECK_S:
+            if not data and clock.monotonic() - started > LOCK_RECHECK_AFTER_S:
                 await look_up(checks.check_still_unlocked, request)
             return data
 
-        upload = upload_request(request, target, file)
-        if upload.size_bytes > FILE_BYTES:
+        upload = make_upload_request(request, target, file)
+        if upload.size_bytes > MAX_FILE_BYTES:
             return await self._uploads.upload(upload, read)
         reader = ByteReader(read, upload.size_bytes, self._settings.silence_s, UploadSizeWrong, count=lambda _: None)
         content = b"".join(await reader.take(upload.size_bytes))
         await reader.expect_end()
         return await self._groups.upload(SmallFile(upload, content))
 
-    async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+    async def _spool(
+        self, request: DavRequest, target: DavUploadTarget, file: IncomingFile, started: float
+    ) -> UploadResult:
         """Spool a file of unknown size to the gateway's disk, up to the drive's free quota, then store it."""
-        left = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
-        held_bytes = 0
-        read = rechecked(self._db, request.person, target.parent_id, file.read)
+        limit_bytes = await self._db.read(
+            read_operations.get_upload_limit, request.person, target, self._settings.keep_versions
+        )
+        received_bytes = 0
+        read = with_access_checks(self._db, request.person, target.parent_id, file.read)
         try:
-            with spooled(self._folder) as spool:
-                while piece := await self._next_piece(read):
-                    held_bytes += len(piece)
+            with open_spool(self._folder) as spool:
+                while piece := await self._read_piece(read):
+                    received_bytes += len(piece)
                     self._spooled_bytes[target.drive_id] += len(piece)
-                    others_bytes = self._spooled_bytes[target.drive_id] - held_bytes
-                    if held_bytes > left - others_bytes:
-                        needed = f"at least {format_size(held_bytes)}"
+                    others_bytes = self._spooled_bytes[target.drive_id] - received_bytes
+                    if received_bytes > limit_bytes - others_bytes:
+                        needed = f"at least {format_size(received_bytes)}"
                         raise await self._db.read(
-                            quota.refusal,
+                            quota.build_exceeded_error,
                             request.person,
                             target.drive_id,
                             request.names[-1],
                             needed,
-                            left - others_bytes,
+                            limit_bytes - others_bytes,
                         )
                     await spool.write(piece)
                 # From here on, these bytes are covered by the upload's quota reservation.
-                self._spooled_bytes -= Counter({target.drive_id: held_bytes})
-                held_bytes = 0
+                self._spooled_bytes -= Counter({target.drive_id: received_bytes})
+                received_bytes = 0
                 complete = replace(file, size_bytes=spool.size_bytes, read=spool.read)
-                return await self._store(request, target, complete, began)
+                return await self._store(request, target, complete, started)
         finally:
-            self._spooled_bytes -= Counter({target.drive_id: held_bytes})
+            self._spooled_bytes -= Counter({target.drive_id: received_bytes})
 
-    async def _next_piece(self, read: Read) -> bytearray:
+    async def _read_piece(self, read: Read) -> bytearray:
         """Buffer enough bytes to be worth writing. Return no bytes at the end of the stream. Raises: PeerSilent."""
         piece = bytearray()
         try:

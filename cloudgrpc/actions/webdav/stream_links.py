@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.device_links import StreamRequest
 from cloudgrpc.errors import SessionNeeded
-from cloudgrpc.meta.accounts import key_holders
+from cloudgrpc.meta.accounts import access_key_auth
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.links.gate import Player
-from cloudgrpc.system.turns import ACCOUNT, guests_of
+from cloudgrpc.meta.links.access_check import PlayerPrincipal
+from cloudgrpc.system.fair_semaphore import ACCOUNT, visitor_queue_name
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.device_links import DeviceLinks
@@ -34,16 +34,18 @@ class StreamLinks:
         request = StreamRequest(caller.key.key_id, file_id, caller.read_at)
         return self._links.token(request)
 
-    async def open(self, token: str) -> tuple[Player, StreamRequest]:
+    async def open(self, token: str) -> tuple[PlayerPrincipal, StreamRequest]:
         """Return a token's holder and the request it encodes.
 
-        Raises: Missing, and anything `key_holders.find` raises.
+        Raises: Missing, and anything `access_key_auth.find` raises.
         """
-        moment = await self._db.look(now)
-        request = self._links.read_stream(token, moment)
-        issuer = await self._db.look(key_holders.find_by_id, request.key_id)
+        timestamp = await self._db.quick_read(now)
+        request = self._links.read_stream(token, timestamp)
+        issuer = await self._db.quick_read(access_key_auth.find_by_id, request.key_id)
 
         # Players are scheduled together with visitors to the account's links, so that they can't slow down the owner.
-        ACCOUNT.set(guests_of(issuer.account_id))
-        player = Player(account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key)
+        ACCOUNT.set(visitor_queue_name(issuer.account_id))
+        player = PlayerPrincipal(
+            account_id=issuer.account_id, email=issuer.email, root_id=issuer.root_id, key=issuer.key
+        )
         return player, request

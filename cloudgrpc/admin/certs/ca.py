@@ -11,35 +11,35 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import admin_key
-from cloudgrpc.admin.role import gateway_of
+from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import CA_FILE
-from cloudgrpc.trust.credentials import FOLDER
-from cloudgrpc.trust.gateway_credentials import authority_of
+from cloudgrpc.trust.credentials import CERTS_FOLDER
+from cloudgrpc.trust.gateway_credentials import open_authority
 
 if TYPE_CHECKING:
     import argparse
 
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.authority import Authority, Known
+    from cloudgrpc.trust.certificate_authority import CertificateAuthority, TrustedCa
 
 PROG = "cloudgrpc certs"
 
 # Time for a new CA to reach all nodes: two heartbeats with the default settings.
-SPREAD_S = 10
+PROPAGATION_S = 10
 
 # Time for running processes to renew their certificates.
-RENEWED_S = 60
+RENEWAL_S = 60
 
 
 def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     """Print the trusted CA certificates. This also works on a node's machine."""
-    bundle = private_files.read(config.data_folder / FOLDER / CA_FILE, is_secret=False)
+    bundle = private_files.read(config.data_folder / CERTS_FOLDER / CA_FILE, is_secret=False)
     if bundle is None:
         raise AuthorityMissing
     sys.stdout.write(bundle.decode(errors="replace"))
@@ -52,23 +52,23 @@ def show(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespa
 
 
 def listed(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    known = _authority(config).known
+    known = _load_authority(config).trusted_cas
     if args.json:
         render.print_json(
-            [{"authority_id": each.authority_id, "expires_at": each.expires_at, "signs": each.signs} for each in known]
+            [{"authority_id": ca.authority_id, "expires_at": ca.expires_at, "signs": ca.signs} for ca in known]
         )
         return
     render.print_table(
         ["Authority", "Expires", "State"],
-        [[each.authority_id, _day(each), "signing" if each.signs else "trusted"] for each in known],
+        [[ca.authority_id, _format_expiry_date(ca), "signing" if ca.signs else "trusted"] for ca in known],
     )
 
 
 def add(config: Config, _args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    added = _authority(config).add_ca()
+    added = _load_authority(config).add_ca()
     for line in [
         f"Created certificate authority (CA) {added}. It's trusted, but doesn't sign certificates yet.",
-        f"Running nodes will receive it within about {SPREAD_S} s. Start any stopped nodes before you continue.",
+        f"Running nodes will receive it within about {PROPAGATION_S} s. Start any stopped nodes before you continue.",
         f"Anyone who uses --ca also needs the new file before you continue: {PROG} ca show > ca.crt",
         f"Once `{PROG} list` shows that all nodes trust the new CA, run: {PROG} ca use {added}",
         "Back up the new CA key with: cloudgrpc secrets backup FILE",
@@ -82,13 +82,13 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     The prompt lists nodes that may not trust it yet (`nodes_behind`), because they would be locked out. An unreachable
     gateway only adds a warning. `role_args` contains the flags for connecting to the gateway.
     """
-    authority = _authority(config)
+    authority = _load_authority(config)
     chosen = _find_authority(authority, args.authority_id)
     if chosen.signs:
         common.print_status(f"CA {chosen.authority_id} is already signing certificates. Nothing was changed.")
         return
     terminal.check_can_ask(args)
-    listing, fault = _list_certificates(config, role_args)
+    listing, error_message = _list_certificates(config, role_args)
     behind = list(listing.nodes_behind) if listing else []
     lines = [
         *(
@@ -96,7 +96,7 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
             if behind
             else []
         ),
-        *([f"Couldn't check whether all nodes trust this CA: {fault}"] if fault else []),
+        *([f"Couldn't check whether all nodes trust this CA: {error_message}"] if error_message else []),
         "Users with the old --ca file will no longer be able to connect to the gateway.",
     ]
     if not common.confirm_unless_yes(args, lines, f"Use {chosen.authority_id} to sign certificates?"):
@@ -104,12 +104,12 @@ def use(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
     authority.use_ca(chosen.authority_id)
     common.print_status(f"CA {chosen.authority_id} is now signing certificates.")
     print(
-        f"The gateway and running nodes will renew their certificates within {RENEWED_S} s. Check progress with: "
+        f"The gateway and running nodes will renew their certificates within {RENEWAL_S} s. Check progress with: "
         f"{PROG} list"
     )
     # The first known CA is the signing one, so the others can be removed later.
-    for each in authority.known[1:]:
-        print(f"Once no certificates are signed by {each.authority_id}, run: {PROG} ca remove {each.authority_id}")
+    for old_ca in authority.trusted_cas[1:]:
+        print(f"Once no certificates are signed by {old_ca.authority_id}, run: {PROG} ca remove {old_ca.authority_id}")
 
 
 def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -120,51 +120,58 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
     Raises: AuthorityInUse.
     """
-    authority = _authority(config)
+    authority = _load_authority(config)
     chosen = _find_authority(authority, args.authority_id)
     if chosen.signs:
         raise AuthorityInUse(authority_id=chosen.authority_id)
     terminal.check_can_ask(args)
-    listing, fault = _list_certificates(config, role_args)
-    newest = {each.node_id: each for each in listing.certificates} if listing else {}
-    left = [node for node, each in newest.items() if each.is_good and each.authority_id == chosen.authority_id]
+    listing, error_message = _list_certificates(config, role_args)
+    newest = {cert.node_id: cert for cert in listing.certificates} if listing else {}
+    affected_nodes = [
+        node for node, cert in newest.items() if cert.is_good and cert.authority_id == chosen.authority_id
+    ]
     lines = [
         *(
             [
                 (
                     "These nodes still use a certificate signed by this CA and would need to be invited again: "
-                    f"{', '.join(left)}."
+                    f"{', '.join(affected_nodes)}."
                 )
             ]
-            if left
+            if affected_nodes
             else []
         ),
-        *([f"Couldn't check whether any nodes still use a certificate signed by this CA: {fault}"] if fault else []),
+        *(
+            [f"Couldn't check whether any nodes still use a certificate signed by this CA: {error_message}"]
+            if error_message
+            else []
+        ),
         f"The key for {chosen.authority_id} will be deleted.",
     ]
     if not common.confirm_unless_yes(args, lines, f"Stop trusting {chosen.authority_id}?"):
         return
     authority.remove_ca(chosen.authority_id)
     common.print_status(
-        f"CA {chosen.authority_id} is no longer trusted. Running nodes will pick up the change within {SPREAD_S} s."
+        f"CA {chosen.authority_id} is no longer trusted. Running nodes will pick up the change within {PROPAGATION_S} "
+        "s."
     )
     print(f"Existing connections that use it will close within {rpc.CONNECTION_S / 60:.0f} minutes.")
     print(f"Users can keep their current --ca file, or switch to the shorter one from: {PROG} ca show > ca.crt")
 
 
-def _authority(config: Config) -> Authority:
+def _load_authority(config: Config) -> CertificateAuthority:
     """Return the certificate authority in this data folder. Raises: AuthorityMissing."""
-    authority = authority_of(config)
+    authority = open_authority(config)
     if authority is None:
         raise AuthorityMissing
     return authority
 
 
-def _find_authority(authority: Authority, authority_id: str) -> Known:
+def _find_authority(authority: CertificateAuthority, authority_id: str) -> TrustedCa:
     """Return the CA with this ID. Raises: AuthorityUnknown."""
-    for each in authority.known:
-        if each.authority_id == authority_id.lower():
-            return each
+    for ca in authority.trusted_cas:
+        if ca.authority_id == authority_id.lower():
+            return ca
     raise AuthorityUnknown(authority_id=authority_id)
 
 
@@ -174,12 +181,12 @@ def _list_certificates(config: Config, role_args: argparse.Namespace) -> tuple[p
     Return (response, "") on success, or (None, error message) on failure.
     """
     try:
-        key = admin_key(config)
-        with gateway_of(config, role_args) as gateway:
+        key = load_admin_key(config)
+        with connect_to_gateway(config, role_args) as gateway:
             return gateway.call(gateway.admin.ListCertificates, pb.ListCertificatesRequest(admin_key=key)), ""
     except CloudError as error:
         return None, str(error)
 
 
-def _day(known: Known) -> str:
+def _format_expiry_date(known: TrustedCa) -> str:
     return time.strftime("%Y-%m-%d", time.localtime(known.expires_at))

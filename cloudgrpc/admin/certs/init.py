@@ -12,10 +12,10 @@ from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.authority import Authority, general_name
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import authority_of, certify, default_names
-from cloudgrpc.trust.identity import THE_GATEWAY
+from cloudgrpc.trust.certificate_authority import CertificateAuthority, general_name
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.gateway_credentials import certify, default_names, open_authority
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 from cloudgrpc.trust.secrets import ADMIN, CLUSTER, DIGEST, MASTER, is_generated, master_keys, shared_secret
 
 if TYPE_CHECKING:
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-MASTER_KEY = """Stored files are encrypted with the master key (secrets/master.key in this data folder).
+MASTER_KEY_WARNING = """Stored files are encrypted with the master key (secrets/master.key in this data folder).
 If you lose this key, you'll lose all files, even if you still have the nodes and a metadata backup.
 Back it up now, along with the other secrets and the CA key, preferably to removable media."""
-LATER = "Back up the secrets soon with: cloudgrpc secrets backup FILE"
+BACKUP_REMINDER = "Back up the secrets soon with: cloudgrpc secrets backup FILE"
 DATABASE = "metadata.sqlite3"
 
 
@@ -49,39 +49,43 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
         raise LocalFile(
             path=args.backup, reason=f"can't be written yet because {reason}: cloudgrpc secrets backup FILE"
         )
-    folder = config.data_folder / FOLDER
-    is_new = authority_of(config) is None
-    authority = Authority.create(folder, config.tls.certificate_days)
-    credentials = Credentials.open(folder, THE_GATEWAY)
-    names = _names(config, credentials, args.names)
+    folder = config.data_folder / CERTS_FOLDER
+    is_new = open_authority(config) is None
+    authority = CertificateAuthority.create(folder, config.tls.certificate_days)
+    credentials = Credentials.open(folder, GATEWAY_IDENTITY)
+    names = _collect_hostnames(config, credentials, args.names)
     is_first = credentials is None
     if credentials is None or set(names) != set(credentials.names):
-        credentials = credentials or Credentials(folder, THE_GATEWAY)
+        credentials = credentials or Credentials(folder, GATEWAY_IDENTITY)
         certify(authority, credentials, names)
     _print_created(config, authority, credentials, is_new=is_new)
-    _save(config, args, is_due=is_new or is_first)
+    _offer_backup(config, args, is_due=is_new or is_first)
     _print_next_steps(config, is_running=not is_first and not is_new)
 
 
-def _names(config: Config, credentials: Credentials | None, given: list[str]) -> list[str]:
-    names = [*given, *(credentials.names if credentials else default_names(config))]
-    return list(dict.fromkeys(each.strip("[]").lower().rstrip(".") for each in names))
+def _collect_hostnames(config: Config, credentials: Credentials | None, requested: list[str]) -> list[str]:
+    names = [*requested, *(credentials.names if credentials else default_names(config))]
+    return list(dict.fromkeys(name.strip("[]").lower().rstrip(".") for name in names))
 
 
-def _print_created(config: Config, authority: Authority, credentials: Credentials, *, is_new: bool) -> None:
-    signer = authority.known[0]
-    made = "was created and is" if is_new else "already exists and is"
+def _print_created(config: Config, authority: CertificateAuthority, credentials: Credentials, *, is_new: bool) -> None:
+    signer = authority.trusted_cas[0]
+    status = "was created and is" if is_new else "already exists and is"
     _print_line(
-        f"The cluster's certificate authority (CA) {signer.authority_id} {made} valid until {_day(signer.expires_at)}."
+        f"The cluster's certificate authority (CA) {signer.authority_id} {status} valid until "
+        f"{_format_date(signer.expires_at)}."
     )
     _print_line(
-        f"The gateway's certificate is valid until {_day(credentials.expires_at)} and renews automatically. It covers:"
+        f"The gateway's certificate is valid until {_format_date(credentials.expires_at)} and renews automatically. "
+        "It covers:"
     )
     _print_line(f"  {', '.join(credentials.names)}")
-    _print_line(f"The files are in {config.data_folder / FOLDER}. The keys stay on this machine unless you copy them.")
+    _print_line(
+        f"The files are in {config.data_folder / CERTS_FOLDER}. The keys stay on this machine unless you copy them."
+    )
 
 
-def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
+def _offer_backup(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
     """Back up the secrets to the --backup file, prompt for a file or, with --yes, just remind the admin.
 
     `is_due` means that this run created the CA or the gateway's first certificate, which isn't in any backup yet. The
@@ -97,12 +101,12 @@ def _save(config: Config, args: argparse.Namespace, *, is_due: bool) -> None:
         return
     if is_generated(config, MASTER) and config.encryption.at_rest:
         _print_line("")
-        for line in MASTER_KEY.splitlines():
+        for line in MASTER_KEY_WARNING.splitlines():
             _print_line(line)
     if args.backup is not None:
         _back_up(config, args.backup)
     elif args.yes:
-        _print_line(LATER)
+        _print_line(BACKUP_REMINDER)
     else:
         _ask_and_back_up(config)
 
@@ -115,7 +119,7 @@ def _ask_and_back_up(config: Config) -> None:
             render.print_failure(error)
         else:
             return
-    _print_line(LATER)
+    _print_line(BACKUP_REMINDER)
 
 
 def _back_up(config: Config, file: Path) -> None:
@@ -142,7 +146,7 @@ def _print_next_steps(config: Config, *, is_running: bool) -> None:
 
     `is_running` means that the certificates already existed, so TLS may already be in use.
     """
-    host, port = config.cluster_place
+    host, port = config.cluster_endpoint
     _print_line("")
     if is_running:
         _print_line("If the gateway already uses TLS, it will load the new certificate automatically.")
@@ -158,7 +162,7 @@ def _print_next_steps(config: Config, *, is_running: bool) -> None:
     )
 
 
-def _day(seconds: float) -> str:
+def _format_date(seconds: float) -> str:
     return time.strftime("%Y-%m-%d", time.localtime(seconds))
 
 

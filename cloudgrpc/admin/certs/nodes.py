@@ -7,8 +7,8 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import admin_key
-from cloudgrpc.admin.role import gateway_of
+from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.errors import CertificateUnknown, NameTaken
 from cloudgrpc.network import home_address
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 PROG = "cloudgrpc certs"
-SERIAL_LETTERS = 12
-TAKEN = "{path} already exists. Choose a different file for the join code."
-TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
+SHORT_SERIAL_LENGTH = 12
+FILE_EXISTS_MESSAGE = "{path} already exists. Choose a different file for the join code."
+COLUMN_TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
 
 
 def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -34,9 +34,9 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     much storage the node can provide.
     """
     if args.to and args.to.exists():
-        raise NameTaken.told(TAKEN.format(path=args.to))
-    key = admin_key(config)
-    with gateway_of(config, role_args) as gateway:
+        raise NameTaken.told(FILE_EXISTS_MESSAGE.format(path=args.to))
+    key = load_admin_key(config)
+    with connect_to_gateway(config, role_args) as gateway:
         request = pb.InviteNodeRequest(
             admin_key=key, node_id=args.node_id, address=args.address or "", limit_bytes=args.capacity
         )
@@ -56,18 +56,18 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host NODE_ADDRESS --join -",
         "This command will ask for the code. Only share the code over a private channel.",
         f"If you lose the code, revoke it with: {PROG} revoke {args.node_id}",
-        *_warnings(reply.address),
-        *_way_without_proxy(config),
+        *_get_loopback_warnings(reply.address),
+        *_describe_direct_access(config),
     ]:
         print(render.printable(line), file=sys.stderr)
     result = reply.line if args.line else reply.code
     if args.to:
-        _save(args.to, result)
+        _save_join_code(args.to, result)
     else:
         print(result)
 
 
-def _save(path: Path, code: str) -> None:
+def _save_join_code(path: Path, code: str) -> None:
     """Write the join code to a new file that only the current user can read.
 
     A file created by redirecting stdout might be readable by other users.
@@ -77,20 +77,20 @@ def _save(path: Path, code: str) -> None:
     try:
         private_files.write_new(path, f"{code}\n".encode())
     except FileExistsError as error:
-        raise NameTaken.told(TAKEN.format(path=path)) from error
+        raise NameTaken.told(FILE_EXISTS_MESSAGE.format(path=path)) from error
     print(
         f"Saved the code to {path}, which only you can read. Delete the file after the machine has joined.",
         file=sys.stderr,
     )
 
 
-def _warnings(address: str) -> list[str]:
+def _get_loopback_warnings(address: str) -> list[str]:
     """Return a warning if a join code's gateway address is a loopback address, unreachable from elsewhere."""
     host = address.rpartition(":")[0].strip("[]")
     try:
-        is_here = ipaddress.ip_address(host).is_loopback
+        is_loopback = ipaddress.ip_address(host).is_loopback
     except ValueError:
-        is_here = host == "localhost"
+        is_loopback = host == "localhost"
     return (
         [
             (
@@ -98,17 +98,17 @@ def _warnings(address: str) -> list[str]:
                 "--address HOST:PORT"
             )
         ]
-        if is_here
+        if is_loopback
         else []
     )
 
 
-def _way_without_proxy(config: Config) -> list[str]:
+def _describe_direct_access(config: Config) -> list[str]:
     """Describe the host and ports that a remote node must reach if the server has no public hostname."""
-    host = home_address.followed(config).cluster.gateway_host
+    host = home_address.with_current_address(config).cluster.gateway_host
     if not host:
         return []
-    ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_place[1]}"
+    ports = f"{config.program_port}, {config.gateway.port}, {config.cluster_endpoint[1]}"
     return [
         f"The new machine must be able to reach TCP ports {ports} on {host}.",
         (
@@ -121,17 +121,20 @@ def _way_without_proxy(config: Config) -> list[str]:
 def revoke(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     """Revoke a node's valid certificates (`is_good`) and unused join codes, after asking for confirmation."""
     terminal.check_can_ask(args)
-    key = admin_key(config)
+    key = load_admin_key(config)
     node_id = args.node_id
-    with gateway_of(config, role_args) as gateway:
+    with connect_to_gateway(config, role_args) as gateway:
         listing = gateway.call(gateway.admin.ListCertificates, pb.ListCertificatesRequest(admin_key=key))
-        good = [each for each in listing.certificates if each.node_id == node_id and each.is_good]
-        codes = [each for each in listing.invites if each.node_id == node_id]
-        if not good and not codes:
+        valid = [item for item in listing.certificates if item.node_id == node_id and item.is_good]
+        codes = [item for item in listing.invites if item.node_id == node_id]
+        if not valid and not codes:
             raise CertificateUnknown(node_id=node_id)
         lines = [
-            *(f"{node_id}: certificate {each.serial[:SERIAL_LETTERS]}, {_until(each)}" for each in good),
-            *(f"{node_id}: join code, valid until {render.local_time(each.expires_at)}" for each in codes),
+            *(
+                f"{node_id}: certificate {item.serial[:SHORT_SERIAL_LENGTH]}, {_format_validity(item)}"
+                for item in valid
+            ),
+            *(f"{node_id}: join code, valid until {render.local_time(item.expires_at)}" for item in codes),
             "The gateway will reject this node, and its copies will be restored from other nodes.",
         ]
         if not common.confirm_unless_yes(args, lines, "Revoke them?"):
@@ -151,23 +154,23 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
     Without --all, only each node's latest certificate is shown. `nodes_behind` lists the nodes that may not have
     received the current list of CAs yet.
     """
-    key = admin_key(config)
-    with gateway_of(config, role_args) as gateway:
+    key = load_admin_key(config)
+    with connect_to_gateway(config, role_args) as gateway:
         listing = gateway.call(gateway.admin.ListCertificates, pb.ListCertificatesRequest(admin_key=key))
-    newest = {each.node_id: each.serial for each in listing.certificates}
-    shown = [each for each in listing.certificates if args.all or newest[each.node_id] == each.serial]
+    newest = {item.node_id: item.serial for item in listing.certificates}
+    shown = [item for item in listing.certificates if args.all or newest[item.node_id] == item.serial]
     if args.json:
-        render.print_json(_facts(listing, shown))
+        render.print_json(_to_json(listing, shown))
         return
     if shown:
-        render.print_table(TITLES, [_row(each) for each in shown])
+        render.print_table(COLUMN_TITLES, [_format_row(item) for item in shown])
     elif listing.authorities:
         print("No nodes have certificates yet.")
         print(f"Invite a node with: {PROG} invite NODE_ID")
-    for each in listing.invites:
+    for item in listing.invites:
         common.print_status(
-            f"A join code for {each.node_id}, created by {each.created_by}, is valid until "
-            f"{render.local_time(each.expires_at)}."
+            f"A join code for {item.node_id}, created by {item.created_by}, is valid until "
+            f"{render.local_time(item.expires_at)}."
         )
     for authority in listing.authorities:
         signs = "signs certificates" if authority.signs else "is trusted"
@@ -181,54 +184,54 @@ def show(config: Config, args: argparse.Namespace, role_args: argparse.Namespace
         common.print_status(f"These nodes may not trust every CA yet: {', '.join(listing.nodes_behind)}.")
 
 
-def _row(certificate: pb.CertificateInfo) -> list[str]:
+def _format_row(certificate: pb.CertificateInfo) -> list[str]:
     return [
         render.printable(certificate.node_id),
-        certificate.serial[:SERIAL_LETTERS],
+        certificate.serial[:SHORT_SERIAL_LENGTH],
         certificate.authority_id,
         render.local_time(certificate.issued_at),
         render.local_time(certificate.expires_at),
-        _state(certificate),
+        _format_state(certificate),
     ]
 
 
-def _state(certificate: pb.CertificateInfo) -> str:
+def _format_state(certificate: pb.CertificateInfo) -> str:
     if certificate.revoked_at:
         return f"revoked {render.local_time(certificate.revoked_at)}"
     return "valid" if certificate.is_good else "expired"
 
 
-def _until(certificate: pb.CertificateInfo) -> str:
+def _format_validity(certificate: pb.CertificateInfo) -> str:
     return f"valid until {render.local_time(certificate.expires_at)}"
 
 
-def _facts(listing: pb.ListCertificatesResponse, shown: list[pb.CertificateInfo]) -> dict[str, object]:
+def _to_json(listing: pb.ListCertificatesResponse, shown: list[pb.CertificateInfo]) -> dict[str, object]:
     """Return certificates, join codes and CAs as JSON data. Times are in UTC, and null means never."""
     return {
         "certificates": [
             {
-                "node_id": each.node_id,
-                "serial": each.serial,
-                "authority_id": each.authority_id,
-                "issued_at": each.issued_at,
-                "expires_at": each.expires_at,
-                "revoked_at": each.revoked_at or None,
-                "is_good": each.is_good,
+                "node_id": item.node_id,
+                "serial": item.serial,
+                "authority_id": item.authority_id,
+                "issued_at": item.issued_at,
+                "expires_at": item.expires_at,
+                "revoked_at": item.revoked_at or None,
+                "is_good": item.is_good,
             }
-            for each in shown
+            for item in shown
         ],
         "invites": [
             {
-                "node_id": each.node_id,
-                "created_at": each.created_at,
-                "created_by": each.created_by,
-                "expires_at": each.expires_at,
+                "node_id": item.node_id,
+                "created_at": item.created_at,
+                "created_by": item.created_by,
+                "expires_at": item.expires_at,
             }
-            for each in listing.invites
+            for item in listing.invites
         ],
         "authorities": [
-            {"authority_id": each.authority_id, "expires_at": each.expires_at, "signs": each.signs}
-            for each in listing.authorities
+            {"authority_id": item.authority_id, "expires_at": item.expires_at, "signs": item.signs}
+            for item in listing.authorities
         ],
         "nodes_behind": list(listing.nodes_behind),
     }

@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.accounts import whole_size
+from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.errors import CloudError, Exit
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -35,8 +35,8 @@ def run(config: Config, args: argparse.Namespace) -> int:
     return code or Exit.OK
 
 
-def build_parser() -> Parser:
-    parser = Parser(
+def build_parser() -> CommandParser:
+    parser = CommandParser(
         PROG,
         "Manage the certificates that the gateway and nodes use for TLS and mutual authentication.",
         f"""
@@ -45,7 +45,7 @@ def build_parser() -> Parser:
         {PROG} list
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     actions.added.required = True
     _add_init(actions)
     _add_nodes(actions)
@@ -53,13 +53,13 @@ def build_parser() -> Parser:
     return parser
 
 
-def _add_init(actions: Actions) -> None:
-    words = """
+def _add_init(actions: SubcommandSet) -> None:
+    description = """
     Create the cluster's certificate authority (CA) and the gateway's certificate. Run this on the gateway's machine.
     The gateway will use TLS the next time it starts. To add hostnames to the certificate, run the command again; no
     restart is needed.
     """
-    init = actions.add("init", lambda _: None, words, f"{PROG} init\n{PROG} init --name drive.example.org --yes")
+    init = actions.add("init", lambda _: None, description, f"{PROG} init\n{PROG} init --name drive.example.org --yes")
     init.set_defaults(module="init", handler="init")
     init.add_argument(
         "--name",
@@ -79,9 +79,11 @@ def _add_init(actions: Actions) -> None:
     )
 
 
-def _add_nodes(actions: Actions) -> None:
-    words = "Create a join code for a node. The code works once, on one machine, and expires in 15 minutes."
-    invite = actions.add("invite", lambda _: None, words, f"{PROG} invite node4\n{PROG} invite node4 --to node4.code")
+def _add_nodes(actions: SubcommandSet) -> None:
+    description = "Create a join code for a node. The code works once, on one machine, and expires in 15 minutes."
+    invite = actions.add(
+        "invite", lambda _: None, description, f"{PROG} invite node4\n{PROG} invite node4 --to node4.code"
+    )
     invite.set_defaults(module="nodes", handler="invite")
     invite.add_argument("node_id", metavar="NODE_ID", help="node name in the cluster, such as node4")
     invite.add_argument(
@@ -92,7 +94,7 @@ def _add_nodes(actions: Actions) -> None:
     invite.add_argument(
         "--capacity",
         metavar="SIZE",
-        type=whole_size,
+        type=parse_absolute_size,
         default=0,
         help="maximum storage the node can provide, such as 500GB",
     )
@@ -100,26 +102,28 @@ def _add_nodes(actions: Actions) -> None:
         "--line", action="store_true", help="print the full command for the new machine instead of just the code"
     )
     invite.add_argument("--to", metavar="FILE", type=Path, help="write the code to a new file that only you can read")
-    words = "Immediately revoke all of a node's certificates and join codes, for example if the machine was stolen."
-    revoke = actions.add("revoke", lambda _: None, words, f"{PROG} revoke node4")
+    description = (
+        "Immediately revoke all of a node's certificates and join codes, for example if the machine was stolen."
+    )
+    revoke = actions.add("revoke", lambda _: None, description, f"{PROG} revoke node4")
     revoke.set_defaults(module="nodes", handler="revoke")
     revoke.add_argument("node_id", metavar="NODE_ID", help="node name, as shown by the list command")
     add_yes(revoke)
-    words = "List certificates and their expiry dates, revoked nodes and unused join codes."
-    listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --all --json")
-    listed.set_defaults(module="nodes", handler="show")
-    listed.add_argument("--all", action="store_true", help="include replaced and expired certificates")
-    common.add_json(listed)
+    description = "List certificates and their expiry dates, revoked nodes and unused join codes."
+    list_parser = actions.add("list", lambda _: None, description, f"{PROG} list\n{PROG} list --all --json")
+    list_parser.set_defaults(module="nodes", handler="show")
+    list_parser.add_argument("--all", action="store_true", help="include replaced and expired certificates")
+    common.add_json(list_parser)
 
 
-def _add_authorities(actions: Actions) -> None:
+def _add_authorities(actions: SubcommandSet) -> None:
     ca = actions.add(
         "ca",
         lambda _: None,
         "Show the certificate authority (CA), or replace it in three steps without downtime.",
         f"{PROG} ca show > ca.crt\n{PROG} ca add\n{PROG} ca use 3f9c2a17\n{PROG} ca remove 9b1de340",
     )
-    steps = Actions(ca, lambda _: ca.print_help())
+    steps = SubcommandSet(ca, lambda _: ca.print_help())
     steps.added.required = True
     show = steps.add(
         "show",
@@ -128,11 +132,11 @@ def _add_authorities(actions: Actions) -> None:
         f"{PROG} ca show > ca.crt",
     )
     show.set_defaults(module="ca", handler="show")
-    listed = steps.add(
+    list_parser = steps.add(
         "list", lambda _: None, "List trusted CAs and show which one signs certificates.", f"{PROG} ca list"
     )
-    listed.set_defaults(module="ca", handler="listed")
-    common.add_json(listed)
+    list_parser.set_defaults(module="ca", handler="listed")
+    common.add_json(list_parser)
     add = steps.add(
         "add",
         lambda _: None,

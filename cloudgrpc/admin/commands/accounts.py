@@ -12,11 +12,11 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, size
-from cloudgrpc.terminal.subcommands import Actions
-from cloudgrpc.terminal.terminal import shell_quoted
-from cloudgrpc.text.letters import plain_number
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, parse_size
+from cloudgrpc.terminal.subcommands import SubcommandSet
+from cloudgrpc.terminal.terminal import shell_quote
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,8 +28,8 @@ QUOTA = "quota"
 # The keyword to use instead of a size, to make a quota follow disk capacity.
 DISKS = "disks"
 USER = "user"
-CHANGE = re.compile(r"[-+]\s*\d.*", re.DOTALL)
-READ_ONLY = "The account uses more than its new quota, so it's read-only until files are deleted."
+ADJUSTMENT_PATTERN = re.compile(r"[-+]\s*\d.*", re.DOTALL)
+READ_ONLY_WARNING = "The account uses more than its new quota, so it's read-only until files are deleted."
 WILL_BE_READ_ONLY = "The account uses more than its new quota, so it will be read-only until files are deleted."
 
 
@@ -44,45 +44,45 @@ class QuotaChange:
         return min(MAX_SIZE_BYTES, max(0, before + self.size)) if self.is_change else self.size
 
 
-def quota_change(word: str) -> QuotaChange:
+def parse_quota_change(argument: str) -> QuotaChange:
     """Parse a quota, such as 500MB, or an adjustment, such as +1GB. Raises: argparse.ArgumentTypeError."""
-    text = plain_number(word)
-    sign, amount = (text[0], text[1:].strip()) if CHANGE.fullmatch(text) else ("", text)
+    text = clean_number(argument)
+    sign, amount = (text[0], text[1:].strip()) if ADJUSTMENT_PATTERN.fullmatch(text) else ("", text)
     if re.fullmatch(r"[0-9., ']+", amount) and amount.strip("0.,"):
         raise argparse.ArgumentTypeError(f"{text} is missing a unit; use {text}MB or {text}GB")
-    bytes_ = size(amount)
+    bytes_ = parse_size(amount)
     return QuotaChange(-bytes_ if sign == "-" else bytes_, bool(sign))
 
 
-def whole_size(word: str) -> int:
+def parse_absolute_size(argument: str) -> int:
     """Parse a size that has a unit and no sign. Raises: argparse.ArgumentTypeError."""
-    typed = quota_change(word)
-    if typed.is_change:
+    change = parse_quota_change(argument)
+    if change.is_change:
         raise argparse.ArgumentTypeError("must be a size without + or -, such as 2GB")
-    return typed.size
+    return change.size
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
     """Parse the subcommand's arguments. Raises: UsageWrong; SystemExit for --help."""
     # Prepend a space so that argparse doesn't treat -1GB as an option.
-    arguments = [f" {word}" if CHANGE.fullmatch(word) else word for word in words[1:]]
+    arguments = [f" {argument}" if ADJUSTMENT_PATTERN.fullmatch(argument) else argument for argument in words[1:]]
     parser = parser_of(words[0])
     args: argparse.Namespace = parser.parse_args(arguments)
     if words[0] == QUOTA and args.size != [DISKS]:
         try:
-            args.quota_change = quota_change(" ".join(args.size))
+            args.quota_change = parse_quota_change(" ".join(args.size))
         except argparse.ArgumentTypeError as error:
             parser.error(str(error))
     return args
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     return _quota_parser() if subcommand == QUOTA else _user_parser()
 
 
-def _quota_parser() -> Parser:
+def _quota_parser() -> CommandParser:
     prog = f"cloudgrpc admin {QUOTA}"
-    parser = Parser(
+    parser = CommandParser(
         prog,
         "Set an account's quota, or adjust it with + or -. The quota includes purchased storage.",
         f"""
@@ -92,7 +92,7 @@ def _quota_parser() -> Parser:
         """,
     )
     parser.set_defaults(handler=_set_quota)
-    _add_who(parser)
+    _add_account_argument(parser)
     parser.add_argument(
         "size",
         metavar="SIZE",
@@ -106,9 +106,9 @@ def _quota_parser() -> Parser:
     return parser
 
 
-def _user_parser() -> Parser:
+def _user_parser() -> CommandParser:
     prog = f"cloudgrpc admin {USER}"
-    parser = Parser(
+    parser = CommandParser(
         prog,
         "Create, rename, disable, enable or remove an account.",
         f"""
@@ -117,45 +117,49 @@ def _user_parser() -> Parser:
         {prog} enable alice@example.org
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     actions.added.required = True
-    words = "Sign an account out everywhere and block sign-in. Its shares and links won't work while it's disabled."
-    disable = _add(actions, "disable", words, f'{prog} disable alice@example.org --reason "unpaid bill"')
+    description = (
+        "Sign an account out everywhere and block sign-in. Its shares and links won't work while it's disabled."
+    )
+    disable = _add_action(actions, "disable", description, f'{prog} disable alice@example.org --reason "unpaid bill"')
     disable.set_defaults(handler=_disable)
     disable.add_argument("--reason", metavar="TEXT", default="", help="reason to show the user")
-    enable = _add(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
+    enable = _add_action(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
     enable.set_defaults(handler=_enable)
-    words = "Create an account, even if the server is closed to new users. The owner can then sign in with a code."
-    create = actions.add("add", lambda _: None, words, f'{prog} add alice@example.org "Alice Ndi"')
+    description = (
+        "Create an account, even if the server is closed to new users. The owner can then sign in with a code."
+    )
+    create = actions.add("add", lambda _: None, description, f'{prog} add alice@example.org "Alice Ndi"')
     create.set_defaults(handler=_create)
     create.add_argument("email", metavar="EMAIL", help="user's email address")
     create.add_argument("name", metavar="NAME", nargs="+", help="user's name")
     create.add_argument(
         "--quota",
         metavar="SIZE",
-        type=whole_size,
+        type=parse_absolute_size,
         help="storage quota, such as 5GB (default: the quota for new accounts)",
     )
-    common.add_no_mail(create)
+    common.add_no_email(create)
     add_yes(create)
-    words = "Change an account's name or email address."
-    rename = _add(actions, "rename", words, f"{prog} rename alice@example.org --email alice@example.cm")
+    description = "Change an account's name or email address."
+    rename = _add_action(actions, "rename", description, f"{prog} rename alice@example.org --email alice@example.cm")
     rename.set_defaults(handler=_rename)
     rename.add_argument("--name", metavar="NAME", default="", help="new name")
     rename.add_argument("--email", metavar="EMAIL", default="", help="new email address; signs the user out everywhere")
-    words = "Delete an account and its files immediately. This can't be undone."
-    _add(actions, "remove", words, f"{prog} remove alice@example.org").set_defaults(handler=_remove)
+    description = "Delete an account and its files immediately. This can't be undone."
+    _add_action(actions, "remove", description, f"{prog} remove alice@example.org").set_defaults(handler=_remove)
     return parser
 
 
-def _add(actions: Actions, name: str, words: str, example: str) -> Parser:
+def _add_action(actions: SubcommandSet, name: str, words: str, example: str) -> CommandParser:
     parser = actions.add(name, lambda _: None, words, example)
-    _add_who(parser)
+    _add_account_argument(parser)
     add_yes(parser)
     return parser
 
 
-def _add_who(parser: Parser) -> None:
+def _add_account_argument(parser: CommandParser) -> None:
     parser.add_argument("who", metavar="WHO", help="account email address or ID")
 
 
@@ -173,32 +177,33 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, preview, "Change the quota?"):
         return
     reply = client.set_quota(before.user_id, quota, before.storage_allocated, follows_disks=follows_disks)
-    now = reply.user.storage_allocated
-    was = format_size(before.storage_allocated)
+    new_quota = reply.user.storage_allocated
+    old_quota = format_size(before.storage_allocated)
     common.print_status(
-        f"The quota for {reply.user.email} is now {format_size(now)} (was {was}), with {_used(reply.user)}."
+        f"The quota for {reply.user.email} is now {format_size(new_quota)} (was {old_quota}), with "
+        f"{_format_usage(reply.user)}."
     )
-    print(_promised(reply.promised_bytes, reply))
-    if reply.user.storage_used > now:
-        print(READ_ONLY)
+    print(_format_quota_total(reply.promised_bytes, reply))
+    if reply.user.storage_used > new_quota:
+        print(READ_ONLY_WARNING)
     print(f"View the account with: {_view_command(reply.user)}")
 
 
 def quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
-    more = quota - user.storage_allocated
+    increase = quota - user.storage_allocated
     return [
-        f"{_who(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_used(user)}",
-        _promised(status.promised_bytes + more, status),
+        f"{_format_user(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_format_usage(user)}",
+        _format_quota_total(status.promised_bytes + increase, status),
         *([WILL_BE_READ_ONLY] if user.storage_used > quota else []),
     ]
 
 
-def _promised(promised: int, pool: pb.SetQuotaResponse | pb.SystemStatusResponse) -> str:
-    promisable = pool.promisable_bytes
+def _format_quota_total(promised: int, pool: pb.SetQuotaResponse | pb.SystemStatusResponse) -> str:
+    limit = pool.promisable_bytes
     if pool.has_shared_space:
-        return f"All accounts share {format_size(promisable)}."
-    words = f"This brings the total of all quotas to {format_size(promised)} (limit: {format_size(promisable)})."
-    return words if promised <= promisable else f"{words} That's over the limit. Add a storage node."
+        return f"All accounts share {format_size(limit)}."
+    message = f"This brings the total of all quotas to {format_size(promised)} (limit: {format_size(limit)})."
+    return message if promised <= limit else f"{message} That's over the limit. Add a storage node."
 
 
 def _disable(client: AdminClient, args: argparse.Namespace) -> None:
@@ -206,18 +211,18 @@ def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     if before.disabled_at and args.reason in {"", before.disabled_reason}:
-        common.print_status(f"{_who(before)} was already disabled on {render.local_time(before.disabled_at)}.")
+        common.print_status(f"{_format_user(before)} was already disabled on {render.local_time(before.disabled_at)}.")
         return
     if not common.confirm_unless_yes(args, disable_preview(before), "Disable this account?"):
         return
     user = client.set_disabled(before.user_id, True, args.reason).user
     common.print_status(f"Disabled {user.email} and signed them out everywhere. Their files have been kept.")
-    common.print_status(f"Re-enable the account with: cloudgrpc admin user enable {shell_quoted(user.email)}")
+    common.print_status(f"Re-enable the account with: cloudgrpc admin user enable {shell_quote(user.email)}")
 
 
 def disable_preview(user: pb.UserInfo) -> list[str]:
     return [
-        f"{_who(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
+        f"{_format_user(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
         (
             f"Disabling this account will sign out {render.count(user.sessions, 'session')} and block sign-in. Its "
             "files will be kept."
@@ -229,10 +234,10 @@ def _enable(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     if not before.disabled_at:
-        common.print_status(f"{_who(before)} isn't disabled.")
+        common.print_status(f"{_format_user(before)} isn't disabled.")
         return
-    why = f": {before.disabled_reason}" if before.disabled_reason else ""
-    lines = [f"{_who(before)}: disabled since {render.local_time(before.disabled_at)}{why}"]
+    reason = f": {before.disabled_reason}" if before.disabled_reason else ""
+    lines = [f"{_format_user(before)}: disabled since {render.local_time(before.disabled_at)}{reason}"]
     if not common.confirm_unless_yes(args, lines, "Re-enable this account?"):
         return
     user = client.set_disabled(before.user_id, False, "").user
@@ -244,9 +249,9 @@ def _create(client: AdminClient, args: argparse.Namespace) -> None:
     name = " ".join(args.name)
     if common.confirm_unless_yes(args, [f"{args.email} ({name})"], "Create this account?"):
         user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
-        common.print_status(f"Created {_who(user)} with {format_size(user.storage_allocated)} of storage.")
+        common.print_status(f"Created {_format_user(user)} with {format_size(user.storage_allocated)} of storage.")
         if client.site().has_no_codes:
-            print(sign_in_links.ADVICE)
+            print(sign_in_links.NO_EMAIL_HINT)
 
 
 def _rename(client: AdminClient, args: argparse.Namespace) -> None:
@@ -254,21 +259,23 @@ def _rename(client: AdminClient, args: argparse.Namespace) -> None:
         raise UsageWrong(reason="specify --name, --email or both")
     terminal.check_can_ask(args)
     before = client.account(args.who)
-    lines = [f"{_who(before)} -> {args.email or before.email} ({args.name or before.name})"]
+    lines = [f"{_format_user(before)} -> {args.email or before.email} ({args.name or before.name})"]
     if args.email:
         lines.append(
             f"The owner of {args.email} will get all of this account's files. All sessions will be signed out, and "
             "both addresses will be notified by email."
         )
     if common.confirm_unless_yes(args, lines, "Update this account?"):
-        common.print_status(f"The account is now {_who(client.rename_user(before.user_id, args.name, args.email))}.")
+        common.print_status(
+            f"The account is now {_format_user(client.rename_user(before.user_id, args.name, args.email))}."
+        )
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     user = client.account(args.who)
     if not args.yes:
-        common.print_status(f"{_who(user)}: {_used(user)}, {render.count(user.file_count, 'file')}")
+        common.print_status(f"{_format_user(user)}: {_format_usage(user)}, {render.count(user.file_count, 'file')}")
         print(
             "This account's files, shares, links and quota will be permanently deleted. To keep them, use `user "
             "disable` instead."
@@ -279,16 +286,16 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(f"Removed {user.email} and deleted their files.")
 
 
-def _who(user: pb.UserInfo) -> str:
+def _format_user(user: pb.UserInfo) -> str:
     return f"{user.email} ({user.name})" if user.name else user.email
 
 
-def _used(user: pb.UserInfo) -> str:
-    under_way = (
+def _format_usage(user: pb.UserInfo) -> str:
+    reserved = (
         f" and {format_size(user.reserved_bytes)} reserved for uploads in progress" if user.reserved_bytes else ""
     )
-    return f"{format_size(user.storage_used)} used{under_way}"
+    return f"{format_size(user.storage_used)} used{reserved}"
 
 
 def _view_command(user: pb.UserInfo) -> str:
-    return render.printable(f"cloudgrpc admin --user {shell_quoted(user.email)}")
+    return render.printable(f"cloudgrpc admin --user {shell_quote(user.email)}")

@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.progress import Meter
 
-PIECE_BYTES = 1 << 20
+BLOCK_BYTES = 1 << 20
 
 
 @dataclass(frozen=True)
-class Content:
+class BackupSummary:
     """A summary of a backup, taken from its header and rows."""
 
     # An RFC 3339 timestamp in UTC.
@@ -56,20 +56,20 @@ def check_target(path: Path, may_replace: bool) -> None:
         raise LocalFile(path=path, reason="isn't a regular file")
 
 
-def write(path: Path, pieces: Iterable[bytes]) -> Content:
+def write(path: Path, blocks: Iterable[bytes]) -> BackupSummary:
     """Write a backup to `path`, verify it and return its summary.
 
     An existing file is only replaced once the whole backup is on disk.
 
     Raises: BackupUnreadable, LocalFile.
     """
-    with _local_errors(path):
-        write_private(path, _verified(pieces))
+    with _wrap_os_errors(path):
+        write_private(path, _verify_stream(blocks))
         flush_folder(path.absolute().parent)
     return read(path)
 
 
-def read(path: Path) -> Content:
+def read(path: Path) -> BackupSummary:
     """Verify a backup, including every row, and return its summary.
 
     The first pass verifies the checksum at the end of the file (the seal). The second parses everything before the
@@ -77,51 +77,51 @@ def read(path: Path) -> Content:
 
     Raises: BackupUnreadable, LocalFile.
     """
-    with _local_errors(path):
+    with _wrap_os_errors(path):
         size = path.stat().st_size
-        for _ in _verified(_pieces(path, size)):
+        for _ in _verify_stream(_read_prefix(path, size)):
             pass
-        parts = backup_format.read(_pieces(path, size - backup_format.SEAL_BYTES))
+        parts = backup_format.read(_read_prefix(path, size - backup_format.DIGEST_BYTES))
         header = next(parts, None)
-        if not isinstance(header, backup_format.Header):
+        if not isinstance(header, backup_format.BackupHeader):
             raise BackupUnreadable(reason="its header is missing")
         rows: Counter[str] = Counter()
         for part in parts:
             if isinstance(part, backup_format.TableRows):
                 rows[part.heading.table] += len(part.rows)
-    return Content(rfc3339(header.made_at), header.cluster_id, header.program, header.engine, size, dict(rows))
+    return BackupSummary(rfc3339(header.made_at), header.cluster_id, header.program, header.engine, size, dict(rows))
 
 
-def pieces(path: Path, meter: Meter) -> Iterator[bytes]:
+def read_blocks(path: Path, meter: Meter) -> Iterator[bytes]:
     """Yield a backup file in blocks, reporting progress to `meter`. Raises: LocalFile."""
-    with _local_errors(path):
-        for piece in _pieces(path, path.stat().st_size):
-            yield piece
-            meter.moved(len(piece))
+    with _wrap_os_errors(path):
+        for block in _read_prefix(path, path.stat().st_size):
+            yield block
+            meter.moved(len(block))
 
 
-def _verified(pieces: Iterable[bytes]) -> Iterator[bytes]:
+def _verify_stream(blocks: Iterable[bytes]) -> Iterator[bytes]:
     """Yield a backup's blocks unchanged, then verify the trailing checksum. Raises: BackupUnreadable."""
-    seal = backup_format.Seal()
-    for piece in pieces:
-        seal.update(piece)
-        yield piece
+    seal = backup_format.BackupDigestCheck()
+    for block in blocks:
+        seal.update(block)
+        yield block
     seal.check()
 
 
-def _pieces(path: Path, size: int) -> Iterator[bytes]:
+def _read_prefix(path: Path, size: int) -> Iterator[bytes]:
     """Yield the first `size` bytes of the file."""
     with path.open("rb") as file:
         while size > 0:
-            piece = file.read(min(size, PIECE_BYTES))
-            if not piece:
+            block = file.read(min(size, BLOCK_BYTES))
+            if not block:
                 break
-            size -= len(piece)
-            yield piece
+            size -= len(block)
+            yield block
 
 
 @contextmanager
-def _local_errors(path: Path) -> Iterator[None]:
+def _wrap_os_errors(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as error:

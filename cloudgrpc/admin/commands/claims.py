@@ -15,9 +15,9 @@ from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, TRANSFER
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.statements import amounts
-from cloudgrpc.core.payments.transfers import Difference
+from cloudgrpc.core.payments.transfers import AmountDifferenceAction
 from cloudgrpc.errors import PaymentUnknown, RivalClaims, UsageWrong
 from cloudgrpc.terminal import receipt, render
 from cloudgrpc.terminal.flags import add_yes
@@ -27,21 +27,21 @@ if TYPE_CHECKING:
 
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.terminal.subcommands import Actions
+    from cloudgrpc.terminal.subcommands import SubcommandSet
 
 PROG = "cloudgrpc admin payment"
-COMPARE = "Check your own statement. Never rely on the customer's SMS, because anyone can forge one."
+STATEMENT_WARNING = "Check your own statement. Never rely on the customer's SMS, because anyone can forge one."
 
 
-def add_subcommands(actions: Actions) -> None:
+def add_subcommands(actions: SubcommandSet) -> None:
     listing = actions.add(
         "claims", lambda _: None, "List the transfers waiting for your review.", f"{PROG} claims --json"
     )
     listing.set_defaults(handler=_list)
 
-    words = "Confirm a transfer that appears on your statement, and add the storage."
-    confirm = actions.add("confirm", lambda _: None, words, f"{PROG} confirm SGH7K2LM9P --amount 100 --yes")
-    confirm.description = f"{confirm.description}\n{COMPARE}"
+    description = "Confirm a transfer that appears on your statement, and add the storage."
+    confirm = actions.add("confirm", lambda _: None, description, f"{PROG} confirm SGH7K2LM9P --amount 100 --yes")
+    confirm.description = f"{confirm.description}\n{STATEMENT_WARNING}"
     confirm.set_defaults(handler=_confirm)
     confirm.add_argument(
         "--payment",
@@ -49,67 +49,67 @@ def add_subcommands(actions: Actions) -> None:
         help="payment to confirm, if several claim the transaction or the payment was rejected",
     )
 
-    words = (
+    description = (
         "Pay an order with a transaction that the customer didn't enter. Both transaction IDs will be marked as used."
     )
-    attach = actions.add("attach", lambda _: None, words, f"{PROG} attach 3f9c2a17 SGH7K2LM9P --amount 100")
+    attach = actions.add("attach", lambda _: None, description, f"{PROG} attach 3f9c2a17 SGH7K2LM9P --amount 100")
     attach.set_defaults(handler=partial(_confirm, attach=True))
     attach.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
-    for each in (confirm, attach):
-        each.add_argument("transaction", metavar="TRANSACTION", help="transaction ID on your statement")
-        each.add_argument("--amount", metavar="N", required=True, help="amount as shown on your statement")
-        each.add_argument(
+    for subparser in (confirm, attach):
+        subparser.add_argument("transaction", metavar="TRANSACTION", help="transaction ID on your statement")
+        subparser.add_argument("--amount", metavar="N", required=True, help="amount as shown on your statement")
+        subparser.add_argument(
             "--difference",
-            choices=[str(one) for one in Difference],
+            choices=[str(choice) for choice in AmountDifferenceAction],
             default="",
             help="if the amount differs: give the customer what they ordered, or as many days as the amount covers",
         )
 
-    words = "Reject a claimed transfer. The customer will see the reason."
-    refuse = actions.add("refuse", lambda _: None, words, f"{PROG} refuse 3f9c2a17")
-    refuse.set_defaults(handler=_refuse)
-    refuse.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
-    refuse.add_argument(
+    description = "Reject a claimed transfer. The customer will see the reason."
+    reject = actions.add("refuse", lambda _: None, description, f"{PROG} refuse 3f9c2a17")
+    reject.set_defaults(handler=_reject)
+    reject.add_argument("payment", metavar="ID", help="payment ID, or its first few characters")
+    reject.add_argument(
         "--reason", metavar="TEXT", default="", help="reason shown to the customer (default: not on the statement)"
     )
-    refuse.add_argument("--returned", metavar="N", help="amount you received and are sending back")
-    refuse.add_argument(
+    reject.add_argument("--returned", metavar="N", help="amount you received and are sending back")
+    reject.add_argument(
         "--transaction", metavar="ID", default="", help="transaction ID on your statement, if different"
     )
-    for each in (listing, confirm, attach, refuse):
-        common.add_json(each)
-    for each in (confirm, attach, refuse):
-        add_yes(each)
+    for subparser in (listing, confirm, attach, reject):
+        common.add_json(subparser)
+    for subparser in (confirm, attach, reject):
+        add_yes(subparser)
 
 
-def whole_amount(typed: str, currency: str) -> int:
+def parse_amount(text: str, currency: str) -> int:
     """Parse an amount in the currency's notation, dropping any cents because prices are whole numbers.
 
     Raises: UsageWrong.
     """
-    amount = amounts.typed(typed, currency)
+    amount = amounts.parse_typed(text, currency)
     if amount is None or not (amount == 0 or 1 <= amount <= MAX_PRICE_XAF):
-        raise UsageWrong(reason=f"{typed!r} isn't a valid amount in {currency}; enter a number such as 1500")
+        raise UsageWrong(reason=f"{text!r} isn't a valid amount in {currency}; enter a number such as 1500")
     return int(amount)
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     claims = client.claims()
     if args.json:
-        render.print_json_list(map(_claim_facts, claims))
+        render.print_json_list(map(_claim_to_json, claims))
     elif claims:
         titles = ("ID", "Claimed", "Transaction", "Amount", "To", "Customer", "Note")
         render.print_table(titles, [_row(claim) for claim in claims], right=["Amount"])
-        print(f"\n{COMPARE}")
+        print(f"\n{STATEMENT_WARNING}")
     else:
         print("There are no transfers to confirm.")
 
 
 def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = False) -> None:
-    claimed = client.payment(args.payment) if args.payment else _claimed(client, args.transaction)
-    received = whole_amount(args.amount, claimed.currency)
+    claimed = client.payment(args.payment) if args.payment else _find_claimed_payment(client, args.transaction)
+    received = parse_amount(args.amount, claimed.currency)
     amount = format_money(received, claimed.currency)
-    lines = [f"{claimed.email}  {receipt.one_line(claimed)}", COMPARE]
+    lines = [f"{claimed.email}  {receipt.format_summary(claimed)}", STATEMENT_WARNING]
     if not common.confirm_unless_yes(
         args, lines, f"Does your statement show transaction {args.transaction} for {amount}?"
     ):
@@ -117,40 +117,44 @@ def _confirm(client: AdminClient, args: argparse.Namespace, *, attach: bool = Fa
     claimed_id = claimed.operator_reference if attach else None
     payment = client.confirm_payment(claimed.payment_id, args.transaction, received, args.difference, claimed_id)
     if args.json:
-        render.print_json(_facts(payment))
+        render.print_json(_payment_to_json(payment))
         return
-    state = "was already confirmed" if claimed.status == State.COMPLETED else "has been confirmed"
+    state = "was already confirmed" if claimed.status == PaymentState.COMPLETED else "has been confirmed"
     common.print_status(f"Payment {short(payment)} from {payment.email} {state}. {payment.message}")
     if payment.received_amount > payment.amount_xaf:
         print(f"Send {format_money(payment.received_amount - payment.amount_xaf, payment.currency)} back to the payer.")
 
 
-def _refuse(client: AdminClient, args: argparse.Namespace) -> None:
+def _reject(client: AdminClient, args: argparse.Namespace) -> None:
     claimed = client.payment(args.payment)
-    returned = whole_amount(args.returned, claimed.currency) if args.returned else 0
+    returned = parse_amount(args.returned, claimed.currency) if args.returned else 0
     question = f"Reject transaction {claimed.operator_reference or 'without an ID'}?"
-    if not common.confirm_unless_yes(args, [f"{claimed.email}  {receipt.one_line(claimed)}"], question):
+    if not common.confirm_unless_yes(args, [f"{claimed.email}  {receipt.format_summary(claimed)}"], question):
         return
-    payment = client.refuse_payment(claimed.payment_id, args.reason, returned, args.transaction)
+    payment = client.reject_payment(claimed.payment_id, args.reason, returned, args.transaction)
     if args.json:
-        render.print_json(_facts(payment))
+        render.print_json(_payment_to_json(payment))
     else:
         common.print_status(f"Payment {short(payment)} from {payment.email} was rejected: {payment.reason}.")
 
 
-def _claimed(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
+def _find_claimed_payment(client: AdminClient, transaction_id: str) -> pb.PaymentRecord:
     """Return the payment that already used a transaction, or else the only open claim for it.
 
     Raises: PaymentUnknown, RivalClaims.
     """
     key = transaction_ids.key(transaction_id)
-    found = [one for one in client.payments(PaymentFilter(reference=key)) if one.mode == TRANSFER] if key else []
-    used = [one for one in found if one.received_amount]
-    candidates = used or [one for one in found if one.status == State.PROCESSING]
+    transfers = (
+        [payment for payment in client.payments(PaymentFilter(reference=key)) if payment.mode == TRANSFER]
+        if key
+        else []
+    )
+    used = [payment for payment in transfers if payment.received_amount]
+    candidates = used or [payment for payment in transfers if payment.status == PaymentState.PROCESSING]
     if not candidates:
         raise PaymentUnknown.told(f"No open claim matches transaction {transaction_id}.")
     if len(candidates) > 1:
-        raise RivalClaims(claims=", ".join(f"{short(one)} from {one.email}" for one in candidates))
+        raise RivalClaims(claims=", ".join(f"{short(payment)} from {payment.email}" for payment in candidates))
     return candidates[0]
 
 
@@ -166,7 +170,7 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
         notes.append("previously rejected")
     if claim.HasField("transaction"):
         notes.append(claim.verdict.replace("_", " "))
-    notes += [f"possible match: {one.transaction_id} from {one.payer or 'someone'}" for one in claim.proposals]
+    notes += [f"possible match: {match.transaction_id} from {match.payer or 'someone'}" for match in claim.proposals]
     cells = [
         short(payment),
         render.local_time(payment.claimed_at),
@@ -179,12 +183,12 @@ def _row(claim: pb.PaymentClaim) -> list[str]:
     return [render.printable(cell) for cell in cells]
 
 
-def _facts(payment: pb.PaymentRecord) -> dict[str, object]:
-    return receipt.facts(payment) | {"email": payment.email}
+def _payment_to_json(payment: pb.PaymentRecord) -> dict[str, object]:
+    return receipt.to_json(payment) | {"email": payment.email}
 
 
-def _claim_facts(claim: pb.PaymentClaim) -> dict[str, object]:
-    return _facts(claim.payment) | {
+def _claim_to_json(claim: pb.PaymentClaim) -> dict[str, object]:
+    return _payment_to_json(claim.payment) | {
         "full_name": claim.full_name,
         "payer": claim.payment.payer or None,
         "claimed_at": claim.payment.claimed_at,
@@ -192,5 +196,5 @@ def _claim_facts(claim: pb.PaymentClaim) -> dict[str, object]:
         "was_refused": claim.was_refused,
         "resembled_id": claim.resembled_id or None,
         "verdict": claim.verdict,
-        "proposed_ids": [one.transaction_id for one in claim.proposals],
+        "proposed_ids": [proposal.transaction_id for proposal in claim.proposals],
     }

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.clock import CONFIRM, TOLERANCE_US
-from cloudgrpc.core.units import micros_of, minute
+from cloudgrpc.core.clock import CONFIRM_COMMAND, TOLERANCE_US
+from cloudgrpc.core.units import format_minute, parse_timestamp_us
 from cloudgrpc.errors import ClockDiffers, UsageWrong
 from cloudgrpc.system.machine_clocks import MachineClocks
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
@@ -30,11 +30,11 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
     return args
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "Show the cluster's time. After a clock jump, expired data isn't deleted until you confirm the time."
-    parser = Parser(prog, words, f"{prog}\n{prog} --confirm")
-    parser.set_defaults(handler=_clock)
+    description = "Show the cluster's time. After a clock jump, expired data isn't deleted until you confirm the time."
+    parser = CommandParser(prog, description, f"{prog}\n{prog} --confirm")
+    parser.set_defaults(handler=_run)
     parser.add_argument("--confirm", action="store_true", help="confirm that the cluster's time is correct")
     parser.add_argument("--force", action="store_true", help="confirm even if this computer shows a different time")
     add_yes(parser)
@@ -42,7 +42,7 @@ def parser_of(subcommand: str) -> Parser:
     return parser
 
 
-def _clock(client: AdminClient, args: argparse.Namespace) -> None:
+def _run(client: AdminClient, args: argparse.Namespace) -> None:
     """Show the cluster's time next to this computer's. With --confirm, confirm that it's correct.
 
     After a clock jump, the cluster doesn't delete expired data until an admin confirms the time. The confirmation is
@@ -55,22 +55,22 @@ def _clock(client: AdminClient, args: argparse.Namespace) -> None:
         last_jump = status.clock_finding or None
         render.print_json({"time": status.asked_at, "confirmed": not status.clock_unconfirmed, "last_jump": last_jump})
         return
-    theirs = micros_of(status.asked_at, "asked_at")
-    ours = MachineClocks().wall()
-    print(f"Cluster        {minute(theirs)}, {'unconfirmed' if status.clock_unconfirmed else 'confirmed'}")
-    print(f"This computer  {minute(ours)}")
+    cluster_us = parse_timestamp_us(status.asked_at, "asked_at")
+    local_us = MachineClocks().wall()
+    print(f"Cluster        {format_minute(cluster_us)}, {'unconfirmed' if status.clock_unconfirmed else 'confirmed'}")
+    print(f"This computer  {format_minute(local_us)}")
     common.print_status(f"Last jump      {status.clock_finding or 'none'}")
     if not status.clock_unconfirmed:
         return
     if not args.confirm:
-        print(f"Deletion of expired data is paused. Fix the clock or, if the time is correct, run: {CONFIRM}")
+        print(f"Deletion of expired data is paused. Fix the clock or, if the time is correct, run: {CONFIRM_COMMAND}")
         return
-    if abs(theirs - ours) > TOLERANCE_US and not args.force:
-        raise ClockDiffers(cluster=minute(theirs), other=minute(ours))
-    price = (
+    if abs(cluster_us - local_us) > TOLERANCE_US and not args.force:
+        raise ClockDiffers(cluster=format_minute(cluster_us), other=format_minute(local_us))
+    warning = (
         "Items in the trash, closed accounts and unused chunks that have expired by this time will be permanently "
         "deleted."
     )
-    if common.confirm_unless_yes(args, [price], "Is the cluster's time correct?"):
+    if common.confirm_unless_yes(args, [warning], "Is the cluster's time correct?"):
         client.confirm_clock(status.asked_at)
         print("Time confirmed. Deletion of expired data has resumed.")

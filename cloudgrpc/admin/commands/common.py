@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 POLL_S = 1.0
 # Errors to ignore while polling: the gateway may be restarting, and the cluster carries on with the task.
-AWAY = (Unavailable, TooSlow, TooMany)
+RETRYABLE_ERRORS = (Unavailable, TooSlow, TooMany)
 
 
-def add_no_mail(parser: argparse.ArgumentParser) -> None:
+def add_no_email(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--no-mail", action="store_true", help="don't send an email notification")
 
 
@@ -48,16 +48,17 @@ def print_status(line: str) -> None:
     print(render.printable(line))
 
 
-def watch(look: Callable[[], str], what: str) -> None:
+def watch(get_progress: Callable[[], str], what: str) -> None:
     """Poll a background task in the cluster and show its progress until it finishes.
 
-    `look` returns a progress message, or "" when the task is done. Its errors propagate, except those in `AWAY`. Ctrl-C
-    only stops the waiting: it raises CareLeft, which tells the user that the task named by `what` is still running.
+    `get_progress` returns a progress message, or "" when the task is done. Its errors propagate, except those in
+    `RETRYABLE_ERRORS`. Ctrl-C only stops the waiting: it raises CareLeft, which tells the user that the task named by
+    `what` is still running.
     """
     line = terminal.ProgressLine()
     try:
-        while words := _look_or_retry(look):
-            line.tell(words)
+        while progress := _poll_progress(get_progress):
+            line.update(progress)
             time.sleep(POLL_S)
     except KeyboardInterrupt:
         line.end()
@@ -66,8 +67,8 @@ def watch(look: Callable[[], str], what: str) -> None:
         line.end()
 
 
-def _look_or_retry(look: Callable[[], str]) -> str:
+def _poll_progress(get_progress: Callable[[], str]) -> str:
     try:
-        return look()
-    except AWAY as error:
+        return get_progress()
+    except RETRYABLE_ERRORS as error:
         return f"{error} Retrying…"

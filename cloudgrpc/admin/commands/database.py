@@ -14,7 +14,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Exit, Unexpected, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
@@ -30,39 +30,43 @@ RECONCILE = "reconcile"
 PROGRESS = "progress"
 # The maximum number of chunks that `check` lists for each level that the cluster resolves automatically. The summary
 # still counts them all.
-LISTED = {"note": 0, "missing": 10}
-LABEL_LETTERS = 14
-APART = """The backup doesn't include secrets. Without master.key, files can't be read, and
+MAX_LISTED_CHUNKS = {"note": 0, "missing": 10}
+LABEL_WIDTH = 14
+SECRETS_REMINDER = """The backup doesn't include secrets. Without master.key, files can't be read, and
 without cluster.key, nodes can't join. Keep one of these away from the server:
   a recovery code: cloudgrpc secrets code
   a recovery kit:  cloudgrpc secrets backup FILE
 Neither includes files that your settings refer to, such as a password_file."""
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     parsers = {CHECK: _check_parser, BACKUP: _backup_parser, RESTORE: _restore_parser, RECONCILE: _reconcile_parser}
     return parsers[subcommand]()
 
 
-def _check_parser() -> Parser:
+def _check_parser() -> CommandParser:
     prog = f"cloudgrpc admin {CHECK}"
-    words = """
+    description = """
     Compare the metadata with the chunks on the nodes, without changing anything.
 
     Exit codes: 0 no problems, 3 copies are missing and repair will restore them, 4 data is lost, 1 the metadata is
     inconsistent or a node didn't respond.
     """
-    parser = Parser(prog, words, f"{prog}\n{prog} --json")
+    parser = CommandParser(prog, description, f"{prog}\n{prog} --json")
     parser.set_defaults(handler=_check)
     parser.add_argument("-v", "--verbose", action="store_true", help="list every unused file and missing copy")
     common.add_json(parser)
     return parser
 
 
-def _backup_parser() -> Parser:
+def _backup_parser() -> CommandParser:
     prog = f"cloudgrpc admin {BACKUP}"
-    words = "Save a snapshot of the metadata to a file, without downtime. The chunks on the nodes aren't included."
-    parser = Parser(prog, f"{words}\n\n{APART}", f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup")
+    description = (
+        "Save a snapshot of the metadata to a file, without downtime. The chunks on the nodes aren't included."
+    )
+    parser = CommandParser(
+        prog, f"{description}\n\n{SECRETS_REMINDER}", f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup"
+    )
     parser.set_defaults(handler=_backup)
     parser.add_argument(
         "file", metavar="FILE", type=Path, help="file to create on this computer; only you will be able to read it"
@@ -73,27 +77,27 @@ def _backup_parser() -> Parser:
     return parser
 
 
-def _restore_parser() -> Parser:
+def _restore_parser() -> CommandParser:
     prog = f"cloudgrpc admin {RESTORE}"
-    words = """
+    description = """
     Restore a backup to an empty gateway. Everyone will be signed out, and the gateway will be read-only until you
     reopen it with reconcile. You need the secrets and nodes that go with the backup.
     """
-    parser = Parser(prog, words, f"{prog} drive-2026-12-31.backup")
+    parser = CommandParser(prog, description, f"{prog} drive-2026-12-31.backup")
     parser.set_defaults(handler=_restore)
     parser.add_argument("file", metavar="FILE", type=Path, help="file created by cloudgrpc admin backup")
     add_yes(parser)
     return parser
 
 
-def _reconcile_parser() -> Parser:
+def _reconcile_parser() -> CommandParser:
     prog = f"cloudgrpc admin {RECONCILE}"
-    words = """
+    description = """
     Show how many nodes and payments have been checked after a restore. Use --open to allow writes again.
 
     If the nodes have newer data than the database, use --use-nodes to recover it, or --open to continue without it.
     """
-    parser = Parser(prog, words, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
+    parser = CommandParser(prog, description, f"{prog}\n{prog} --open --yes\n{prog} --use-nodes")
     parser.set_defaults(handler=_reconcile)
     choice = parser.add_mutually_exclusive_group()
     choice.add_argument("--open", action="store_true", help="allow writes again")
@@ -115,7 +119,7 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     """Print the gateway's findings as they arrive, followed by a summary, and return the exit code.
 
     Routine findings concern individual chunks that the cluster repairs or deletes automatically. The summary counts
-    them all, so without --verbose, `LISTED` limits how many are printed for each level.
+    them all, so without --verbose, `MAX_LISTED_CHUNKS` limits how many are printed for each level.
     """
     line = terminal.ProgressLine()
     findings: list[dict[str, str]] = []
@@ -126,29 +130,31 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
             if reply.HasField("summary"):
                 summary = reply.summary
             if reply.level == PROGRESS:
-                line.tell(reply.message)
+                line.update(reply.message)
             elif reply.level:
                 line.end()
                 findings.append({"level": reply.level, "subject": reply.subject, "message": reply.message})
-                is_routine = reply.level in LISTED and reply.subject.startswith("chunk ") and not args.verbose
+                is_routine = (
+                    reply.level in MAX_LISTED_CHUNKS and reply.subject.startswith("chunk ") and not args.verbose
+                )
                 if is_routine:
                     routine[reply.level] += 1
-                if not args.json and (not is_routine or routine[reply.level] <= LISTED[reply.level]):
+                if not args.json and (not is_routine or routine[reply.level] <= MAX_LISTED_CHUNKS[reply.level]):
                     common.print_status(f"{reply.level:<8} {reply.subject}: {reply.message}")
     finally:
         line.end()
     if summary is None:
         raise Unexpected(fault="the gateway ended the check without sending a summary")
     if args.json:
-        render.print_json({"findings": findings, "summary": _summary_facts(summary)})
+        render.print_json({"findings": findings, "summary": _summary_to_json(summary)})
     else:
         _show_summary(summary)
-        if routine - Counter(LISTED):
+        if routine - Counter(MAX_LISTED_CHUNKS):
             print("To list every chunk, run: cloudgrpc admin check --verbose")
-    return check_code(summary)
+    return check_exit_code(summary)
 
 
-def check_code(summary: pb.CheckSummary) -> int:
+def check_exit_code(summary: pb.CheckSummary) -> int:
     """Return the `admin check` exit code for the most serious problem.
 
     An unreachable node is more serious than missing copies, because it could be hiding any other problem. Only lost
@@ -174,14 +180,14 @@ def _show_summary(summary: pb.CheckSummary) -> None:
         (summary.missing, "Chunks with missing copies (repair will restore them)"),
         (summary.unknown, "Unused files on nodes (will be deleted after the grace period)"),
     ]
-    for count, words in results:
+    for count, label in results:
         if count:
-            print(f"{words}: {count:,}")
+            print(f"{label}: {count:,}")
     if not any(count for count, _ in results[:-1]):
         print("No problems found.")
 
 
-def _summary_facts(summary: pb.CheckSummary) -> dict[str, int]:
+def _summary_to_json(summary: pb.CheckSummary) -> dict[str, int]:
     return {name: getattr(summary, name) for name in summary.DESCRIPTOR.fields_by_name}
 
 
@@ -196,7 +202,7 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
         size = 0
         for piece in pieces:
             size += len(piece)
-            line.tell(f"{format_size(size)} of metadata so far")
+            line.update(f"{format_size(size)} of metadata so far")
             yield piece
 
     try:
@@ -207,7 +213,7 @@ def _backup(client: AdminClient, args: argparse.Namespace) -> None:
         f"Saved and verified {args.file} ({format_size(content.size)}). It contains the metadata as of "
         f"{render.local_time(content.made_at)}."
     )
-    print(APART)
+    print(SECRETS_REMINDER)
 
 
 # Restore
@@ -223,27 +229,27 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
             f"{render.local_time(content.made_at)} by {made_by}, complete"
         ),
         f"Cluster: {content.cluster_id}",
-        *_rows(content.rows),
+        *_format_row_counts(content.rows),
         "The gateway must be empty. After the restore, it will be read-only and everyone will be signed out.",
     ]
     if not common.confirm_unless_yes(args, lines, "Restore the backup?"):
         return
     with metered(args.file.name, content.size) as meter:
-        reply = client.restore(backup_file.pieces(args.file, meter))
+        reply = client.restore(backup_file.read_blocks(args.file, meter))
     show_restored(client, reply)
 
 
 def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> None:
     common.print_status(f"Restored the server to {render.local_time(reply.made_at)}. It's read-only for now.")
-    for line in _rows(dict(reply.rows)):
+    for line in _format_row_counts(dict(reply.rows)):
         print(line)
     print("All users must sign in again. Create new keys for your admins.")
-    print("\n".join(restored_access.warning(client)))
+    print("\n".join(restored_access.warning_lines(client)))
     print("The gateway needs the original nodes, and the original secrets in secrets/ in its data folder.")
     print("Then, to check progress and allow writes again, run: cloudgrpc admin reconcile")
 
 
-def _rows(rows: dict[str, int]) -> list[str]:
+def _format_row_counts(rows: dict[str, int]) -> list[str]:
     shown = [f"{count:,} {table}" for table, count in sorted(rows.items()) if count]
     return [f"Rows: {', '.join(shown)}"] if shown else []
 
@@ -265,16 +271,16 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     if args.open:
         terminal.check_can_ask(args)
     reply = client.reconcile_cluster()
-    warning = [] if args.json and args.yes else restored_access.warning(client)
+    warning = [] if args.json and args.yes else restored_access.warning_lines(client)
     if args.open and not reply.is_open:
         lines = [*_reconcile_lines(reply), *warning, reply.message]
         if reply.newer_state_at:
-            lines.append(_abandoning_words(reply))
+            lines.append(_data_loss_warning(reply))
         if not common.confirm_unless_yes(args, lines, "Allow writes again?"):
             return
         reply = client.reconcile_cluster(is_to_open=True, force=args.force)
     if args.json:
-        render.print_json(_reconcile_facts(reply))
+        render.print_json(_reconcile_to_json(reply))
         return
     if args.yes or not args.open:
         for line in [*_reconcile_lines(reply), *warning]:
@@ -291,7 +297,7 @@ def _print_next_step(reply: pb.ReconcileClusterResponse) -> None:
         print(
             "To continue with this database instead: cloudgrpc admin reconcile --open   (add --force to skip waiting)"
         )
-        print(_abandoning_words(reply))
+        print(_data_loss_warning(reply))
     else:
         print(
             "To allow writes once the checks finish, run: cloudgrpc admin reconcile --open   (add --force to skip "
@@ -309,13 +315,13 @@ def _use_nodes(client: AdminClient, args: argparse.Namespace) -> None:
         return
     reply = client.restore_newer_state()
     if args.json:
-        render.print_json(_reconcile_facts(client.reconcile_cluster()))
+        render.print_json(_reconcile_to_json(client.reconcile_cluster()))
         return
     common.print_status(f"Recovered the data as of {render.local_time(reply.made_at)}. The server is still read-only.")
     print("To allow writes once the nodes have been checked, run: cloudgrpc admin reconcile --open")
 
 
-def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
+def _data_loss_warning(reply: pb.ReconcileClusterResponse) -> str:
     hours = render.count(round(reply.grace_s / 3600), "hour")
     return (
         f"If you continue with this database, newer files will be deleted from the nodes after {hours}. Newer payments "
@@ -326,36 +332,36 @@ def _abandoning_words(reply: pb.ReconcileClusterResponse) -> str:
 def _reconcile_lines(reply: pb.ReconcileClusterResponse) -> list[str]:
     """Describe the progress of the checks after a restore: a summary, lost files and unmatched payments."""
     lost = f"{render.count(reply.files_lost, 'file')}, {render.count(reply.chunks_lost, 'chunk')}"
-    facts = [
+    fields = [
         ("Restored", render.local_time(reply.restored_at)),
         ("Backup date", render.local_time(reply.backup_made_at)),
         ("Newer data", reply.newer_state_at and f"on the nodes, as of {render.local_time(reply.newer_state_at)}"),
         ("Nodes pending", ", ".join(reply.nodes_waiting) or "none; all nodes have been checked"),
         ("Lost", lost if reply.chunks_lost else "nothing"),
-        ("Payments", _payment_words(reply)),
+        ("Payments", _payment_summary(reply)),
     ]
-    lines = [f"{label:<{LABEL_LETTERS}}{words}" for label, words in facts if words]
+    lines = [f"{label:<{LABEL_WIDTH}}{value}" for label, value in fields if value]
 
     # The response lists only some of the lost files.
     lines += [f"  {file}" for file in reply.files]
-    unnamed_count = reply.files_lost - len(reply.files)
-    if reply.files and unnamed_count > 0:
-        lines.append(f"  ... and {unnamed_count:,} more")
+    unlisted_count = reply.files_lost - len(reply.files)
+    if reply.files and unlisted_count > 0:
+        lines.append(f"  ... and {unlisted_count:,} more")
 
     lines += [f"  Campay reports {payment}, but its account or tier is unknown." for payment in reply.payments_unknown]
     return lines
 
 
-def _payment_words(reply: pb.ReconcileClusterResponse) -> str:
+def _payment_summary(reply: pb.ReconcileClusterResponse) -> str:
     counts = {
         "still to be checked with Campay": reply.payments_waiting,
         "waiting for your review: cloudgrpc admin --payments --attention": reply.payments_attention,
     }
-    words = "; ".join(f"{count:,} {what}" for what, count in counts.items() if count)
-    return words or ("not checked with Campay yet" if reply.are_payments_unchecked else "settled")
+    summary = "; ".join(f"{count:,} {label}" for label, count in counts.items() if count)
+    return summary or ("not checked with Campay yet" if reply.are_payments_unchecked else "settled")
 
 
-def _reconcile_facts(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
+def _reconcile_to_json(reply: pb.ReconcileClusterResponse) -> dict[str, object]:
     """Return the progress of `admin reconcile` as JSON data. Times are in UTC.
 
     is_open: whether the server accepts writes again.

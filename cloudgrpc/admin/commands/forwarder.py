@@ -7,14 +7,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.claims import whole_amount
+from cloudgrpc.admin.commands.claims import parse_amount
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -22,9 +22,11 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 PROG = "cloudgrpc admin forwarder"
-CONNECT = f"{PROG} connect --sender MPESA"
-RISK = "An SMS can be faked. Add your statement every week to check that each confirmed payment really arrived."
-OUTCOMES = {
+CONNECT_EXAMPLE = f"{PROG} connect --sender MPESA"
+FAKE_SMS_WARNING = (
+    "An SMS can be faked. Add your statement every week to check that each confirmed payment really arrived."
+)
+OUTCOME_LABELS = {
     "receipt": "Last payment SMS",
     "unknown_layout": "Last payment SMS in an unknown format",
     "unlisted_sender": "Last payment SMS ignored (sender not listed)",
@@ -32,34 +34,34 @@ OUTCOMES = {
 }
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     example = f"{PROG} set --confirm yes --max-payment 500 --max-day 5000"
-    parser = Parser(
-        PROG, "Show or change how your phone forwards payment SMS messages.", f"{PROG}\n{CONNECT}\n{example}"
+    parser = CommandParser(
+        PROG, "Show or change how your phone forwards payment SMS messages.", f"{PROG}\n{CONNECT_EXAMPLE}\n{example}"
     )
     parser.set_defaults(handler=_show)
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
     description = "Create a secret URL for the app on your phone. Any previous URL will stop working."
-    connect = actions.add("connect", lambda _: None, description, CONNECT)
+    connect = actions.add("connect", lambda _: None, description, CONNECT_EXAMPLE)
     connect.set_defaults(handler=_set, new_key=True)
     change = actions.add("set", lambda _: None, "Change the senders, limits or automatic confirmation.", example)
     change.set_defaults(handler=_set, new_key=False)
-    for each in (connect, change):
-        each.add_argument(
+    for subparser in (connect, change):
+        subparser.add_argument(
             "--sender", metavar="NAME", action="append", help="sender of your payment SMS messages; can be repeated"
         )
-        each.add_argument("--confirm", choices=["yes", "no"], help="confirm exact matches automatically")
-        each.add_argument(
+        subparser.add_argument("--confirm", choices=["yes", "no"], help="confirm exact matches automatically")
+        subparser.add_argument(
             "--max-payment", metavar="N", help="maximum amount one SMS can confirm (initially the highest price)"
         )
-        each.add_argument(
+        subparser.add_argument(
             "--max-day",
             metavar="N",
             help="maximum total confirmed by SMS in 24 hours (initially 20 times the highest price)",
         )
-        add_yes(each)
-        common.add_json(each)
+        add_yes(subparser)
+        common.add_json(subparser)
     disconnect = actions.add("disconnect", lambda _: None, "Disable the phone's URL immediately.", f"{PROG} disconnect")
     disconnect.set_defaults(handler=_disconnect)
     return parser
@@ -70,15 +72,15 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     request = pb.SetForwarderRequest(
         senders=args.sender or before.senders,
         confirms=args.confirm == "yes" if args.confirm else before.confirms,
-        max_payment=whole_amount(args.max_payment, before.currency) if args.max_payment else before.max_payment,
-        max_day=whole_amount(args.max_day, before.currency) if args.max_day else before.max_day,
+        max_payment=parse_amount(args.max_payment, before.currency) if args.max_payment else before.max_payment,
+        max_day=parse_amount(args.max_day, before.currency) if args.max_day else before.max_day,
         new_key=args.new_key,
     )
     if not request.senders:
         raise UsageWrong(reason="use --sender to specify who sends your payment SMS messages")
     warnings = []
     if request.confirms and not before.confirms:
-        warnings.append(RISK)
+        warnings.append(FAKE_SMS_WARNING)
     if request.new_key and before.has_key:
         warnings.append("The phone's current URL will stop working.")
     if not warnings or common.confirm_unless_yes(args, warnings, "Continue?"):
@@ -93,10 +95,10 @@ def _disconnect(client: AdminClient, args: argparse.Namespace) -> None:
 def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
     forwarder = client.forwarder()
     if args.json:
-        render.print_json(_facts(forwarder) | {"url": url or None})
+        render.print_json(_to_json(forwarder) | {"url": url or None})
         return
     if not forwarder.has_key:
-        print(f"No phone is connected. To connect one, run: {CONNECT}")
+        print(f"No phone is connected. To connect one, run: {CONNECT_EXAMPLE}")
         return
     if url:
         print(f"Enter this as the webhook URL in the app. Keep it secret. It won't be shown again:\n\n  {url}\n")
@@ -107,13 +109,17 @@ def _show(client: AdminClient, args: argparse.Namespace, url: str = "") -> None:
         print(f"Exact matches are confirmed automatically, up to {max_payment} per payment and {max_day} in 24 hours.")
     else:
         print(f"You confirm each payment manually. To change this, run: {PROG} set --confirm yes")
-    for one in forwarder.deliveries:
-        print(render.printable(f"{OUTCOMES[one.outcome]}: {render.local_time(one.delivered_at)} {one.sender}".strip()))
+    for entry in forwarder.deliveries:
+        print(
+            render.printable(
+                f"{OUTCOME_LABELS[entry.outcome]}: {render.local_time(entry.delivered_at)} {entry.sender}".strip()
+            )
+        )
     if not forwarder.deliveries:
         print("Your phone hasn't forwarded any messages yet.")
 
 
-def _facts(forwarder: pb.Forwarder) -> dict[str, object]:
+def _to_json(forwarder: pb.Forwarder) -> dict[str, object]:
     return {
         "has_key": forwarder.has_key,
         "senders": list(forwarder.senders),
@@ -123,7 +129,7 @@ def _facts(forwarder: pb.Forwarder) -> dict[str, object]:
         "currency": forwarder.currency,
         "is_silent": forwarder.is_silent,
         "deliveries": [
-            {"outcome": one.outcome, "delivered_at": one.delivered_at, "sender": one.sender or None}
-            for one in forwarder.deliveries
+            {"outcome": delivery.outcome, "delivered_at": delivery.delivered_at, "sender": delivery.sender or None}
+            for delivery in forwarder.deliveries
         ],
     }

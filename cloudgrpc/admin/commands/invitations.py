@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, sign_in_links
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.core.accounts.site import INVITATIONS_AT_ONCE, OPEN
-from cloudgrpc.core.sharing import address_lists
+from cloudgrpc.core.accounts.site import MAX_INVITATIONS_PER_REQUEST, OPEN
+from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin invite"
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     example = f"{PROG} add alice@example.org bob@example.org\n{PROG} add - --yes < class.csv"
-    parser = Parser(PROG, "List or manage pending invitations.", f"{PROG}\n{example}")
+    parser = CommandParser(PROG, "List or manage pending invitations.", f"{PROG}\n{example}")
     parser.set_defaults(handler=_list)
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
     add = actions.add("add", lambda _: None, "Invite people by email to create an account.", example)
     add.set_defaults(handler=_add)
     add.add_argument(
@@ -36,7 +36,7 @@ def parser_of(_subcommand: str) -> Parser:
         nargs="+",
         help="email addresses, a list pasted from an email or spreadsheet, or - to read from stdin",
     )
-    common.add_no_mail(add)
+    common.add_no_email(add)
     add_yes(add)
     revoke = actions.add("revoke", lambda _: None, "Revoke an invitation.", f"{PROG} revoke bob@example.org")
     revoke.set_defaults(handler=_revoke)
@@ -46,13 +46,17 @@ def parser_of(_subcommand: str) -> Parser:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    found = list(client.invitations())
+    invites = list(client.invitations())
     if args.json:
         render.print_json_list(
-            {"email": one.email, "created_at": one.created_at, "created_by": one.created_by} for one in found
+            {"email": invite.email, "created_at": invite.created_at, "created_by": invite.created_by}
+            for invite in invites
         )
-    elif found:
-        rows = [(render.printable(one.email), render.local_time(one.created_at), one.created_by) for one in found]
+    elif invites:
+        rows = [
+            (render.printable(invite.email), render.local_time(invite.created_at), invite.created_by)
+            for invite in invites
+        ]
         render.print_table(("address", "invited", "by"), rows)
     else:
         print(f"No pending invitations. To invite someone, run: {PROG} add EMAIL")
@@ -64,19 +68,21 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
     Multi-line lists are the exception, because they often include a heading or a student with no email address. As with
     sharing, the valid addresses are invited and the rest is reported afterwards.
     """
-    texts = [_text_of(word) for word in args.emails]
-    found = address_lists.parse("\n".join(texts), "EMAIL", INVITATIONS_AT_ONCE)
+    texts = [_read_argument(argument) for argument in args.emails]
+    parsed = email_lists.parse("\n".join(texts), "EMAIL", MAX_INVITATIONS_PER_REQUEST)
     is_list = any("\n" in text for text in texts)
-    if found.emails and (is_list or not found.unclear):
-        _invite(client, args, found.emails)
-    if found.unclear:
-        raise InvalidField.told(f"Couldn't recognise an email address in: {render.printable('; '.join(found.unclear))}")
+    if parsed.emails and (is_list or not parsed.unclear):
+        _invite(client, args, parsed.emails)
+    if parsed.unclear:
+        raise InvalidField.told(
+            f"Couldn't recognise an email address in: {render.printable('; '.join(parsed.unclear))}"
+        )
 
 
-def _text_of(word: str) -> str:
-    if word == "-":
-        return typed_text.from_file(word, "The list")
-    text = typed_text.from_argument(word, "EMAIL")
+def _read_argument(argument: str) -> str:
+    if argument == "-":
+        return typed_text.from_file(argument, "The list")
+    text = typed_text.from_argument(argument, "EMAIL")
     try:
         # If the argument is exactly one email address, take it literally. The parser always accepts an address in angle
         # brackets.
@@ -95,7 +101,7 @@ def _invite(client: AdminClient, args: argparse.Namespace, emails: list[str]) ->
         common.print_status(f"{email} already has an account.")
     site = client.site()
     if site.has_no_codes:
-        print(sign_in_links.ADVICE)
+        print(sign_in_links.NO_EMAIL_HINT)
     elif site.settings.join == OPEN:
         print(
             "Anyone can sign up without an invitation. To change this, run: cloudgrpc admin site set --join invitation"

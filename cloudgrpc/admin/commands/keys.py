@@ -9,13 +9,13 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.accounts.operators import OWN_KEY, Role
+from cloudgrpc.core.accounts.admin_roles import GATEWAY_KEY_NAME, AdminRole
 from cloudgrpc.errors import AdminKeyUnknown
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
-from cloudgrpc.terminal.terminal import shell_quoted
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
+from cloudgrpc.terminal.terminal import shell_quote
 
 if TYPE_CHECKING:
     import argparse
@@ -24,12 +24,12 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin key"
-MAY = {Role.VIEW: "view everything", Role.OPERATE: "view and change everything"}
-TITLES = ["Name", "Role", "Created", "By", "Last used", "Status"]
+ROLE_PERMISSIONS = {AdminRole.VIEW: "view everything", AdminRole.OPERATE: "view and change everything"}
+COLUMNS = ["Name", "Role", "Created", "By", "Last used", "Status"]
 
 
-def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(
+def parser_of(_subcommand: str) -> CommandParser:
+    parser = CommandParser(
         PROG,
         "Create and revoke keys for admins. Requires the gateway's own admin key.",
         f"""
@@ -38,19 +38,21 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} revoke bob
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     actions.added.required = True
-    words = "Create an admin key and print it to standard output. It won't be shown again."
-    add = actions.add("add", lambda _: None, words, f"{PROG} add bob --role operate > bob.key")
+    description = "Create an admin key and print it to standard output. It won't be shown again."
+    add = actions.add("add", lambda _: None, description, f"{PROG} add bob --role operate > bob.key")
     add.set_defaults(handler=_add)
     add.add_argument("name", metavar="NAME", help="admin's name, as shown in events")
-    add.add_argument("--role", choices=[*MAY], required=True, help="view: read-only; operate: can also make changes")
+    add.add_argument(
+        "--role", choices=[*ROLE_PERMISSIONS], required=True, help="view: read-only; operate: can also make changes"
+    )
     add_yes(add)
-    listed = actions.add(
+    listing = actions.add(
         "list", lambda _: None, "List all active and revoked keys, without their values.", f"{PROG} list"
     )
-    listed.set_defaults(handler=_list)
-    common.add_json(listed)
+    listing.set_defaults(handler=_list)
+    common.add_json(listing)
     revoke = actions.add(
         "revoke", lambda _: None, "Revoke a key immediately. Its name can't be reused.", f"{PROG} revoke bob"
     )
@@ -62,16 +64,18 @@ def parser_of(_subcommand: str) -> Parser:
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     # Prompt on stderr and print only the key to stdout, so that it can be redirected to a file.
-    if not common.confirm_unless_yes(args, [], f"Create a key named {args.name} that can {MAY[Role(args.role)]}?"):
+    if not common.confirm_unless_yes(
+        args, [], f"Create a key named {args.name} that can {ROLE_PERMISSIONS[AdminRole(args.role)]}?"
+    ):
         return
     key = client.add_key(args.name, args.role)
     for line in [
-        f"Here's the key for {args.name}. It can {MAY[Role(args.role)]}, and won't be shown again:",
+        f"Here's the key for {args.name}. It can {ROLE_PERMISSIONS[AdminRole(args.role)]}, and won't be shown again:",
         (
             "Set it as ADMIN_KEY, or save it in a file with mode 0600 and set CLOUDGRPC_ADMIN_KEY_FILE or [admin] "
             "key_file."
         ),
-        f"To revoke it, run: {PROG} revoke {shell_quoted(args.name)}",
+        f"To revoke it, run: {PROG} revoke {shell_quote(args.name)}",
     ]:
         print(render.printable(line), file=sys.stderr)
     print(key)
@@ -80,12 +84,12 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     keys = client.admin_keys()
     if args.json:
-        render.print_json([_facts(key) for key in keys])
+        render.print_json([_to_json(key) for key in keys])
         return
     if keys:
-        render.print_table(TITLES, [_row(key) for key in keys])
+        render.print_table(COLUMNS, [_row(key) for key in keys])
     else:
-        print(f"The only key is {OWN_KEY}.")
+        print(f"The only key is {GATEWAY_KEY_NAME}.")
         print(f"To create another, run: {PROG} add NAME --role operate")
 
 
@@ -100,7 +104,7 @@ def _row(key: pb.AdminKeyInfo) -> list[str]:
     ]
 
 
-def _facts(key: pb.AdminKeyInfo) -> dict[str, object]:
+def _to_json(key: pb.AdminKeyInfo) -> dict[str, object]:
     """Return an admin key as JSON data. Times are in UTC, and null means never."""
     return {
         "name": key.name,
@@ -114,16 +118,16 @@ def _facts(key: pb.AdminKeyInfo) -> dict[str, object]:
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
-    found = next((key for key in client.admin_keys() if key.name == args.name), None)
-    if found is None:
+    info = next((key for key in client.admin_keys() if key.name == args.name), None)
+    if info is None:
         raise AdminKeyUnknown(name=args.name)
-    if found.revoked_at:
-        common.print_status(f"The key {found.name} was already revoked on {render.local_time(found.revoked_at)}.")
+    if info.revoked_at:
+        common.print_status(f"The key {info.name} was already revoked on {render.local_time(info.revoked_at)}.")
         return
-    used = f"last used {render.local_time(found.last_used_at)}" if found.last_used_at else "never used"
-    lines = [f"{found.name}: {found.role}, created {render.local_time(found.created_at)} by {found.created_by}, {used}"]
+    used = f"last used {render.local_time(info.last_used_at)}" if info.last_used_at else "never used"
+    lines = [f"{info.name}: {info.role}, created {render.local_time(info.created_at)} by {info.created_by}, {used}"]
     if not common.confirm_unless_yes(args, lines, "Revoke this key?"):
         return
     client.revoke_key(args.name)
     common.print_status(f"Revoked the key {args.name}. Its name can't be reused, because events refer to it.")
-    print(f"To create a new key, run: {PROG} add NAME --role {found.role}")
+    print(f"To create a new key, run: {PROG} add NAME --role {info.role}")

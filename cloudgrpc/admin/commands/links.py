@@ -9,22 +9,22 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.errors import LinkUnknown, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin links"
-LINK = "link ID (as shown in a visitor's report) or URL"
+LINK_HELP = "link ID (as shown in a visitor's report) or URL"
 
 # The maximum number of links listed before the confirmation prompt.
 MAX_SHOWN = 10
 
 
-def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(
+def parser_of(_subcommand: str) -> CommandParser:
+    parser = CommandParser(
         PROG,
         "List public links and their usage, or disable them. Link URLs aren't shown.",
         f"""
@@ -34,42 +34,46 @@ def parser_of(_subcommand: str) -> Parser:
     )
     parser.set_defaults(handler=_list)
     parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
-    parser.add_argument("--link", metavar="LINK", default="", help=f"only show this link: {LINK}")
+    parser.add_argument("--link", metavar="LINK", default="", help=f"only show this link: {LINK_HELP}")
     common.add_json(parser)
-    words = (
+    description = (
         "Disable one link, or all of an account's links. This can't be undone. To handle abuse, see `admin reports`."
     )
-    end = Actions(parser, lambda _: None).add("end", lambda _: None, words, f"{PROG} end --user alice@example.org")
-    end.set_defaults(handler=_end)
-    end.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK)
-    end.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="disable all of this account's links")
-    add_yes(end)
+    disable = SubcommandSet(parser, lambda _: None).add(
+        "end", lambda _: None, description, f"{PROG} end --user alice@example.org"
+    )
+    disable.set_defaults(handler=_disable)
+    disable.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK_HELP)
+    disable.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="disable all of this account's links")
+    add_yes(disable)
     return parser
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     links = client.links(args.user, args.link)
     if args.json:
-        render.print_json_list(map(link_text.facts, links))
+        render.print_json_list(map(link_text.to_json, links))
         return
-    blocks = [f"{_line(link)}\n  {link_text.terms(link)}; {link_text.use(link)}" for link in links]
+    blocks = [
+        f"{_format_link(link)}\n  {link_text.describe_access(link)}; {link_text.describe_usage(link)}" for link in links
+    ]
     print("\n".join(blocks) or "No links found.")
 
 
-def _end(client: AdminClient, args: argparse.Namespace) -> None:
+def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     """Disable one link or all of an account's links, after listing the first few for confirmation."""
     # The link can be passed as an argument to `end`, or with --link before `end`.
     link = args.named or args.link
     if not link and not args.user:
         raise UsageWrong(reason="specify a link, or use --user to specify an account")
     terminal.check_can_ask(args)
-    found = list(client.links(args.user, link))
-    if link and not found:
+    links = list(client.links(args.user, link))
+    if link and not links:
         raise LinkUnknown
-    question = f"Permanently disable {render.count(len(found), 'link')}?"
-    if not found or common.confirm_unless_yes(args, [_line(one) for one in found[:MAX_SHOWN]], question):
-        print(f"Disabled {render.count(client.end_links(args.user, link) if found else 0, 'link')}.")
+    question = f"Permanently disable {render.count(len(links), 'link')}?"
+    if not links or common.confirm_unless_yes(args, [_format_link(info) for info in links[:MAX_SHOWN]], question):
+        print(f"Disabled {render.count(client.disable_links(args.user, link) if links else 0, 'link')}.")
 
 
-def _line(link: pb.LinkInfo) -> str:
-    return f"{link.link_id}  {render.printable(link.owner_email)}  {link_text.title(link)}"
+def _format_link(link: pb.LinkInfo) -> str:
+    return f"{link.link_id}  {render.printable(link.owner_email)}  {link_text.format_title(link)}"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, database
-from cloudgrpc.core.monitoring.concerns import BackupForged
+from cloudgrpc.core.monitoring.admin_warnings import BackupForged
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NoBackupFound, NodesTooFew, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.language import tr
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
@@ -23,14 +23,14 @@ if TYPE_CHECKING:
 NEWEST = "newest"
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
-    words = "List the restore points on the nodes, create a full backup there, or restore one."
-    parser = Parser(prog, words, f"{prog}\n{prog} --now\n{prog} --restore {NEWEST}")
+    description = "List the restore points on the nodes, create a full backup there, or restore one."
+    parser = CommandParser(prog, description, f"{prog}\n{prog} --now\n{prog} --restore {NEWEST}")
     parser.set_defaults(handler=_run)
-    either = parser.add_mutually_exclusive_group()
-    either.add_argument("--now", action="store_true", help="create a full backup first")
-    either.add_argument(
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--now", action="store_true", help="create a full backup first")
+    mode.add_argument(
         "--restore",
         metavar="NAME",
         help=f"restore point to load into an empty gateway; use {NEWEST} for the latest",
@@ -61,25 +61,27 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
         _restore(client, listing, args)
     elif args.json:
         keys = ("name", "made_at", "size_bytes", "is_whole", "gap_until", "is_abandoned", "expires_at")
-        backups = [{key: getattr(one, key) for key in keys} | {"nodes": [*one.node_ids]} for one in listing.backups]
+        backups = [{key: getattr(item, key) for key in keys} | {"nodes": [*item.node_ids]} for item in listing.backups]
         nodes = {"nodes_missing": [*listing.nodes_missing], "nodes_suspect": [*listing.nodes_suspect]}
         render.print_json({"backups": backups, **nodes, "unreadable": listing.unreadable})
         return
     else:
         if listing.backups:
-            render.print_table(["Name", "Created", "Size", "Complete", "Nodes"], [_row(one) for one in listing.backups])
+            render.print_table(
+                ["Name", "Created", "Size", "Complete", "Nodes"], [_row(item) for item in listing.backups]
+            )
         else:
             print("No backups found on the nodes that are online.")
-        for line in _doubts(listing):
+        for line in _newer_backup_warnings(listing):
             common.print_status(line)
     for backup in listing.backups:
         if backup.gap_until:
-            common.print_status(gap_line(backup.made_at, backup.gap_until))
+            common.print_status(format_gap(backup.made_at, backup.gap_until))
     for node_id in listing.nodes_suspect:
         common.print_status(str(BackupForged(node_id=node_id)))
 
 
-def gap_line(made_at: str, gap_until: str) -> str:
+def format_gap(made_at: str, gap_until: str) -> str:
     start = render.local_time(made_at)
     end = render.local_time(gap_until)
     return tr(
@@ -97,7 +99,7 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     Unless `is_whole` is set, the nodes may have deleted chunks that the backup refers to.
     """
     terminal.check_can_ask(args)
-    chosen = next((one for one in listing.backups if args.restore in {NEWEST, one.name}), None)
+    chosen = next((item for item in listing.backups if args.restore in {NEWEST, item.name}), None)
     if args.restore == NEWEST:
         _check_is_newest(listing, args.lost)
     # The latest restore point from an earlier listing is no longer listed once the change log has advanced, but the
@@ -116,25 +118,25 @@ def _check_is_newest(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[s
     if not listing.backups:
         raise NoBackupFound
     first = listing.backups[0]
-    if doubts := _doubts(listing, lost_ids):
-        way_on = (
-            f"To restore to {render.local_time(first.made_at)}, run: cloudgrpc admin backups --restore {first.name}"
-        )
-        raise NodesTooFew.told(" ".join([*doubts, way_on]))
+    if warnings := _newer_backup_warnings(listing, lost_ids):
+        hint = f"To restore to {render.local_time(first.made_at)}, run: cloudgrpc admin backups --restore {first.name}"
+        raise NodesTooFew.told(" ".join([*warnings, hint]))
 
 
-def _doubts(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
+def _newer_backup_warnings(listing: pb.ListNodeBackupsResponse, lost_ids: Collection[str] = ()) -> list[str]:
     """Return the reasons why there might be a newer backup than those listed."""
     awaited_ids = [node_id for node_id in listing.nodes_missing if node_id not in lost_ids]
     missing = f"These nodes aren't responding and may have a newer backup: {', '.join(awaited_ids)}."
-    later = render.count(listing.unreadable, "newer backup")
-    unreadable = f"None of this gateway's master keys can decrypt {later}. Look for a more recent recovery kit."
+    newer_backups = render.count(listing.unreadable, "newer backup")
+    unreadable = f"None of this gateway's master keys can decrypt {newer_backups}. Look for a more recent recovery kit."
     return [*([missing] if awaited_ids else []), *([unreadable] if listing.unreadable else [])]
 
 
 def _row(backup: pb.NodeBackupInfo) -> list[str]:
-    made = render.local_time(backup.made_at)
-    whole = "yes" if backup.is_whole else "unknown"
+    created = render.local_time(backup.made_at)
+    complete = "yes" if backup.is_whole else "unknown"
     if backup.is_abandoned:
-        made += f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
-    return [backup.name, made, format_size(backup.size_bytes), whole, ", ".join(backup.node_ids)]
+        created += (
+            f" (abandoned, expires {render.local_time(backup.expires_at)})" if backup.expires_at else " (abandoned)"
+        )
+    return [backup.name, created, format_size(backup.size_bytes), complete, ", ".join(backup.node_ids)]

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common, node_upgrades
-from cloudgrpc.admin.commands.accounts import whole_size
+from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.admin.views import node_text
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NodeNotEmpty
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -24,16 +24,16 @@ if TYPE_CHECKING:
 NODE = "node"
 REPAIR = "repair"
 SCRUB = "scrub"
-NODES = "To list the nodes, run: cloudgrpc admin --nodes"
+LIST_NODES_HINT = "To list the nodes, run: cloudgrpc admin --nodes"
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     return {NODE: _node_parser, REPAIR: _repair_parser, SCRUB: _scrub_parser}[subcommand]()
 
 
-def _node_parser() -> Parser:
+def _node_parser() -> CommandParser:
     prog = f"cloudgrpc admin {NODE}"
-    parser = Parser(
+    parser = CommandParser(
         prog,
         "Drain, remove, limit, trust or upgrade a storage node.",
         f"""
@@ -44,37 +44,39 @@ def _node_parser() -> Parser:
         {prog} limit node3 500GB
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     # `added` is argparse's subparsers action. Making it required means that the fallback above, which prints the help,
     # never runs.
     actions.added.required = True
-    words = "Stop storing new chunks on a node and move its chunks to other nodes. Files stay readable."
-    drain = _add(actions, "drain", words, f"{prog} drain node3 --wait")
+    description = "Stop storing new chunks on a node and move its chunks to other nodes. Files stay readable."
+    drain = _add_action(actions, "drain", description, f"{prog} drain node3 --wait")
     drain.set_defaults(handler=_drain)
     drain.add_argument(
         "--wait", action="store_true", help="wait until the node is empty; Ctrl-C stops waiting, but draining continues"
     )
-    undrain = _add(actions, "undrain", "Stop draining a node.", f"{prog} undrain node3")
+    undrain = _add_action(actions, "undrain", "Stop draining a node.", f"{prog} undrain node3")
     undrain.set_defaults(handler=_undrain)
-    words = "Remove an empty node. Use --lost to remove a node that will never come back online."
-    remove = _add(actions, "remove", words, f"{prog} remove node3\n{prog} remove node3 --lost")
+    description = "Remove an empty node. Use --lost to remove a node that will never come back online."
+    remove = _add_action(actions, "remove", description, f"{prog} remove node3\n{prog} remove node3 --lost")
     remove.set_defaults(handler=_remove)
     remove.add_argument(
         "--lost", action="store_true", help="treat the node and its chunks as lost; shows the affected files first"
     )
-    limit = _add(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
+    limit = _add_action(actions, "limit", "Limit how much storage a node can provide.", f"{prog} limit node3 500GB")
     limit.set_defaults(handler=_limit)
-    limit.add_argument("size", metavar="SIZE", type=whole_size, help="size limit, such as 500GB; 0GB for no limit")
+    limit.add_argument(
+        "size", metavar="SIZE", type=parse_absolute_size, help="size limit, such as 500GB; 0GB for no limit"
+    )
     # Storage proofs show that a node still has its chunks. The more proofs it passes, the more new chunks it receives.
-    words = (
+    description = (
         "Trust a node again after it failed storage proofs. Like a new node, it gets more chunks as it passes proofs."
     )
-    _add(actions, "trust", words, f"{prog} trust node3").set_defaults(handler=_trust)
-    node_upgrades.add(actions, prog)
+    _add_action(actions, "trust", description, f"{prog} trust node3").set_defaults(handler=_trust)
+    node_upgrades.add_subcommand(actions, prog)
     return parser
 
 
-def _add(actions: Actions, name: str, words: str, examples: str) -> Parser:
+def _add_action(actions: SubcommandSet, name: str, words: str, examples: str) -> CommandParser:
     """Add an action with the common arguments: the node ID and --yes."""
     parser = actions.add(name, lambda _: None, words, examples)
     parser.add_argument("node_id", metavar="ID", help="node name, such as node3")
@@ -82,20 +84,20 @@ def _add(actions: Actions, name: str, words: str, examples: str) -> Parser:
     return parser
 
 
-def _repair_parser() -> Parser:
+def _repair_parser() -> CommandParser:
     prog = f"cloudgrpc admin {REPAIR}"
-    words = "Restore missing chunk copies now. The cluster also does this automatically."
-    parser = Parser(prog, words, f"{prog}\n{prog} --now --yes")
+    description = "Restore missing chunk copies now. The cluster also does this automatically."
+    parser = CommandParser(prog, description, f"{prog}\n{prog} --now --yes")
     parser.set_defaults(handler=_repair)
     parser.add_argument("--now", action="store_true", help="don't wait for nodes that just went offline")
     add_yes(parser)
     return parser
 
 
-def _scrub_parser() -> Parser:
+def _scrub_parser() -> CommandParser:
     prog = f"cloudgrpc admin {SCRUB}"
-    words = "Read every chunk on one node or all nodes, verify the checksums, and restore damaged copies."
-    parser = Parser(prog, words, f"{prog} node3 --wait\n{prog} --yes")
+    description = "Read every chunk on one node or all nodes, verify the checksums, and restore damaged copies."
+    parser = CommandParser(prog, description, f"{prog} node3 --wait\n{prog} --yes")
     parser.set_defaults(handler=_scrub)
     parser.add_argument("node_id", metavar="NODE", nargs="?", default="", help="node name (default: all nodes)")
     parser.add_argument(
@@ -117,16 +119,17 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
         if not common.confirm_unless_yes(args, lines, "Drain this node?"):
             return
         reply = client.drain(node.node_id)
-        common.print_status(f"Draining {node.node_id}: {node_text.drain(reply.node)}.")
+        common.print_status(f"Draining {node.node_id}: {node_text.describe_drain(reply.node)}.")
         if reply.copies_wanted < reply.copies_before:
             copies = f"{reply.copies_wanted} instead of {reply.copies_before}"
             print(f"There aren't enough nodes left, so the number of copies of each chunk will be {copies}.")
     else:
         common.print_status(
-            f"{node.node_id} has been draining since {render.local_time(node.draining_since)}: {node_text.drain(node)}."
+            f"{node.node_id} has been draining since {render.local_time(node.draining_since)}: "
+            f"{node_text.describe_drain(node)}."
         )
     if args.wait:
-        common.watch(lambda: _drain_words(client, node.node_id), f"the drain of {node.node_id}")
+        common.watch(lambda: _drain_progress(client, node.node_id), f"the drain of {node.node_id}")
         _print_drained(node.node_id, client.nodes())
     else:
         common.print_status(
@@ -135,27 +138,27 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
 
 
 def drain_preview(node: pb.NodeInfo, nodes: Sequence[pb.NodeInfo]) -> list[str]:
-    others = [each for each in nodes if each.node_id != node.node_id and not each.draining_since]
-    accepting = sum(1 for each in others if not each.reason and each.status != node_text.OFFLINE)
+    others = [other for other in nodes if other.node_id != node.node_id and not other.draining_since]
+    accepting = sum(1 for other in others if not other.reason and other.status != node_text.OFFLINE)
     return [
-        node_line(node),
+        format_node(node),
         f"Its copies will move to the other nodes ({accepting} currently accepting chunks). Files will stay readable.",
     ]
 
 
-def _drain_words(client: AdminClient, node_id: str) -> str:
+def _drain_progress(client: AdminClient, node_id: str) -> str:
     """Describe the progress of a drain.
 
     Return "" if there are no copies left to move, or if the node is no longer being drained.
     """
-    node = next((each for each in client.nodes() if each.node_id == node_id), None)
+    node = next((info for info in client.nodes() if info.node_id == node_id), None)
     if node is None or not node.draining_since:
         return ""
-    return f"{node_id}: {node_text.drain(node)}" if node.copies_left else ""
+    return f"{node_id}: {node_text.describe_drain(node)}" if node.copies_left else ""
 
 
 def _print_drained(node_id: str, nodes: Sequence[pb.NodeInfo]) -> None:
-    node = next((each for each in nodes if each.node_id == node_id), None)
+    node = next((info for info in nodes if info.node_id == node_id), None)
     if node is None:
         common.print_status(f"{node_id} was removed while you were waiting.")
     elif not node.draining_since:
@@ -172,28 +175,28 @@ def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(f"{node.node_id} isn't being drained.")
         return
     lines = [
-        node_line(node),
-        f"It has been draining since {render.local_time(node.draining_since)}: {node_text.drain(node)}.",
+        format_node(node),
+        f"It has been draining since {render.local_time(node.draining_since)}: {node_text.describe_drain(node)}.",
     ]
     if not common.confirm_unless_yes(args, lines, "Stop draining this node?"):
         return
     client.drain(node.node_id, undrain=True)
     common.print_status(f"{node.node_id} is accepting chunks again. Chunks will be moved back to it in the background.")
-    print(NODES)
+    print(LIST_NODES_HINT)
 
 
 def _limit(client: AdminClient, args: argparse.Namespace) -> None:
-    if common.confirm_unless_yes(args, [node_line(client.node(args.node_id))], "Change this node's limit?"):
-        common.print_status(node_line(client.change_node(args.node_id, limit_bytes=args.size)))
+    if common.confirm_unless_yes(args, [format_node(client.node(args.node_id))], "Change this node's limit?"):
+        common.print_status(format_node(client.change_node(args.node_id, limit_bytes=args.size)))
 
 
 def _trust(client: AdminClient, args: argparse.Namespace) -> None:
     lines = [
-        node_line(client.node(args.node_id)),
+        format_node(client.node(args.node_id)),
         "Its copies will count again, so extra copies on other nodes may be deleted.",
     ]
     if common.confirm_unless_yes(args, lines, "Trust this node?"):
-        common.print_status(node_line(client.change_node(args.node_id, trust=True)))
+        common.print_status(format_node(client.change_node(args.node_id, trust=True)))
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
@@ -208,20 +211,20 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if preview.copies and not args.lost:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
     if not common.confirm_unless_yes(
-        args, [node_line(node), *loss_lines(preview)], "Permanently remove this node from the cluster?"
+        args, [format_node(node), *loss_lines(preview)], "Permanently remove this node from the cluster?"
     ):
         return
     question = f"The files above will be permanently lost. Type {node.node_id} to continue: "
     if preview.chunks_lost and not (args.yes or terminal.confirm_by_name(question, node.node_id)):
         return
-    done = client.remove(node.node_id, lost=args.lost)
+    result = client.remove(node.node_id, lost=args.lost)
     common.print_status(
         f"Removed {node.node_id} and revoked its certificates. Its data folder can't be used to rejoin the cluster."
     )
-    if not done.copies:
+    if not result.copies:
         print("You can now stop the node. Keep its folder for three days, in case a restore needs chunks from it.")
         return
-    for line in loss_lines(done):
+    for line in loss_lines(result):
         common.print_status(line)
     print("Its copies will be restored on other nodes. To check progress, run: cloudgrpc admin --status")
 
@@ -232,19 +235,19 @@ def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
         return ["The node has no chunks."]
     if not reply.chunks_lost:
         return [f"All of its {reply.copies:,} copies also exist on other nodes. No files will be lost."]
-    alone = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
-    rest = reply.files_lost - len(reply.files)
+    summary = f"{reply.chunks_lost:,} of its {reply.copies:,} chunks have no intact copy on any other node"
+    unlisted = reply.files_lost - len(reply.files)
     return [
-        f"{alone}. This will leave {render.count(reply.files_lost, 'file')} permanently incomplete:",
+        f"{summary}. This will leave {render.count(reply.files_lost, 'file')} permanently incomplete:",
         *(f"  {file}" for file in reply.files),
-        *([f"  ... and {rest:,} more"] if rest > 0 else []),
+        *([f"  ... and {unlisted:,} more"] if unlisted > 0 else []),
     ]
 
 
 def _repair(client: AdminClient, args: argparse.Namespace) -> None:
     """Start repairing missing copies. With --now, also replace copies on nodes that just went offline."""
-    hasty = " It won't wait for nodes that just went offline." if args.now else ""
-    if not common.confirm_unless_yes(args, [f"The repair will start immediately.{hasty}"], "Start repair?"):
+    no_wait_note = " It won't wait for nodes that just went offline." if args.now else ""
+    if not common.confirm_unless_yes(args, [f"The repair will start immediately.{no_wait_note}"], "Start repair?"):
         return
     reply = client.repair(args.now)
     missing = render.count(reply.chunks_missing, "chunk")
@@ -262,7 +265,7 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     """
     terminal.check_can_ask(args)
     before = {node.node_id: node for node in ([client.node(args.node_id)] if args.node_id else client.nodes())}
-    lines = [node_line(node) for node in before.values()]
+    lines = [format_node(node) for node in before.values()]
     if not common.confirm_unless_yes(args, lines, "Read every chunk on the nodes above and verify the checksums?"):
         return
     started = client.scrub(args.node_id)
@@ -271,28 +274,30 @@ def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
         return
     common.print_status(f"Started scrubbing {', '.join(started)}. Damaged copies will be restored automatically.")
     if not args.wait:
-        print(f"To see progress and results, run: {NODES.partition(': ')[2]}")
+        print(f"To see progress and results, run: {LIST_NODES_HINT.partition(': ')[2]}")
         return
-    waited = [each for each in started if each not in before or before[each].status != node_text.OFFLINE]
-    for node_id in [each for each in started if each not in waited]:
+    online_ids = [name for name in started if name not in before or before[name].status != node_text.OFFLINE]
+    for node_id in [name for name in started if name not in online_ids]:
         common.print_status(
             f"{node_id} is offline and will be scrubbed when it's back online. This command won't wait for it."
         )
-    common.watch(lambda: _scrub_words(client, waited, before), "reading")
-    found = {node.node_id: node.scrub_bad for node in client.nodes() if node.node_id in waited}
-    bad = ", ".join(f"{count:,} on {node_id}" for node_id, count in found.items() if count)
-    common.print_status(f"Scrub finished. Damaged copies: {bad}." if bad else "Scrub finished. All copies are intact.")
-    print("To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if bad else NODES)
+    common.watch(lambda: _scrub_progress(client, online_ids, before), "reading")
+    damaged_counts = {node.node_id: node.scrub_bad for node in client.nodes() if node.node_id in online_ids}
+    damaged = ", ".join(f"{count:,} on {node_id}" for node_id, count in damaged_counts.items() if count)
+    common.print_status(
+        f"Scrub finished. Damaged copies: {damaged}." if damaged else "Scrub finished. All copies are intact."
+    )
+    print("To list the damaged copies, run: cloudgrpc admin --events --type copy.bad" if damaged else LIST_NODES_HINT)
 
 
-def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:
-    """Describe the scrub progress of the nodes in `waited`, or return "" if they have all finished.
+def _scrub_progress(client: AdminClient, online_ids: Sequence[str], before: dict[str, pb.NodeInfo]) -> str:
+    """Describe the scrub progress of the nodes in `online_ids`, or return "" if they have all finished.
 
     A node has finished once its last scrub time differs from the one in `before`.
     """
     running = []
     for node in client.nodes():
-        if node.node_id not in waited:
+        if node.node_id not in online_ids:
             continue
         earlier_scrubbed_at = before[node.node_id].scrubbed_at if node.node_id in before else ""
         if node.scrubbed_at == earlier_scrubbed_at:
@@ -300,7 +305,7 @@ def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, p
     return ", ".join(running)
 
 
-def node_line(node: pb.NodeInfo) -> str:
+def format_node(node: pb.NodeInfo) -> str:
     used = f"{format_size(node.storage_used)} of {format_size(node.storage_capacity)}"
-    state = node.reason or node_text.state(node)
+    state = node.reason or node_text.format_status(node)
     return f"{node.node_id} at {node.host}:{node.port}: {state}; {used}, {render.count(node.chunk_count, 'chunk')}"

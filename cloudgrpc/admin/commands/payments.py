@@ -14,8 +14,8 @@ from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -33,8 +33,8 @@ QUESTIONS = {
     "refund": "Mark this payment as refunded and remove the purchased storage?",
     "close": "Close this payment without adding storage?",
 }
-READ_ONLY = "The account is over its quota, so it's read-only until some files are deleted."
-PAY_BACK = "This doesn't send any money. Refund the customer through the mobile network."
+READ_ONLY_WARNING = "The account is over its quota, so it's read-only until some files are deleted."
+REFUND_REMINDER = "This doesn't send any money. Refund the customer through the mobile network."
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
@@ -45,16 +45,16 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     payment = client.payment(args.payment_id)
     if not args.yes:
-        print(render.printable(f"{payment.email}  {receipt.one_line(payment)}"))
+        print(render.printable(f"{payment.email}  {receipt.format_summary(payment)}"))
         if not terminal.confirm(QUESTIONS[args.name]):
             print("Nothing was changed.")
             return
     args.change(client, payment, args)
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {NAME}"
-    parser = Parser(
+    parser = CommandParser(
         prog,
         "Manage a payment by its ID or ID prefix. The customer will see the changes in their history.",
         f"""
@@ -65,24 +65,26 @@ def parser_of(_subcommand: str) -> Parser:
         {prog} close 3f9c2a17 --reason "unknown to Campay"
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     actions.added.required = True
     claims.add_subcommands(actions)
-    _add(actions, "reconcile", _reconcile, "Get a payment's current status from Campay.", "3f9c2a17")
-    words = "Set the Campay reference for a payment that doesn't have one."
-    reference = _add(actions, "reference", _reference, words, "3f9c2a17 bcedde9b-62a7-4421-96ac-2e6179552a1a")
+    _add_action(actions, "reconcile", _reconcile, "Get a payment's current status from Campay.", "3f9c2a17")
+    description = "Set the Campay reference for a payment that doesn't have one."
+    reference = _add_action(
+        actions, "reference", _set_reference, description, "3f9c2a17 bcedde9b-62a7-4421-96ac-2e6179552a1a"
+    )
     reference.add_argument("reference", metavar="REFERENCE", help="reference from Campay's transaction list")
-    words = "Mark a completed payment as refunded and remove the purchased storage."
-    refund = _add(actions, "refund", _refund, words, '3f9c2a17 --reason "bought twice"')
-    refund.description = f"{refund.description}\n{PAY_BACK}"
-    words = "Close a payment that won't complete. If the money arrives later, it will still be credited."
-    close = _add(actions, "close", _close, words, '3f9c2a17 --reason "unknown to Campay"')
-    for each in (refund, close):
-        each.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the customer")
+    description = "Mark a completed payment as refunded and remove the purchased storage."
+    refund = _add_action(actions, "refund", _refund, description, '3f9c2a17 --reason "bought twice"')
+    refund.description = f"{refund.description}\n{REFUND_REMINDER}"
+    description = "Close a payment that won't complete. If the money arrives later, it will still be credited."
+    close = _add_action(actions, "close", _close, description, '3f9c2a17 --reason "unknown to Campay"')
+    for subparser in (refund, close):
+        subparser.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the customer")
     return parser
 
 
-def _add(actions: Actions, name: str, change: Change, words: str, example: str) -> Parser:
+def _add_action(actions: SubcommandSet, name: str, change: Change, words: str, example: str) -> CommandParser:
     parser = actions.add(name, lambda _: None, words, f"cloudgrpc admin {NAME} {name} {example}")
     parser.set_defaults(handler=_run, change=change, name=name)
     parser.add_argument("payment_id", metavar="ID", help="payment ID, or its first few characters")
@@ -94,7 +96,7 @@ def _reconcile(client: AdminClient, before: pb.PaymentRecord, _: argparse.Namesp
     _print_change(before, client.reconcile_payment(before.payment_id).payment)
 
 
-def _reference(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespace) -> None:
+def _set_reference(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespace) -> None:
     payment = client.set_payment_reference(before.payment_id, args.reference).payment
     print(render.printable(f"Payment {short(payment)} now has the Campay reference {payment.transaction_ref}."))
     _print_change(before, payment)
@@ -109,18 +111,18 @@ def _refund(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namesp
     payment = reply.payment
     if payment.is_gift:
         print(render.printable(f"Payment {short(payment)} from {payment.email}: {payment.message}"))
-        print(PAY_BACK)
+        print(REFUND_REMINDER)
         return
-    taken = format_size(payment.storage_bytes)
+    removed = format_size(payment.storage_bytes)
     print(
         render.printable(
-            f"Marked payment {short(payment)} from {payment.email} as refunded and removed {taken} of storage."
+            f"Marked payment {short(payment)} from {payment.email} as refunded and removed {removed} of storage."
         )
     )
     print(f"The customer's quota is now {format_size(reply.quota_bytes)}, with {format_size(reply.used_bytes)} used.")
     if reply.used_bytes > reply.quota_bytes:
-        print(READ_ONLY)
-    print(PAY_BACK)
+        print(READ_ONLY_WARNING)
+    print(REFUND_REMINDER)
 
 
 def _close(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespace) -> None:
@@ -128,9 +130,9 @@ def _close(client: AdminClient, before: pb.PaymentRecord, args: argparse.Namespa
 
 
 def _print_change(before: pb.PaymentRecord, after: pb.PaymentRecord) -> None:
-    was = receipt.status_words(before)
-    now = receipt.status_words(after)
-    change = f"is still {now}" if was == now else f"was {was} and is now {now}"
+    old_status = receipt.format_status(before)
+    new_status = receipt.format_status(after)
+    change = f"is still {new_status}" if old_status == new_status else f"was {old_status} and is now {new_status}"
     # Omit an open payment's message, because it's addressed to the customer.
     message = "" if after.status in OPEN else f" {after.message}"
     print(render.printable(f"Payment {short(after)} {change}.{message}"))

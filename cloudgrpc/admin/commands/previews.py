@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
@@ -12,10 +12,10 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 
-def parser_of(subcommand: str) -> Parser:
+def parser_of(subcommand: str) -> CommandParser:
     prog = f"cloudgrpc admin {subcommand}"
     description = "Retry previews and video copies that failed to generate. This also happens when you upgrade."
-    parser = Parser(prog, description, prog)
+    parser = CommandParser(prog, description, prog)
     parser.set_defaults(handler=_retry)
     return parser
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.commands.accounts import whole_size
+from cloudgrpc.admin.commands.accounts import parse_absolute_size
 from cloudgrpc.config import MIB, Tier
 from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
@@ -14,9 +14,9 @@ from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import duration
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.money import format_validity
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -26,23 +26,25 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin price"
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     examples = f"""
         {PROG} set basic --price 1000
         {PROG} set family --size 10GB --price 9000
         {PROG} set monthly --size 10GB --price 500 --days 30
         """
-    parser = Parser(PROG, "List or change the storage tiers. Existing purchases aren't affected.", examples)
+    parser = CommandParser(PROG, "List or change the storage tiers. Existing purchases aren't affected.", examples)
     parser.set_defaults(handler=_list)
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
     change = actions.add("set", lambda _: None, "Add or change a tier.", examples)
     change.set_defaults(handler=_set)
     change.add_argument("tier", metavar="TIER", help="tier ID")
     change.add_argument(
         "--price", "--xaf", metavar="N", type=int, help="price, in whole units of the server's currency"
     )
-    change.add_argument("--size", metavar="SIZE", type=whole_size, help="amount of storage it adds, such as 10GB")
+    change.add_argument(
+        "--size", metavar="SIZE", type=parse_absolute_size, help="amount of storage it adds, such as 10GB"
+    )
     change.add_argument("--days", metavar="N", type=int, help="number of days it lasts; 0 for no expiry")
     change.add_argument("--name", metavar="NAME", help="tier name shown to customers")
     change.add_argument("--description", metavar="TEXT", help="one-line description")
@@ -53,8 +55,8 @@ def parser_of(_subcommand: str) -> Parser:
     reset.set_defaults(handler=_reset)
     example = actions.add("example", lambda _: None, "Add example monthly and yearly tiers.", f"{PROG} example")
     example.set_defaults(handler=_add_example)
-    for each in (change, remove, reset, example):
-        add_yes(each)
+    for subparser in (change, remove, reset, example):
+        add_yes(subparser)
     return parser
 
 
@@ -62,30 +64,30 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
     site = client.site()
     if args.json:
         currency = _currency(site)
-        facts = [_facts(tier) | {"price": tier.price_xaf, "currency": currency} for tier in site.settings.tiers]
-        render.print_json_list(facts)
+        tiers = [_to_dict(tier) | {"price": tier.price_xaf, "currency": currency} for tier in site.settings.tiers]
+        render.print_json_list(tiers)
     else:
-        _print(site)
+        _print_tiers(site)
 
 
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
     size_mb = None if args.size is None else round(args.size / MIB)
-    typed = {"price_xaf": args.price, "storage_mb": size_mb, "name": args.name, "description": args.description}
-    given = {name: value for name, value in (typed | {"days": args.days}).items() if value is not None}
+    options = {"price_xaf": args.price, "storage_mb": size_mb, "name": args.name, "description": args.description}
+    changes = {name: value for name, value in (options | {"days": args.days}).items() if value is not None}
     currency = _currency(client.site())
-    before = _tiers(client).get(args.tier)
+    before = _fetch_tiers(client).get(args.tier)
     if before is None and None in (args.price, args.size):
         raise UsageWrong(reason=f"{args.tier!r} is a new tier, so it needs --size and --price")
-    if not given:
+    if not changes:
         raise UsageWrong(reason="specify at least one option, such as --price 1000")
     try:
-        tier = pb.TierSetting(**_facts(before or pb.TierSetting(tier_id=args.tier, name=args.tier.title())) | given)
+        tier = pb.TierSetting(**_to_dict(before or pb.TierSetting(tier_id=args.tier, name=args.tier.title())) | changes)
     except ValueError as error:
         raise UsageWrong(reason=str(error)) from error
-    former = _words(before, currency) if before else "new"
-    if common.confirm_unless_yes(args, [f"{former} -> {_words(tier, currency)}"], "Sell this tier?"):
+    previous = _format_tier(before, currency) if before else "new"
+    if common.confirm_unless_yes(args, [f"{previous} -> {_format_tier(tier, currency)}"], "Sell this tier?"):
         # Fetch the tiers again, because another admin may have changed other tiers while the prompt was open.
-        _print(client.set_tiers((_tiers(client) | {args.tier: tier}).values(), currency))
+        _print_tiers(client.set_tiers((_fetch_tiers(client) | {args.tier: tier}).values(), currency))
 
 
 def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
@@ -95,35 +97,35 @@ def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
         raise UsageWrong(
             reason=f"the example prices are in {DEFAULT_CURRENCY}; to set your own in {currency}, run: {command}"
         )
-    example = {tier.tier_id: pb.TierSetting(**_facts(tier)) for tier in EXAMPLE_TIERS}
-    lines = [_words(tier, currency) for tier in example.values()]
+    example = {tier.tier_id: pb.TierSetting(**_to_dict(tier)) for tier in EXAMPLE_TIERS}
+    lines = [_format_tier(tier, currency) for tier in example.values()]
     lines.append("These prices are only examples. Check them against your costs.")
     if common.confirm_unless_yes(args, lines, "Sell these tiers too?"):
         # If an existing tier has the same ID as an example, keep the admin's version.
-        tiers = _tiers(client)
-        _print(client.set_tiers((tiers | example | tiers).values(), currency))
+        tiers = _fetch_tiers(client)
+        _print_tiers(client.set_tiers((tiers | example | tiers).values(), currency))
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
-    tiers = _tiers(client)
+    tiers = _fetch_tiers(client)
     if args.tier not in tiers:
         raise TierUnknown(tier_id=repr(args.tier), tiers=", ".join(tiers) or "none")
     currency = _currency(client.site())
-    if common.confirm_unless_yes(args, [_words(tiers[args.tier], currency)], "Stop selling this tier?"):
-        kept = [tier for tier in _tiers(client).values() if tier.tier_id != args.tier]
-        _print(client.set_tiers(kept, currency))
+    if common.confirm_unless_yes(args, [_format_tier(tiers[args.tier], currency)], "Stop selling this tier?"):
+        kept = [tier for tier in _fetch_tiers(client).values() if tier.tier_id != args.tier]
+        _print_tiers(client.set_tiers(kept, currency))
 
 
 def _reset(client: AdminClient, args: argparse.Namespace) -> None:
     if common.confirm_unless_yes(args, [], "Reset the tiers to those in the configuration?"):
-        _print(client.set_site(["tiers"]))
+        _print_tiers(client.set_site(["tiers"]))
 
 
-def _tiers(client: AdminClient) -> dict[str, pb.TierSetting]:
+def _fetch_tiers(client: AdminClient) -> dict[str, pb.TierSetting]:
     return {tier.tier_id: tier for tier in client.site().settings.tiers}
 
 
-def _facts(tier: pb.TierSetting | Tier) -> dict[str, Any]:
+def _to_dict(tier: pb.TierSetting | Tier) -> dict[str, Any]:
     return {name: getattr(tier, name) for name in Tier.__struct_fields__}
 
 
@@ -132,16 +134,16 @@ def _currency(site: pb.SiteResponse) -> str:
     return site.settings.currency or DEFAULT_CURRENCY
 
 
-def _words(tier: pb.TierSetting, currency: str) -> str:
-    about = f" ({tier.description})" if tier.description else ""
+def _format_tier(tier: pb.TierSetting, currency: str) -> str:
+    description = f" ({tier.description})" if tier.description else ""
     price = format_money(tier.price_xaf, currency)
-    lasts = f" {duration(tier.days)}," if tier.days else ""
-    return f"{tier.name}: {format_size(tier.storage_mb * MIB)}{lasts} for {price}{about}"
+    period = f" {format_validity(tier.days)}," if tier.days else ""
+    return f"{tier.name}: {format_size(tier.storage_mb * MIB)}{period} for {price}{description}"
 
 
-def _print(site: pb.SiteResponse) -> None:
+def _print_tiers(site: pb.SiteResponse) -> None:
     width = max([10, *(len(tier.tier_id) for tier in site.settings.tiers)])
-    lines = [f"{tier.tier_id:<{width}} {_words(tier, _currency(site))}" for tier in site.settings.tiers]
+    lines = [f"{tier.tier_id:<{width}} {_format_tier(tier, _currency(site))}" for tier in site.settings.tiers]
     for line in lines or ["No tiers are for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:

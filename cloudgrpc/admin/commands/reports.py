@@ -9,8 +9,8 @@ from google.protobuf.json_format import MessageToDict
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -31,19 +31,19 @@ ACTIONS_WITH_REASON = {"take-down", "suspend"}
 FILE_HELP = "file or folder in the link to block instead of the reported ones; / for all; can be repeated"
 
 
-def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(PROG, "List reported links and the accounts with the most link traffic.", PROG)
+def parser_of(_subcommand: str) -> CommandParser:
+    parser = CommandParser(PROG, "List reported links and the accounts with the most link traffic.", PROG)
     parser.set_defaults(handler=_list)
     parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
     common.add_json(parser)
 
-    actions = Actions(parser, _add_no_options)
+    actions = SubcommandSet(parser, _add_no_options)
     for name, description in ACTIONS.items():
         example = f"{PROG} {name} 8c0e5f2d"
         if name in ACTIONS_WITH_REASON:
             example += " --reason phishing"
         action = actions.add(name, _add_no_options, description, example)
-        action.set_defaults(handler=_decide, decision=name.replace("-", "_"), reason="", paths=[])
+        action.set_defaults(handler=_moderate, decision=name.replace("-", "_"), reason="", paths=[])
         action.add_argument("link", metavar="LINK", help="link ID or URL")
         if name in ACTIONS_WITH_REASON:
             action.add_argument("--reason", metavar="TEXT", required=True, help="reason shown to the owner")
@@ -57,16 +57,16 @@ def _add_no_options(_parser: object) -> None:
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    found = client.reports(args.user)
+    reply = client.reports(args.user)
     if args.json:
-        facts = MessageToDict(found, preserving_proto_field_name=True, always_print_fields_with_no_presence=True)
-        render.print_json({"reports": facts["reports"], "busiest": facts["busiest"]})
+        data = MessageToDict(reply, preserving_proto_field_name=True, always_print_fields_with_no_presence=True)
+        render.print_json({"reports": data["reports"], "busiest": data["busiest"]})
         return
 
-    lines = [] if found.reports else ["No links have been reported."]
-    for report in found.reports:
+    lines = [] if reply.reports else ["No links have been reported."]
+    for report in reply.reports:
         lines += _report_lines(report)
-    for traffic in found.busiest:
+    for traffic in reply.busiest:
         today = format_size(traffic.today_bytes)
         total = format_size(traffic.sent_bytes)
         lines.append(f"Link traffic for {traffic.email}: {today} today, {total} in total")
@@ -86,7 +86,7 @@ def _report_lines(report: pb.LinkReport) -> list[str]:
     return lines + [f"  > {note}" for note in report.notes]
 
 
-def _decide(client: AdminClient, args: argparse.Namespace) -> None:
+def _moderate(client: AdminClient, args: argparse.Namespace) -> None:
     reply = client.handle_report(args.link, args.decision, args.reason, args.paths)
     print(reply.url or "Done.")
     if args.decision == "take_down" and reply.blocked_count:

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.errors import NotOffered, UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
@@ -23,25 +23,27 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin restored-access"
-UNKNOWN = "Revocations and takedowns made after the backup only stay in effect if the nodes have the change log."
-REVOKED = "Revocations recovered from the nodes"
+REVOCATION_WARNING = (
+    "Revocations and takedowns made after the backup only stay in effect if the nodes have the change log."
+)
+REVOCATIONS_LABEL = "Revocations recovered from the nodes"
 LINKS_SUSPENDED = "Links that would show a removed file again are suspended, and their owners are asked to review them."
 SHARED_AGAIN = "Members can see the removed shared files again. The owners are asked to remove them once more."
-WAY_BACK = f"Owners can resume their own under Shared > By me. To resume all, run: {PROG} --resume"
+RESUME_HINT = f"Owners can resume their own under Shared > By me. To resume all, run: {PROG} --resume"
 
 
-def parser_of(_subcommand: str) -> Parser:
-    words = f"List or suspend the links and shares restored from a backup. {UNKNOWN}"
-    parser = Parser(PROG, words, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
+def parser_of(_subcommand: str) -> CommandParser:
+    description = f"List or suspend the links and shares restored from a backup. {REVOCATION_WARNING}"
+    parser = CommandParser(PROG, description, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
     parser.set_defaults(handler=_run, action="")
-    one = parser.add_mutually_exclusive_group()
-    one.add_argument(
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument(
         "--suspend", dest="action", action="store_const", const="suspend", help="suspend the restored links and shares"
     )
-    one.add_argument(
+    mode.add_argument(
         "--resume", dest="action", action="store_const", const="resume", help="resume the suspended links and shares"
     )
-    one.add_argument(
+    mode.add_argument(
         "--later", metavar="FILE", type=Path, help="revoke any access that was revoked in this newer backup"
     )
     parser.add_argument("--user", metavar="WHO", default="", help="limit to this account")
@@ -51,7 +53,7 @@ def parser_of(_subcommand: str) -> Parser:
     return parser
 
 
-def warning(client: AdminClient) -> list[str]:
+def warning_lines(client: AdminClient) -> list[str]:
     """Return the lines that warn the admin about access that a restore has brought back.
 
     A backup doesn't include revocations made after it. Those are in the change log, and the gateway reapplies them
@@ -61,55 +63,59 @@ def warning(client: AdminClient) -> list[str]:
         state = client.restored_access(with_accounts=True, page_size=1)
     except NotOffered:
         # Older gateways don't have this RPC.
-        return [UNKNOWN]
+        return [REVOCATION_WARNING]
     working = state.working
-    lines = [UNKNOWN, revocations_line(state.revocations), f"Restored from the backup: {_counted(working)}."]
+    lines = [
+        REVOCATION_WARNING,
+        format_revocations(state.revocations),
+        f"Restored from the backup: {_format_counts(working)}.",
+    ]
     if working.links or working.shares:
         lines += [f"To list the links and shares, run: {PROG}", f"To suspend them, run: {PROG} --suspend"]
     return [*lines, f"If you have a newer backup, apply its revocations by running: {PROG} --later FILE"]
 
 
-def revocations_line(counts: Mapping[str, int]) -> str:
+def format_revocations(counts: Mapping[str, int]) -> str:
     """Describe the revocations reapplied from the change log.
 
     See ReviewRestoredAccessResponse for the format of `counts`.
     """
-    parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in Kind if kind in counts]
+    parts = [render.count(counts[kind], kind.replace("_", " ")) for kind in RevocationKind if kind in counts]
     if not parts:
-        return f"{REVOKED}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
-    sentences = [f"{REVOKED}: {', '.join(parts)}."]
-    if Kind.LINKED_FILE in counts:
+        return f"{REVOCATIONS_LABEL}: none so far. This covers takedowns, accounts, links, shares, keys and passkeys."
+    sentences = [f"{REVOCATIONS_LABEL}: {', '.join(parts)}."]
+    if RevocationKind.LINKED_FILE in counts:
         sentences.append(LINKS_SUSPENDED)
-    if Kind.SHARED_FILE in counts:
+    if RevocationKind.SHARED_FILE in counts:
         sentences.append(SHARED_AGAIN)
     return " ".join(sentences)
 
 
 def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if args.later:
-        _apply_later(client, args)
+        _apply_newer_backup(client, args)
     elif args.action:
-        _change(client, args)
+        _suspend_or_resume(client, args)
     else:
         _list(client, args)
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    found = client.all_restored_access(args.user, with_accounts=args.accounts)
+    entries = client.all_restored_access(args.user, with_accounts=args.accounts)
     if args.json:
-        render.print_json_list(map(_facts, found))
+        render.print_json_list(map(_to_json, entries))
         return
-    for one in found:
-        words = [f"{one.kind:<7}", one.owner_email, one.path, one.permission, one.shared_with_email]
-        common.print_status("  ".join(filter(None, words)) + ("  (suspended)" if one.is_suspended else ""))
-    # One page is enough to get the backup's time and the counts. `UNKNOWN` warns that access revoked after the backup
-    # only stays revoked if the nodes have the change log.
+    for entry in entries:
+        fields = [f"{entry.kind:<7}", entry.owner_email, entry.path, entry.permission, entry.shared_with_email]
+        common.print_status("  ".join(filter(None, fields)) + ("  (suspended)" if entry.is_suspended else ""))
+    # One page is enough to get the backup's time and the counts. `REVOCATION_WARNING` warns that access revoked after
+    # the backup only stays revoked if the nodes have the change log.
     state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
-    print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {UNKNOWN}")
-    print(f"Not suspended: {_counted(state.working)}. Suspended: {_counted(state.suspended)}.")
+    print(f"Restored from the backup created {render.local_time(state.backup_made_at)}. {REVOCATION_WARNING}")
+    print(f"Not suspended: {_format_counts(state.working)}. Suspended: {_format_counts(state.suspended)}.")
 
 
-def _change(client: AdminClient, args: argparse.Namespace) -> None:
+def _suspend_or_resume(client: AdminClient, args: argparse.Namespace) -> None:
     """Suspend or resume the restored links and shares (and accounts, with --accounts), after confirmation.
 
     Only the counts in the responses are needed, so the page size is 1.
@@ -117,25 +123,25 @@ def _change(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
     if args.action == "suspend":
-        lines = [WAY_BACK]
-        question = f"Suspend {_counted(before.working)}?"
-        done = "Suspended"
+        lines = [RESUME_HINT]
+        question = f"Suspend {_format_counts(before.working)}?"
+        verb = "Suspended"
     else:
-        lines = [UNKNOWN]
-        question = f"Resume {_counted(before.suspended)}?"
-        done = "Resumed"
+        lines = [REVOCATION_WARNING]
+        question = f"Resume {_format_counts(before.suspended)}?"
+        verb = "Resumed"
     if not common.confirm_unless_yes(args, lines, question):
         return
     changed = client.restored_access(args.user, with_accounts=args.accounts, action=args.action, page_size=1).changed
     if args.json:
-        render.print_json(_facts(changed))
+        render.print_json(_to_json(changed))
         return
-    print(f"{done} {_counted(changed)}.")
+    print(f"{verb} {_format_counts(changed)}.")
     if args.action == "suspend":
-        print(WAY_BACK + (" --accounts" if args.accounts else ""))
+        print(RESUME_HINT + (" --accounts" if args.accounts else ""))
 
 
-def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
+def _apply_newer_backup(client: AdminClient, args: argparse.Namespace) -> None:
     """Disable the restored links, shares and accounts that a newer backup shows were no longer active.
 
     The --later file isn't restored: with `is_later`, the gateway only uses it for comparison.
@@ -160,17 +166,17 @@ def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, lines, "Apply the newer backup?"):
         return
     with metered(args.later.name, content.size) as meter:
-        ended = client.restore(backup_file.pieces(args.later, meter), is_later=True).ended
+        revoked = client.restore(backup_file.read_blocks(args.later, meter), is_later=True).ended
     if args.json:
-        render.print_json(_facts(ended))
+        render.print_json(_to_json(revoked))
     else:
-        print(f"Revoked or disabled: {_counted(ended)}. Revocations made after {made_at} are still unknown.")
+        print(f"Revoked or disabled: {_format_counts(revoked)}. Revocations made after {made_at} are still unknown.")
 
 
-def _counted(counts: pb.AccessCounts) -> str:
+def _format_counts(counts: pb.AccessCounts) -> str:
     parts = ((counts.links, "link"), (counts.shares, "share"), (counts.accounts, "account"))
-    return ", ".join(render.count(number, word) for number, word in parts if number) or "nothing"
+    return ", ".join(render.count(number, noun) for number, noun in parts if number) or "nothing"
 
 
-def _facts(message: pb.RestoredAccess | pb.AccessCounts) -> dict[str, object]:
+def _to_json(message: pb.RestoredAccess | pb.AccessCounts) -> dict[str, object]:
     return {name: getattr(message, name) for name in message.DESCRIPTOR.fields_by_name}

@@ -12,7 +12,7 @@ from cloudgrpc.admin.views import payment_view
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
@@ -28,16 +28,18 @@ COLUMNS = (
 )
 
 # Spreadsheets evaluate a cell as a formula if it starts with one of these characters.
-FORMULA = ("=", "+", "-", "@")
+FORMULA_PREFIXES = ("=", "+", "-", "@")
 
 
-def parser_of(_subcommand: str) -> Parser:
-    about = "Show monthly revenue, plans expiring soon, renewals, and free versus paid storage."
-    parser = Parser(PROG, about, f"{PROG}\n{PROG} --csv > receipts.csv")
+def parser_of(_subcommand: str) -> CommandParser:
+    description = "Show monthly revenue, plans expiring soon, renewals, and free versus paid storage."
+    parser = CommandParser(PROG, description, f"{PROG}\n{PROG} --csv > receipts.csv")
     parser.set_defaults(handler=_run)
-    form = parser.add_mutually_exclusive_group()
-    form.add_argument("--json", action="store_true", help="print as JSON")
-    form.add_argument("--csv", action="store_true", help="print all receipts instead, sorted by number, for accounting")
+    output = parser.add_mutually_exclusive_group()
+    output.add_argument("--json", action="store_true", help="print as JSON")
+    output.add_argument(
+        "--csv", action="store_true", help="print all receipts instead, sorted by number, for accounting"
+    )
     return parser
 
 
@@ -45,7 +47,7 @@ def _run(client: AdminClient, args: argparse.Namespace) -> None:
     if args.csv:
         _print_receipts(client)
     elif args.json:
-        render.print_json(_facts(client.shop_report()))
+        render.print_json(_report_to_json(client.shop_report()))
     else:
         _show(client.shop_report())
 
@@ -54,9 +56,9 @@ def _print_receipts(client: AdminClient) -> None:
     paid = [payment for payment in client.payments(PaymentFilter()) if payment.receipt_number]
     writer = csv.writer(sys.stdout, lineterminator="\n")
     writer.writerow(COLUMNS)
-    for facts in map(payment_view.facts, sorted(paid, key=lambda payment: payment.receipt_number)):
-        cells = (render.printable(str(facts[name] or "")) for name in COLUMNS)
-        writer.writerow(f"'{cell}" if cell.startswith(FORMULA) else cell for cell in cells)
+    for fields in map(payment_view.to_json, sorted(paid, key=lambda payment: payment.receipt_number)):
+        cells = (render.printable(str(fields[name] or "")) for name in COLUMNS)
+        writer.writerow(f"'{cell}" if cell.startswith(FORMULA_PREFIXES) else cell for cell in cells)
 
 
 def _show(report: pb.ShopReportResponse) -> None:
@@ -64,13 +66,13 @@ def _show(report: pb.ShopReportResponse) -> None:
         titles = ("Month (UTC)", "Payments", "Revenue", "Refunded", "Fees")
         rows = [
             (
-                one.month,
-                f"{one.payments:,}",
-                format_money(one.revenue_xaf, one.currency),
-                format_money(one.refunded_xaf, one.currency),
-                format_money(one.fees_xaf, one.currency),
+                month.month,
+                f"{month.payments:,}",
+                format_money(month.revenue_xaf, month.currency),
+                format_money(month.refunded_xaf, month.currency),
+                format_money(month.fees_xaf, month.currency),
             )
-            for one in report.months
+            for month in report.months
         ]
         render.print_table(titles, rows, right=titles[1:])
     else:
@@ -85,20 +87,20 @@ def _show(report: pb.ShopReportResponse) -> None:
         common.print_status(f"  {render.local_time(plan.until)}  {format_size(plan.storage_bytes):>9}  {plan.email}")
 
 
-def _facts(report: pb.ShopReportResponse) -> dict[str, object]:
+def _report_to_json(report: pb.ShopReportResponse) -> dict[str, object]:
     return {
-        "months": [_month_facts(month) for month in report.months],
-        "ending": [_picked(one, "email", "storage_bytes", "until") for one in report.ending],
-        **_picked(report, "periods_ended", "periods_renewed"),
-        "free": _picked(report.free, "accounts", "quota_bytes", "used_bytes"),
-        "paying": _picked(report.paying, "accounts", "quota_bytes", "used_bytes"),
+        "months": [_month_to_json(month) for month in report.months],
+        "ending": [_pick(plan, "email", "storage_bytes", "until") for plan in report.ending],
+        **_pick(report, "periods_ended", "periods_renewed"),
+        "free": _pick(report.free, "accounts", "quota_bytes", "used_bytes"),
+        "paying": _pick(report.paying, "accounts", "quota_bytes", "used_bytes"),
     }
 
 
-def _month_facts(month: pb.ShopMonth) -> dict[str, object]:
+def _month_to_json(month: pb.ShopMonth) -> dict[str, object]:
     """Return one month's sales in one currency. The _xaf keys are kept because they've been released."""
     return {
-        **_picked(month, "month", "revenue_xaf", "payments", "refunded_xaf", "fees_xaf"),
+        **_pick(month, "month", "revenue_xaf", "payments", "refunded_xaf", "fees_xaf"),
         "currency": month.currency or DEFAULT_CURRENCY,
         "revenue": month.revenue_xaf,
         "refunded": month.refunded_xaf,
@@ -106,5 +108,5 @@ def _month_facts(month: pb.ShopMonth) -> dict[str, object]:
     }
 
 
-def _picked(message: Any, *names: str) -> dict[str, object]:
+def _pick(message: Any, *names: str) -> dict[str, object]:
     return {name: getattr(message, name) for name in names}

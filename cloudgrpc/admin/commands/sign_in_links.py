@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
 from cloudgrpc.terminal import qr_code, render
-from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.parser import CommandParser
 
 if TYPE_CHECKING:
     import argparse
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
 
 PROG = "cloudgrpc admin sign-in-link"
-ADVICE = f"This server doesn't send email. To create a sign-in link for each user, run: {PROG} ADDRESS"
+NO_EMAIL_HINT = f"This server doesn't send email. To create a sign-in link for each user, run: {PROG} ADDRESS"
 
 
-def parser_of(_subcommand: str) -> Parser:
-    parser = Parser(
+def parser_of(_subcommand: str) -> CommandParser:
+    parser = CommandParser(
         PROG,
         "Print a single-use sign-in link and QR code that expire in an hour. Creates the account if it doesn't exist, "
         "and disables its previous sign-in link. Requires the gateway's own admin key.",
@@ -28,14 +28,14 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} lea --name "Lea Ndi"
         """,
     )
-    parser.set_defaults(handler=_make)
+    parser.set_defaults(handler=_create)
     parser.add_argument("who", metavar="ADDRESS", help="email address, or a username for someone without one")
     parser.add_argument("--name", metavar="NAME", default="", help="user's name, if the account is new")
     common.add_json(parser)
     return parser
 
 
-def _make(client: AdminClient, args: argparse.Namespace) -> None:
+def _create(client: AdminClient, args: argparse.Namespace) -> None:
     link = client.make_sign_in_link(args.who, args.name)
     if args.json:
         render.print_json(
@@ -52,7 +52,7 @@ def _make(client: AdminClient, args: argparse.Namespace) -> None:
     if link.is_new_account:
         print(f"Created the account {link.email}.")
     if link.url:
-        print(qr_code.for_terminal(link.url, has_colors=sys.stdout.isatty()))
+        print(qr_code.render_for_terminal(link.url, has_colors=sys.stdout.isatty()))
         print(link.url, *link.other_urls, sep="\n")
     print(f"If asked for a code, enter: {link.code}")
     print(f"It can be used once and expires on {render.local_time(link.expires_at)}. Only share it with {link.email}.")

@@ -7,13 +7,21 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.admin.client import is_selling
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.accounts import own_texts
-from cloudgrpc.core.accounts.site import CONTACT, LOGO_BYTES, OWN_TERMS, REGION, RULES, SELLER, logo_type
+from cloudgrpc.core.accounts import custom_texts
+from cloudgrpc.core.accounts.site import (
+    CONTACT_FIELDS,
+    CUSTOM_TERMS_FIELDS,
+    JOIN_RULES,
+    MAX_LOGO_BYTES,
+    REGION_FIELDS,
+    SELLER_FIELDS,
+    detect_logo_type,
+)
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.terminal import render, typed_text
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
@@ -23,33 +31,33 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin site"
-LISTS = ("domains", "blocked_domains")
+LIST_SETTINGS = ("domains", "blocked_domains")
 SETTINGS = (
-    *("join", *LISTS, "name", "text", "terms_url", "logo"),
-    *(*SELLER, *CONTACT, "server_countries", *OWN_TERMS, *REGION, "sells"),
+    *("join", *LIST_SETTINGS, "name", "text", "terms_url", "logo"),
+    *(*SELLER_FIELDS, *CONTACT_FIELDS, "server_countries", *CUSTOM_TERMS_FIELDS, *REGION_FIELDS, "sells"),
 )
 # Each language has its own options, such as --text-sw and --terms-sw. The protocol sends these texts in map fields, so
 # each option is listed here with its field and key.
 TRANSLATIONS = {
-    **{f"text_{code}": ("text_translations", code) for code in own_texts.besides_english()},
-    **{f"terms_{code}": ("terms_translations", code) for code in own_texts.further_languages()},
+    **{f"text_{code}": ("text_translations", code) for code in custom_texts.non_english_languages()},
+    **{f"terms_{code}": ("terms_translations", code) for code in custom_texts.extra_languages()},
 }
 RESETTABLE = (*SETTINGS, "text_translations", "terms_translations")
-LONG_TEXTS = ("text", *OWN_TERMS, *TRANSLATIONS)
-NEW_PRICES = "Prices aren't converted to the new currency. Set new prices with: cloudgrpc admin price set"
+LONG_TEXTS = ("text", *CUSTOM_TERMS_FIELDS, *TRANSLATIONS)
+CURRENCY_WARNING = "Prices aren't converted to the new currency. Set new prices with: cloudgrpc admin price set"
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     examples = f"""
         {PROG} set --country KE --currency KES
         {PROG} set --sells no --join invitation
         {PROG} set --join domain --domains example.org,example.cm
         {PROG} set --name "Ndi Drive" --logo logo.png
         """
-    parser = Parser(PROG, "Show or change the site's country, who can sign up, and its branding.", examples)
+    parser = CommandParser(PROG, "Show or change the site's country, who can sign up, and its branding.", examples)
     parser.set_defaults(handler=_show)
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
     change = actions.add(
         "set", lambda _: None, 'Override [site] settings on all gateways. Use "" to clear a value.', examples
     )
@@ -62,15 +70,17 @@ def parser_of(_subcommand: str) -> Parser:
         "--currency", metavar="CODE", help="currency, such as KES; if you change it, you'll need to set new prices"
     )
     change.add_argument("--time-zone", metavar="ZONE", help="time zone, such as Africa/Nairobi")
-    change.add_argument("--join", choices=RULES, help="who can create an account; doesn't affect existing accounts")
+    change.add_argument(
+        "--join", choices=JOIN_RULES, help="who can create an account; doesn't affect existing accounts"
+    )
     change.add_argument("--domains", metavar="LIST", help="comma-separated email domains for --join domain")
     change.add_argument("--blocked-domains", metavar="LIST", help="email domains that need an invitation to sign up")
     change.add_argument("--name", metavar="NAME", help="site name shown in the web app")
     change.add_argument("--text", metavar="TEXT", help="plain text shown on the sign-in page")
-    for code in own_texts.besides_english():
+    for code in custom_texts.non_english_languages():
         change.add_argument(_flag(f"text_{code}"), metavar="TEXT", help=f"translation of --text ({code})")
     change.add_argument("--terms-url", metavar="URL", help="URL of your terms")
-    change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG file, up to {LOGO_BYTES >> 10} KB")
+    change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG file, up to {MAX_LOGO_BYTES >> 10} KB")
     change.add_argument(
         "--seller-name", metavar="NAME", help="your name, shown on receipts and to users who need more storage"
     )
@@ -85,7 +95,7 @@ def parser_of(_subcommand: str) -> Parser:
         help="countries your servers are in; publishes the terms template, which a lawyer must review",
     )
     change.add_argument("--terms-en", metavar="TEXT", help="your own terms in English, instead of the template")
-    for code in own_texts.besides_english():
+    for code in custom_texts.non_english_languages():
         change.add_argument(_flag(f"terms_{code}"), metavar="TEXT", help=f"translation of your own terms ({code})")
     for flag in map(_flag, LONG_TEXTS):
         change.add_argument(f"{flag}-file", metavar="FILE", help=f"read {flag} from a text file, or - for stdin")
@@ -95,7 +105,7 @@ def parser_of(_subcommand: str) -> Parser:
     reset.add_argument("names", metavar="SETTING", nargs="+", choices=RESETTABLE, help=", ".join(RESETTABLE))
     add_yes(reset)
     actions.add("terms", lambda _: None, "Print your terms or the terms template.", f"{PROG} terms").set_defaults(
-        handler=_terms
+        handler=_print_terms
     )
     example = f'{PROG} announce --en "Offline on Sunday at 8." --fr "Arrêt dimanche à 8 h."'
     announce = actions.add(
@@ -108,7 +118,7 @@ def parser_of(_subcommand: str) -> Parser:
         default="",
         help="message in English; if you give only one language, everyone gets that version",
     )
-    for code in own_texts.besides_english():
+    for code in custom_texts.non_english_languages():
         announce.add_argument(_flag(code), metavar="TEXT", default="", help=f"translation of the message ({code})")
     announce.add_argument(
         "--essential",
@@ -126,14 +136,14 @@ def _flag(name: str) -> str:
 def _show(client: AdminClient, args: argparse.Namespace) -> None:
     site = client.site()
     if args.json:
-        render.print_json({**_facts(site), "overridden": list(site.overridden)})
+        render.print_json({**_to_dict(site), "overridden": list(site.overridden)})
     else:
-        _print(site)
+        _print_settings(site)
 
 
-def _terms(client: AdminClient, _args: argparse.Namespace) -> None:
+def _print_terms(client: AdminClient, _args: argparse.Namespace) -> None:
     terms = client.site().terms
-    texts = own_texts.by_language(terms.english, terms.french, terms.translations)
+    texts = custom_texts.by_language(terms.english, terms.french, terms.translations)
     for line in "\n\n".join([f"Version: {terms.version or 'none'}", *texts.values()]).splitlines():
         print(render.printable(line))
 
@@ -141,28 +151,28 @@ def _terms(client: AdminClient, _args: argparse.Namespace) -> None:
 def _announce(client: AdminClient, args: argparse.Namespace) -> None:
     english = typed_text.from_argument(args.en, "--en")
     french = typed_text.from_argument(args.fr, "--fr")
-    further = {
-        code: typed_text.from_argument(getattr(args, code), _flag(code)) for code in own_texts.further_languages()
+    translations = {
+        code: typed_text.from_argument(getattr(args, code), _flag(code)) for code in custom_texts.extra_languages()
     }
     if common.confirm_unless_yes(
-        args, [english, french, *filter(None, further.values())], "Send this announcement to all users?"
+        args, [english, french, *filter(None, translations.values())], "Send this announcement to all users?"
     ):
-        count = client.announce(english, french, translations=further, is_essential=args.essential)
+        count = client.announce(english, french, translations=translations, is_essential=args.essential)
         common.print_status(f"Accounts notified: {count}. Emails will follow.")
 
 
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
     values = {name: getattr(args, name) for name in (*SETTINGS, *TRANSLATIONS) if getattr(args, name) is not None}
-    values |= _texts(args, values)
+    values |= _read_texts(args, values)
     if not values:
         raise UsageWrong(reason="specify at least one option, such as --join invitation")
     site = client.site(with_countries="country" in values)
-    values = values | _proposed_region(site, values)
-    before = _facts(site)
-    lines = [f"{name}: {_words(before[name])} -> {_words(value)}" for name, value in values.items()]
+    values = values | _country_defaults(site, values)
+    before = _to_dict(site)
+    lines = [f"{name}: {_format_value(before[name])} -> {_format_value(value)}" for name, value in values.items()]
     if values.get("currency", site.settings.currency).upper() != site.settings.currency:
-        lines.append(NEW_PRICES)
-    for name in values.keys() & LISTS:
+        lines.append(CURRENCY_WARNING)
+    for name in values.keys() & LIST_SETTINGS:
         values[name] = values[name].replace(",", " ").split()
     for name in values.keys() & TRANSLATIONS:
         field, code = TRANSLATIONS[name]
@@ -173,10 +183,10 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     if "logo" in values:
         values["logo"] = _read_logo(Path(args.logo)) if args.logo else b""
     if common.confirm_unless_yes(args, lines, "Change these site settings?"):
-        _print(client.set_site(**values))
+        _print_settings(client.set_site(**values))
 
 
-def _texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
+def _read_texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
     """Return the decoded text settings, from both `values` and the files named by the -file options."""
     texts = {
         name: typed_text.from_argument(value, name)
@@ -195,10 +205,10 @@ def _texts(args: argparse.Namespace, values: dict[str, Any]) -> dict[str, str]:
     return texts
 
 
-def _proposed_region(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str, str]:
+def _country_defaults(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str, str]:
     """Return the currency and time zone for a newly chosen country, except those set by an option."""
     code = values.get("country", "").upper()
-    country = next((one for one in site.countries if one.country == code), None)
+    country = next((entry for entry in site.countries if entry.country == code), None)
     if country is None or code == site.settings.country:
         return {}
     return {name: getattr(country, name) for name in ("currency", "time_zone") if name not in values}
@@ -206,28 +216,28 @@ def _proposed_region(site: pb.SiteResponse, values: dict[str, Any]) -> dict[str,
 
 def _reset(client: AdminClient, args: argparse.Namespace) -> None:
     if common.confirm_unless_yes(args, [], f"Reset {', '.join(args.names)} to match the configuration?"):
-        _print(client.set_site(args.names))
+        _print_settings(client.set_site(args.names))
 
 
 def _read_logo(path: Path) -> bytes:
     try:
         with path.open("rb") as file:
-            picture = file.read(LOGO_BYTES + 1)
+            image = file.read(MAX_LOGO_BYTES + 1)
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error
     # Validate the image here, because an empty file would otherwise remove the logo.
-    logo_type(picture)
-    return picture
+    detect_logo_type(image)
+    return image
 
 
-def _facts(site: pb.SiteResponse) -> dict[str, str | bool | list[str]]:
-    facts = {name: getattr(site.settings, name) for name in SETTINGS}
-    facts |= {name: getattr(site.settings, field).get(code, "") for name, (field, code) in TRANSLATIONS.items()}
-    facts["sells"] = is_selling(site.settings)
-    return facts | {name: list(facts[name]) for name in LISTS} | {"logo": site.logo_path}
+def _to_dict(site: pb.SiteResponse) -> dict[str, str | bool | list[str]]:
+    values = {name: getattr(site.settings, name) for name in SETTINGS}
+    values |= {name: getattr(site.settings, field).get(code, "") for name, (field, code) in TRANSLATIONS.items()}
+    values["sells"] = is_selling(site.settings)
+    return values | {name: list(values[name]) for name in LIST_SETTINGS} | {"logo": site.logo_path}
 
 
-def _words(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, list):
@@ -235,8 +245,10 @@ def _words(value: object) -> str:
     return str(value).replace("\n", " ")[:1000] or "none"
 
 
-def _print(site: pb.SiteResponse) -> None:
-    for name, value in _facts(site).items():
-        common.print_status(f"{name:<16} {_words(value)}{'  (set by an admin)' if name in site.overridden else ''}")
+def _print_settings(site: pb.SiteResponse) -> None:
+    for name, value in _to_dict(site).items():
+        common.print_status(
+            f"{name:<16} {_format_value(value)}{'  (set by an admin)' if name in site.overridden else ''}"
+        )
     if is_selling(site.settings) and site.settings.currency and not site.settings.tiers:
         print(f"No plans are for sale. Set prices in {site.settings.currency} with: cloudgrpc admin price set")

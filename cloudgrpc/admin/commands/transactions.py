@@ -11,8 +11,8 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.client.payments import short
 from cloudgrpc.errors import LocalFile, StatementLocked
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -29,9 +29,9 @@ MAX_READ_BYTES = 800 << 10
 TEXT_FIELDS = "transaction_id amount currency payer occurred_at source sender hold alarm payment_id email"
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     example = f"{PROG} add statement.pdf --confirm"
-    parser = Parser(
+    parser = CommandParser(
         PROG, "List unused transactions on your payment numbers, and payments that need checking.", f"{PROG}\n{example}"
     )
     parser.set_defaults(handler=_list)
@@ -39,7 +39,7 @@ def parser_of(_subcommand: str) -> Parser:
         "--search", metavar="TEXT", default="", help="search by part of an ID, payer name or payer number"
     )
     common.add_json(parser)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
 
     add = actions.add(
         "add", lambda _: None, "Import transactions from a statement or your payment SMS messages.", example
@@ -62,8 +62,8 @@ def parser_of(_subcommand: str) -> Parser:
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
     listing = client.transactions(args.search)
     if args.json:
-        unused = [_facts(one) for one in listing.transactions]
-        render.print_json({"unused": unused, "has_more": listing.has_more, **_doubt_facts(listing)})
+        unused = [_to_json(transaction) for transaction in listing.transactions]
+        render.print_json({"unused": unused, "has_more": listing.has_more, **_unverified_to_json(listing)})
         return
     if listing.transactions:
         _print_table(listing.transactions)
@@ -71,11 +71,11 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
         print("No unused transactions found.")
     if listing.has_more:
         print("Use --search to find older transactions.")
-    _print_doubts(listing)
+    _print_unverified(listing)
 
 
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
-    reply = _import(client, _content_of(args.file))
+    reply = _import(client, _read_statement(args.file))
     matched = [claim.payment for claim in client.claims() if claim.verdict == "matched"]
     if args.confirm:
         for payment in matched:
@@ -84,16 +84,16 @@ def _add(client: AdminClient, args: argparse.Namespace) -> None:
     recognised = reply.comparison.transactions
     if args.json:
         counts = {"recognised": recognised, "added": reply.added, "matched": len(matched)}
-        render.print_json({**counts, **_doubt_facts(listing)})
+        render.print_json({**counts, **_unverified_to_json(listing)})
         return
     print(f"Transactions recognised: {recognised}. New incoming transactions: {reply.added}.")
     if reply.comparison.rounded_ids:
         print("Some transaction IDs were rounded by a spreadsheet app. Use the original file you downloaded.")
     print(f"Claims {'confirmed' if args.confirm else 'that --confirm would confirm'}: {len(matched)}.")
-    _print_doubts(listing)
+    _print_unverified(listing)
 
 
-def _content_of(path: str) -> bytes:
+def _read_statement(path: str) -> bytes:
     try:
         with Path(path).open("rb") as file:
             return file.read(MAX_READ_BYTES)
@@ -115,7 +115,7 @@ def _keep(client: AdminClient, args: argparse.Namespace) -> None:
     common.print_status(f"Kept payment {short(payment)} from {payment.email} unchanged.")
 
 
-def _print_doubts(listing: pb.ListTransactionsResponse) -> None:
+def _print_unverified(listing: pb.ListTransactionsResponse) -> None:
     if listing.unchecked:
         print(f"\nPayments confirmed by SMS but not in a statement yet: {listing.unchecked_count}. The oldest are:")
         _print_table(listing.unchecked)
@@ -145,14 +145,14 @@ def _row(transaction: pb.IncomingTransaction) -> list[str]:
     return [render.printable(cell) for cell in cells]
 
 
-def _facts(transaction: pb.IncomingTransaction) -> dict[str, object]:
+def _to_json(transaction: pb.IncomingTransaction) -> dict[str, object]:
     texts = {name: getattr(transaction, name) or None for name in TEXT_FIELDS.split()}
     return {**texts, "is_reversed": transaction.is_reversed}
 
 
-def _doubt_facts(listing: pb.ListTransactionsResponse) -> dict[str, object]:
+def _unverified_to_json(listing: pb.ListTransactionsResponse) -> dict[str, object]:
     return {
-        "alarms": [_facts(one) for one in listing.alarms],
-        "unchecked": [_facts(one) for one in listing.unchecked],
+        "alarms": [_to_json(transaction) for transaction in listing.alarms],
+        "unchecked": [_to_json(transaction) for transaction in listing.unchecked],
         "unchecked_count": listing.unchecked_count,
     }

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.client.payments import SHOWN_ID
+from cloudgrpc.client.payments import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.money import duration
-from cloudgrpc.terminal.parser import Parser, small_number
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.money import format_validity
+from cloudgrpc.terminal.parser import CommandParser, positive_int32
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -23,18 +23,18 @@ if TYPE_CHECKING:
 PROG = "cloudgrpc admin voucher"
 
 
-def parser_of(_subcommand: str) -> Parser:
+def parser_of(_subcommand: str) -> CommandParser:
     examples = f'{PROG} add basic --count 20 --note "Kiosk in Kribi"\n{PROG} add basic --gift'
-    parser = Parser(
+    parser = CommandParser(
         PROG, "List, create or revoke vouchers. Each voucher can be redeemed for a plan.", f"{PROG}\n{examples}"
     )
     parser.set_defaults(handler=_list)
-    actions = Actions(parser, lambda _: None)
+    actions = SubcommandSet(parser, lambda _: None)
     add = actions.add("add", lambda _: None, "Create vouchers. The codes are only shown once.", examples)
     add.set_defaults(handler=_add)
     add.add_argument("tier", metavar="TIER", help="tier ID")
     add.add_argument(
-        "--count", metavar="N", type=small_number, default=1, help="number of vouchers to create (default: 1)"
+        "--count", metavar="N", type=positive_int32, default=1, help="number of vouchers to create (default: 1)"
     )
     add.add_argument(
         "--note", metavar="TEXT", default="", help="one-line note for admins, such as who sells the vouchers"
@@ -45,19 +45,19 @@ def parser_of(_subcommand: str) -> Parser:
     revoke = actions.add("revoke", lambda _: None, "Revoke an unused voucher.", f"{PROG} revoke 3f9c2a17b04e")
     revoke.set_defaults(handler=_revoke)
     revoke.add_argument("voucher", metavar="ID", help="voucher ID")
-    for each in (parser, add, listing):
-        common.add_json(each)
-    for each in (add, revoke):
-        add_yes(each)
+    for subparser in (parser, add, listing):
+        common.add_json(subparser)
+    for subparser in (add, revoke):
+        add_yes(subparser)
     return parser
 
 
 def _list(client: AdminClient, args: argparse.Namespace) -> None:
-    found = list(client.vouchers())
+    vouchers = list(client.vouchers())
     if args.json:
-        render.print_json_list(map(_facts, found))
-    elif found:
-        render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(one) for one in found])
+        render.print_json_list(map(_to_json, vouchers))
+    elif vouchers:
+        render.print_table(("ID", "Created", "Value", "Payment", "Note"), [_row(voucher) for voucher in vouchers])
     else:
         print(f"No vouchers yet. Create some with: {PROG} add TIER")
 
@@ -65,12 +65,12 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 def _add(client: AdminClient, args: argparse.Namespace) -> None:
     if not common.confirm_unless_yes(args, [], f"Create {render.count(args.count, 'voucher')} for {args.tier}?"):
         return
-    made = client.create_vouchers(args.tier, args.count, args.note, is_gift=args.gift)
+    created = client.create_vouchers(args.tier, args.count, args.note, is_gift=args.gift)
     if args.json:
-        render.print_json_list(_facts(one) | {"code": one.code} for one in made)
+        render.print_json_list(_to_json(voucher) | {"code": voucher.code} for voucher in created)
         return
-    common.print_status(f"Each voucher is worth {_worth(made[0])}. These codes won't be shown again.")
-    render.print_table(("Code", "ID"), [(one.code, one.voucher_id) for one in made])
+    common.print_status(f"Each voucher is worth {_format_value(created[0])}. These codes won't be shown again.")
+    render.print_table(("Code", "ID"), [(voucher.code, voucher.voucher_id) for voucher in created])
 
 
 def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
@@ -79,17 +79,17 @@ def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(f"Voucher {args.voucher} revoked.")
 
 
-def _worth(voucher: pb.VoucherInfo) -> str:
+def _format_value(voucher: pb.VoucherInfo) -> str:
     price = format_money(voucher.amount_xaf, voucher.currency) if voucher.amount_xaf else "a gift"
-    return f"{voucher.tier_name}, {format_size(voucher.storage_bytes)} {duration(voucher.days)}, {price}"
+    return f"{voucher.tier_name}, {format_size(voucher.storage_bytes)} {format_validity(voucher.days)}, {price}"
 
 
-def _row(one: pb.VoucherInfo) -> list[str]:
-    texts = (_worth(one), one.payment_id[:SHOWN_ID] or "unused", one.note)
-    return [one.voucher_id, render.local_time(one.created_at), *map(render.printable, texts)]
+def _row(voucher: pb.VoucherInfo) -> list[str]:
+    texts = (_format_value(voucher), voucher.payment_id[:SHORT_ID_DIGITS] or "unused", voucher.note)
+    return [voucher.voucher_id, render.local_time(voucher.created_at), *map(render.printable, texts)]
 
 
-def _facts(voucher: pb.VoucherInfo) -> dict[str, object]:
+def _to_json(voucher: pb.VoucherInfo) -> dict[str, object]:
     names = ("voucher_id", "tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "note", "created_at")
     return {name: getattr(voucher, name) for name in names} | {
         "payment_id": voucher.payment_id or None,

@@ -14,7 +14,7 @@ from textual.screen import ModalScreen
 from textual.widgets import Input, OptionList, Static
 from textual.widgets.option_list import Option
 
-from cloudgrpc.admin.dashboard.actions import Choice, Prompt, Step
+from cloudgrpc.admin.dashboard.actions import ChoiceStep, InputStep, Step
 from cloudgrpc.admin.dashboard.dialogs import CSS
 from cloudgrpc.errors import CloudError
 from cloudgrpc.terminal.render import printable
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.binding import BindingType
 
-WAITING = Choice(["Contacting the gateway…"], {})
+WAITING = ChoiceStep(["Contacting the gateway…"], {})
 
 
 class ActionDialog(ModalScreen[None]):
@@ -46,7 +46,7 @@ class ActionDialog(ModalScreen[None]):
     def __init__(self, first: Callable[[], Step]) -> None:
         super().__init__()
         self._first = first
-        self._step: Choice | Prompt = WAITING
+        self._step: ChoiceStep | InputStep = WAITING
 
     def compose(self) -> ComposeResult:
         with Vertical() as box:
@@ -56,17 +56,17 @@ class ActionDialog(ModalScreen[None]):
             yield Input(compact=True)
 
     def on_mount(self) -> None:
-        self._take(self._first)
+        self._run_step(self._first)
 
     def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
-        if not isinstance(self._step, Choice):
+        if not isinstance(self._step, ChoiceStep):
             return
         if chosen := self._step.options.get(event.option_id or ""):
-            self._take(chosen)
+            self._run_step(chosen)
 
     def on_input_submitted(self, event: Input.Submitted) -> None:
-        if isinstance(self._step, Prompt):
-            self._take(partial(self._step.then, event.value.strip()))
+        if isinstance(self._step, InputStep):
+            self._run_step(partial(self._step.then, event.value.strip()))
 
     def on_action_dialog_reached(self, reached: Reached) -> None:
         if not isinstance(reached.step, str):
@@ -74,7 +74,7 @@ class ActionDialog(ModalScreen[None]):
         elif self.is_current:
             self.dismiss()
 
-    def _take(self, step: Callable[[], Step]) -> None:
+    def _run_step(self, step: Callable[[], Step]) -> None:
         """Run a step in a thread, since it may call the gateway, and post the result as a `Reached` message.
 
         The result is either the next prompt or a final message, which closes the dialog. An error also closes it.
@@ -96,15 +96,15 @@ class ActionDialog(ModalScreen[None]):
         # Use a daemon thread so that a hung request can't delay exit.
         threading.Thread(target=run, daemon=True).start()
 
-    def _show(self, step: Choice | Prompt) -> None:
+    def _show(self, step: ChoiceStep | InputStep) -> None:
         self._step = step
         self.query_one(Static).update(Text("\n".join(map(printable, step.lines))))
         options = self.query_one(OptionList)
         field = self.query_one(Input)
-        names = step.options if isinstance(step, Choice) else {}
+        names = step.options if isinstance(step, ChoiceStep) else {}
         options.set_options([Option(Text(printable(name)), name) for name in names])
         options.highlighted = 0
         options.display = bool(names)
-        field.display = isinstance(step, Prompt)
+        field.display = isinstance(step, InputStep)
         field.value = ""
         self.set_focus(field if field.display else options)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import accounts, nodes, payments
 from cloudgrpc.admin.views.node_text import OFFLINE
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NodeNotEmpty
 from cloudgrpc.terminal import receipt
 
@@ -22,31 +22,31 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-    Offer = Callable[[AdminClient], "Step"]
+    ActionMenu = Callable[[AdminClient], "Step"]
 
 UNCHANGED = "Nothing was changed."
 
 
 @dataclass(frozen=True)
-class Choice:
+class ChoiceStep:
     lines: Sequence[str]
     options: Mapping[str, Callable[[], Step]]
 
 
 @dataclass(frozen=True)
-class Prompt:
+class InputStep:
     lines: Sequence[str]
     then: Callable[[str], Step]
 
 
-Step = Choice | Prompt | str
+Step = ChoiceStep | InputStep | str
 
 
-def _confirm(lines: Sequence[str], change: Callable[[], Step]) -> Choice:
-    return Choice(lines, {"No": lambda: UNCHANGED, "Yes": change})
+def _confirm(lines: Sequence[str], change: Callable[[], Step]) -> ChoiceStep:
+    return ChoiceStep(lines, {"No": lambda: UNCHANGED, "Yes": change})
 
 
-def of_cluster(client: AdminClient) -> Step:
+def cluster_menu(client: AdminClient) -> Step:
     def repair(*, now: bool) -> Step:
         return _confirm(["Start repair?"], lambda: f"Repair started. {client.repair(now).message}")
 
@@ -55,27 +55,27 @@ def of_cluster(client: AdminClient) -> Step:
         "Repair without waiting for offline nodes": partial(repair, now=True),
         "Scrub all nodes": partial(_scrub, client, ""),
     }
-    return Choice(["Cluster actions"], options)
+    return ChoiceStep(["Cluster actions"], options)
 
 
-def of_node(node_id: str, client: AdminClient) -> Step:
+def node_menu(node_id: str, client: AdminClient) -> Step:
     node = client.node(node_id)
     options: dict[str, Callable[[], Step]] = {
         "Cancel drain" if node.draining_since else "Drain": partial(_drain, client, node),
         "Scrub": partial(_scrub, client, node_id),
         "Remove": partial(_remove, client, node),
     }
-    return Choice([nodes.node_line(node)], options)
+    return ChoiceStep([nodes.format_node(node)], options)
 
 
 def _drain(client: AdminClient, node: pb.NodeInfo) -> Step:
-    is_back = bool(node.draining_since)
+    is_draining = bool(node.draining_since)
     lines = (
-        [nodes.node_line(node), "Stop draining this node?"]
-        if is_back
+        [nodes.format_node(node), "Stop draining this node?"]
+        if is_draining
         else [*nodes.drain_preview(node, client.nodes()), "Drain this node?"]
     )
-    return _confirm(lines, lambda: client.drain(node.node_id, undrain=is_back).message)
+    return _confirm(lines, lambda: client.drain(node.node_id, undrain=is_draining).message)
 
 
 def _scrub(client: AdminClient, node_id: str) -> Step:
@@ -93,14 +93,14 @@ def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
     preview = remove(dry_run=True)
     if preview.copies and node.status != OFFLINE:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
-    lines = [nodes.node_line(node), *nodes.loss_lines(preview)]
+    lines = [nodes.format_node(node), *nodes.loss_lines(preview)]
     if not preview.chunks_lost:
         return _confirm([*lines, "Permanently remove this node from the cluster?"], lambda: remove().message)
     question = f"The files above will be permanently lost. Type {node.node_id} to continue:"
-    return Prompt([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
+    return InputStep([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
 
 
-def of_user(who: str, client: AdminClient) -> Step:
+def user_menu(who: str, client: AdminClient) -> Step:
     user = client.account(who)
     options: dict[str, Callable[[], Step]] = {"Change quota": partial(_ask_quota, client, user)}
     if user.disabled_at:
@@ -108,22 +108,22 @@ def of_user(who: str, client: AdminClient) -> Step:
             [user.email, "Re-enable this account?"], lambda: client.set_disabled(user.user_id, False, "").message
         )
     else:
-        options["Disable"] = lambda: Prompt(["Reason (shown to the user):"], partial(_disable, client, user))
-    return Choice([user.email], options)
+        options["Disable"] = lambda: InputStep(["Reason (shown to the user):"], partial(_disable, client, user))
+    return ChoiceStep([user.email], options)
 
 
-def _ask_quota(client: AdminClient, user: pb.UserInfo, *faults: str) -> Step:
-    """Return a prompt for the new quota, followed by a preview. `faults` explains any rejected input."""
+def _ask_quota(client: AdminClient, user: pb.UserInfo, *errors: str) -> Step:
+    """Return a prompt for the new quota, followed by a preview. `errors` explains any rejected input."""
 
     def preview(typed: str) -> Step:
         try:
-            quota = accounts.quota_change(typed).after(user.storage_allocated)
+            quota = accounts.parse_quota_change(typed).after(user.storage_allocated)
         except argparse.ArgumentTypeError as error:
             return _ask_quota(client, user, str(error))
         lines = [*accounts.quota_preview(user, quota, client.status()), "Change the quota?"]
         return _confirm(lines, lambda: client.set_quota(user.user_id, quota, user.storage_allocated).message)
 
-    return Prompt([user.email, *faults, "New quota, such as 2GB, +500MB or -1GB:"], preview)
+    return InputStep([user.email, *errors, "New quota, such as 2GB, +500MB or -1GB:"], preview)
 
 
 def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
@@ -131,23 +131,23 @@ def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
     return _confirm(lines, lambda: client.set_disabled(user.user_id, True, reason).message)
 
 
-def of_payments(shown: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
-    options = {_payment_line(each): partial(_of_payment, client, each.payment_id) for each in shown}
-    return Choice(["Select a payment:"], options) if options else "No payments found."
+def payments_menu(records: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
+    options = {_payment_line(payment): partial(_payment_menu, client, payment.payment_id) for payment in records}
+    return ChoiceStep(["Select a payment:"], options) if options else "No payments found."
 
 
-def _of_payment(client: AdminClient, payment_id: str) -> Step:
+def _payment_menu(client: AdminClient, payment_id: str) -> Step:
     payment = client.payment(payment_id)
     lines = [_payment_line(payment), *filter(None, [payment.attention])]
 
     def asking(name: str, prompt: str, change: Callable[[str], Step]) -> Callable[[], Step]:
         question = [*lines, payments.QUESTIONS[name]]
-        return lambda: Prompt([prompt], lambda typed: _confirm(question, partial(change, typed)))
+        return lambda: InputStep([prompt], lambda typed: _confirm(question, partial(change, typed)))
 
     reason = "Reason (shown to the customer):"
-    if payment.status == State.COMPLETED:
+    if payment.status == PaymentState.COMPLETED:
         refund = asking("refund", reason, lambda typed: client.refund_payment(payment_id, typed).message)
-        return Choice([*lines, payments.PAY_BACK], {"Mark as refunded": refund})
+        return ChoiceStep([*lines, payments.REFUND_REMINDER], {"Mark as refunded": refund})
     options = {
         "Get status from Campay": lambda: client.reconcile_payment(payment_id).message,
         "Set reference": asking(
@@ -155,8 +155,8 @@ def _of_payment(client: AdminClient, payment_id: str) -> Step:
         ),
         "Close": asking("close", reason, lambda typed: client.close_payment(payment_id, typed).message),
     }
-    return Choice(lines, options)
+    return ChoiceStep(lines, options)
 
 
 def _payment_line(payment: pb.PaymentRecord) -> str:
-    return f"{payment.email}  {receipt.one_line(payment)}"
+    return f"{payment.email}  {receipt.format_summary(payment)}"

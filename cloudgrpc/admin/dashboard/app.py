@@ -16,12 +16,28 @@ from textual.widgets import ContentSwitcher
 from cloudgrpc.admin.dashboard.action_dialog import ActionDialog
 from cloudgrpc.admin.dashboard.dialogs import AskWho, Help
 from cloudgrpc.admin.dashboard.events_page import EventsPage
-from cloudgrpc.admin.dashboard.header import PAYMENTS_KEY, Link, Sight, banner, keys, warnings
+from cloudgrpc.admin.dashboard.header import (
+    PAYMENTS_KEY,
+    HeaderData,
+    Link,
+    format_footer,
+    format_header,
+    format_warnings,
+)
 from cloudgrpc.admin.dashboard.home_page import HomePage
 from cloudgrpc.admin.dashboard.nodes_page import NodePage, NodesPage
 from cloudgrpc.admin.dashboard.page import Drawn, Page
 from cloudgrpc.admin.dashboard.payments_page import PaymentsPage
-from cloudgrpc.admin.dashboard.poller import Answer, ClusterSnapshot, Lost, News, Over, Poller, Question, Refusal
+from cloudgrpc.admin.dashboard.poller import (
+    ClusterSnapshot,
+    ConnectionLost,
+    Poller,
+    PollFailure,
+    PollingStopped,
+    PollRequest,
+    PollResponse,
+    PollResult,
+)
 from cloudgrpc.admin.dashboard.users_page import UserPage, UsersPage
 from cloudgrpc.errors import CloudError, Unexpected
 
@@ -34,13 +50,13 @@ if TYPE_CHECKING:
 
     from cloudgrpc.admin.client import AdminClient
 
-FEED_S = 0.25
-CLOCK_S = 1.0
+EVENTS_INTERVAL_S = 0.25
+CLOCK_INTERVAL_S = 1.0
 
 # The terminal height, in lines, at which more warnings are shown.
-TALL = 30
+TALL_TERMINAL_LINES = 30
 
-KEYS = [
+HELP_KEYS = [
     ("s", "cluster status"),
     ("u", "users (/ to search, Enter for details)"),
     ("n", "nodes (Enter for details)"),
@@ -96,7 +112,7 @@ class Dashboard(App[CloudError | None]):
     class Heard(Message):
         """A message that carries a result from the poller's threads to the app."""
 
-        def __init__(self, news: News) -> None:
+        def __init__(self, news: PollResult) -> None:
             super().__init__()
             self.news = news
 
@@ -106,7 +122,7 @@ class Dashboard(App[CloudError | None]):
         self._poller = Poller(client, lambda news: self.post_message(self.Heard(news)))
         self._snapshot: ClusterSnapshot | None = None
         # The request that is polled for the current page.
-        self._question: Question | None = None
+        self._question: PollRequest | None = None
         self._link = Link.CONNECTING
         self._is_paused = False
         self._seen_at = ""
@@ -126,15 +142,15 @@ class Dashboard(App[CloudError | None]):
         yield Drawn(name="keys")
 
     def on_mount(self) -> None:
-        self.set_interval(CLOCK_S, self._draw_head)
-        self.set_interval(CLOCK_S, self._leave_with_terminal)
-        self.set_interval(FEED_S, self._take_events)
+        self.set_interval(CLOCK_INTERVAL_S, self._draw_header)
+        self.set_interval(CLOCK_INTERVAL_S, self._exit_if_terminal_closed)
+        self.set_interval(EVENTS_INTERVAL_S, self._deliver_events)
         self._poller.start()
 
     def on_unmount(self) -> None:
         self._poller.stop()
 
-    def _leave_with_terminal(self) -> None:
+    def _exit_if_terminal_closed(self) -> None:
         """Exit if the terminal has been closed.
 
         The OS doesn't always send a signal when this happens. Textual would then keep reading from the closed terminal
@@ -144,7 +160,7 @@ class Dashboard(App[CloudError | None]):
             self.exit()
 
     def on_resize(self, _: Resize) -> None:
-        self._draw_head()
+        self._draw_header()
 
     def _fatal_error(self) -> None:
         """Override Textual's handler so that it doesn't print a traceback."""
@@ -163,27 +179,27 @@ class Dashboard(App[CloudError | None]):
 
     def action_page(self, name: str) -> None:
         self.query_one(ContentSwitcher).current = name
-        self.page.entered()
-        self._ask()
+        self.page.activate()
+        self._update_page_request()
 
     def action_ask_who(self) -> None:
         self.push_screen(AskWho(), self._show_user)
 
     def action_offer(self) -> None:
-        if offer := self.page.offer():
-            self.push_screen(ActionDialog(partial(offer, self._client)), lambda _: self._poller.look_again())
+        if menu := self.page.get_action_menu():
+            self.push_screen(ActionDialog(partial(menu, self._client)), lambda _: self._poller.poll_now())
 
     def action_monitor(self) -> None:
         self._is_paused = not self._is_paused
         self._poller.pause(self._is_paused)
-        self._draw_head()
+        self._draw_header()
 
     def action_refresh_now(self) -> None:
-        self._poller.look_again()
+        self._poller.poll_now()
 
     def action_explain(self) -> None:
-        offered = [(key, does) for key, does in KEYS if key != PAYMENTS_KEY or not self._has_no_sales()]
-        self.push_screen(Help(offered, self._warnings))
+        shortcuts = [(key, label) for key, label in HELP_KEYS if key != PAYMENTS_KEY or not self._has_no_sales()]
+        self.push_screen(Help(shortcuts, self._warnings))
 
     def _has_no_sales(self) -> bool:
         return self._snapshot is not None and self._snapshot.status.has_no_sales
@@ -202,11 +218,11 @@ class Dashboard(App[CloudError | None]):
         self.action_page("node")
 
     def on_page_asked(self) -> None:
-        self._ask()
+        self._update_page_request()
 
-    def _ask(self) -> None:
-        self._question = self.page.question()
-        self._poller.ask(self._question)
+    def _update_page_request(self) -> None:
+        self._question = self.page.poll_request()
+        self._poller.set_request(self._question)
 
     def _show_user(self, who: str | None) -> None:
         if who:
@@ -218,62 +234,66 @@ class Dashboard(App[CloudError | None]):
     def on_dashboard_heard(self, heard: Heard) -> None:
         """Pass a poller result to the pages, ignoring responses to requests that have since been replaced.
 
-        `Lost` means that the gateway is temporarily not responding. `Over` means that polling has stopped with a fatal
-        error.
+        `ConnectionLost` means that the gateway is temporarily not responding. `PollingStopped` means that polling has
+        stopped with a fatal error.
         """
         # While the app is shutting down, some widgets have already been removed.
         if not self.is_running:
             return
         match heard.news:
             case ClusterSnapshot() as snapshot:
-                self._pulsed(snapshot)
-            case Answer(question, answer) if question is self._question:
-                self.page.answered(answer)
-            case Refusal(question, error) if question is self._question:
-                self.page.refused(error)
-            case Lost(error):
-                self._lost(error)
-            case Over(error):
+                self._show_snapshot(snapshot)
+            case PollResponse(question, answer) if question is self._question:
+                self.page.handle_response(answer)
+            case PollFailure(question, error) if question is self._question:
+                self.page.handle_error(error)
+            case ConnectionLost(error):
+                self._show_connection_lost(error)
+            case PollingStopped(error):
                 self.exit(error)
 
-    def _pulsed(self, snapshot: ClusterSnapshot) -> None:
+    def _show_snapshot(self, snapshot: ClusterSnapshot) -> None:
         """Show a new cluster snapshot on all pages and mark the connection as live."""
         self._snapshot = snapshot
         self._link = Link.LIVE
-        self._seen_at = _clock()
+        self._seen_at = _current_time()
         self._warnings = list(snapshot.status.warnings)
         self.query_one(ContentSwitcher).remove_class("-stale")
         for page in self.query(Page):
-            page.pulsed(snapshot)
-        self._draw_head()
+            page.handle_snapshot(snapshot)
+        self._draw_header()
 
-    def _lost(self, error: CloudError) -> None:
+    def _show_connection_lost(self, error: CloudError) -> None:
         self._link = Link.LOST
         self._warnings = [str(error)]
         self.query_one(ContentSwitcher).add_class("-stale")
-        self._draw_head()
+        self._draw_header()
 
-    def _take_events(self) -> None:
+    def _deliver_events(self) -> None:
         if self._is_paused:
             return
         if events := self._poller.events():
             for page in self.query(Page):
-                page.happened(events)
+                page.handle_events(events)
 
-    def _draw_head(self) -> None:
+    def _draw_header(self) -> None:
         # Timers and resize events can call this while the app is shutting down.
         if not self.is_running:
             return
         link = Link.PAUSED if self._is_paused else self._link
         status = self._snapshot.status if self._snapshot else None
-        sight = Sight(self._client.address, link, status, self._seen_at, _clock())
-        self.query_one("#banner", Drawn).draw(banner(sight, self.size.width))
-        self.query_one("#keys", Drawn).draw(keys(self.size.width, self._is_paused, has_no_sales=self._has_no_sales()))
-        head = self.query_one("#warnings", Drawn)
-        head.display = bool(self._warnings)
+        header_state = HeaderData(self._client.address, link, status, self._seen_at, _current_time())
+        self.query_one("#banner", Drawn).draw(format_header(header_state, self.size.width))
+        self.query_one("#keys", Drawn).draw(
+            format_footer(self.size.width, self._is_paused, has_no_sales=self._has_no_sales())
+        )
+        warnings_widget = self.query_one("#warnings", Drawn)
+        warnings_widget.display = bool(self._warnings)
         if self._warnings:
-            head.draw(warnings(self._warnings, self.size.width, 6 if self.size.height >= TALL else 2))
+            warnings_widget.draw(
+                format_warnings(self._warnings, self.size.width, 6 if self.size.height >= TALL_TERMINAL_LINES else 2)
+            )
 
 
-def _clock() -> str:
+def _current_time() -> str:
     return datetime.now().astimezone().strftime("%H:%M:%S")

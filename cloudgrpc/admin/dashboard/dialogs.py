@@ -10,7 +10,7 @@ from textual.containers import Vertical
 from textual.screen import ModalScreen
 from textual.widgets import Input, Static
 
-from cloudgrpc.admin.dashboard.text import LABEL, WARN, lines
+from cloudgrpc.admin.dashboard.text import LABEL, WARN, join_lines
 from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from textual.app import ComposeResult
     from textual.binding import BindingType
 
-KEY_LETTERS = 8
+KEY_WIDTH = 8
 CSS = """
     {name} {{ align: center middle; }}
     {name} > Vertical {{
@@ -61,10 +61,10 @@ class Help(ModalScreen[None]):
         self._warnings = list(warnings)
 
     def compose(self) -> ComposeResult:
-        texts = [Text.assemble((key.ljust(KEY_LETTERS), f"bold {LABEL}"), does) for key, does in self._keys]
+        texts = [Text.assemble((key.ljust(KEY_WIDTH), f"bold {LABEL}"), label) for key, label in self._keys]
         texts += [Text(f"! {printable(warning)}", WARN) for warning in self._warnings]
         with Vertical():
-            yield Static(lines(texts))
+            yield Static(join_lines(texts))
 
     def action_leave(self) -> None:
         self.dismiss()

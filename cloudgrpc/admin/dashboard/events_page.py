@@ -11,11 +11,11 @@ from textual.containers import VerticalScroll
 from textual.suggester import SuggestFromList
 from textual.widgets import Input
 
-from cloudgrpc.admin.client import Kinds
+from cloudgrpc.admin.client import EventSelection
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
-from cloudgrpc.admin.dashboard.poller import KEPT_EVENTS, Question
-from cloudgrpc.admin.dashboard.text import FAINT, event_line, lines
-from cloudgrpc.admin.views.event_text import runs
+from cloudgrpc.admin.dashboard.poller import MAX_EVENTS_KEPT, PollRequest
+from cloudgrpc.admin.dashboard.text import FAINT, event_line, join_lines
+from cloudgrpc.admin.views.event_text import merge_runs
 from cloudgrpc.core.event_kinds import KINDS
 from cloudgrpc.terminal import render
 
@@ -31,8 +31,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The polling interval for past events. One request is enough, because new events arrive on the event stream.
-NEVER_S = 86400.0
-FORM = "%m-%d %H:%M:%S"
+HISTORY_INTERVAL_S = 86400.0
+TIME_FORMAT = "%m-%d %H:%M:%S"
 
 
 class EventsPage(Page):
@@ -49,7 +49,7 @@ class EventsPage(Page):
     def __init__(self, client: AdminClient) -> None:
         super().__init__(id="events")
         self._client = client
-        self._all: deque[pb.SystemEvent] = deque(maxlen=KEPT_EVENTS)
+        self._all: deque[pb.SystemEvent] = deque(maxlen=MAX_EVENTS_KEPT)
         self._runs: list[Run] = []
         # Past events that match the type filter.
         self._found: list[pb.SystemEvent] = []
@@ -70,28 +70,28 @@ class EventsPage(Page):
         yield self._filter
         yield self._scroll
 
-    def question(self) -> Question | None:
+    def poll_request(self) -> PollRequest | None:
         if not self._type:
             return None
-        kinds = Kinds((self._type,))
-        return Question(lambda: self._client.last_events(kinds, KEPT_EVENTS), NEVER_S)
+        kinds = EventSelection((self._type,))
+        return PollRequest(lambda: self._client.last_events(kinds, MAX_EVENTS_KEPT), HISTORY_INTERVAL_S)
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._scroll.focus()
         self._draw()
         self._scroll.scroll_end(animate=False)
 
-    def answered(self, answer: object) -> None:
+    def handle_response(self, answer: object) -> None:
         if isinstance(answer, list):
             self._found = answer
             self._draw()
 
-    def refused(self, error: CloudError) -> None:
+    def handle_error(self, error: CloudError) -> None:
         self._title.say("Events", render.printable(str(error)))
 
-    def happened(self, events: Sequence[pb.SystemEvent]) -> None:
+    def handle_events(self, events: Sequence[pb.SystemEvent]) -> None:
         self._all.extend(events)
-        self._runs = runs(events, self._runs)[-KEPT_EVENTS:]
+        self._runs = merge_runs(events, self._runs)[-MAX_EVENTS_KEPT:]
         self._draw()
 
     def on_resize(self) -> None:
@@ -122,18 +122,18 @@ class EventsPage(Page):
         if not self.display:
             return
         is_at_end = self._scroll.scroll_offset.y >= self._scroll.max_scroll_y
-        shown = [event_line(event, self.width, FORM, run) for event, run in self._wanted()]
-        self._drawn.draw(lines(shown or [Text("no events of this type yet", FAINT)]))
+        shown = [event_line(event, self.width, TIME_FORMAT, run) for event, run in self._filtered_events()]
+        self._drawn.draw(join_lines(shown or [Text("no events of this type yet", FAINT)]))
         if is_at_end:
             self._scroll.scroll_end(animate=False)
 
-    def _wanted(self) -> list[Run]:
+    def _filtered_events(self) -> list[Run]:
         if not self._type:
             return self._runs
         last = self._found[-1].event_id if self._found else -1
-        newer = [event for event in self._all if event.event_id > last and self._is_wanted(event)]
-        return [(event, 1) for event in [*self._found, *newer][-KEPT_EVENTS:]]
+        newer = [event for event in self._all if event.event_id > last and self._matches_filter(event)]
+        return [(event, 1) for event in [*self._found, *newer][-MAX_EVENTS_KEPT:]]
 
-    def _is_wanted(self, event: pb.SystemEvent) -> bool:
+    def _matches_filter(self, event: pb.SystemEvent) -> bool:
         kind = self._type
         return event.event_type == kind or (kind.endswith(".") and event.event_type.startswith(kind))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
-from cloudgrpc.admin.dashboard.text import BAD, FAINT, GOOD, LABEL, STATES, WARN, fitted, lines
+from cloudgrpc.admin.dashboard.text import BAD, FAINT, GOOD, LABEL, STATE_LABELS, WARN, join_lines, truncate
 from cloudgrpc.admin.views import status_text
 from cloudgrpc.terminal.render import printable
 
@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The colour of text on a coloured background.
-INK = "#10151f"
+BADGE_TEXT_COLOUR = "#10151f"
 
 # The terminal width at which longer key descriptions are shown.
 WIDE_COLUMNS = 110
@@ -53,7 +53,7 @@ class Link(Enum):
 
 
 @dataclass(frozen=True)
-class Sight:
+class HeaderData:
     """The data shown in the header. `seen_at` is the time of the last update, and `clock` is the current time."""
 
     address: str
@@ -63,53 +63,53 @@ class Sight:
     clock: str
 
 
-def banner(sight: Sight, width: int) -> Text:
+def format_header(state: HeaderData, width: int) -> Text:
     """Return the header: cluster state and gateway on the left, connection and clock on the right.
 
     While the connection is lost or paused, the header also shows when the data was last updated.
     """
     left = Text()
-    if sight.status is None:
-        left.append(" CloudGrpc ", f"bold {INK} on {FAINT}")
+    if state.status is None:
+        left.append(" CloudGrpc ", f"bold {BADGE_TEXT_COLOUR} on {FAINT}")
     else:
-        words, colour = STATES[status_text.state(sight.status)]
-        left.append(f" {words} ", f"bold {INK} on {colour}")
-    left.append(f" {sight.address}", "bold")
-    if sight.status is not None:
-        left.append(f"  {printable(sight.status.version)}  {printable(sight.status.mode)}", FAINT)
-    words, colour = sight.link.value
-    right = Text(words, f"bold {colour}")
-    if sight.link in (Link.LOST, Link.PAUSED) and sight.seen_at:
-        right.append(f" as of {sight.seen_at}", colour)
-    right.append(f"  {sight.clock} ", FAINT)
-    fitted(left, width - right.cell_len - 1)
+        label, colour = STATE_LABELS[status_text.get_state(state.status)]
+        left.append(f" {label} ", f"bold {BADGE_TEXT_COLOUR} on {colour}")
+    left.append(f" {state.address}", "bold")
+    if state.status is not None:
+        left.append(f"  {printable(state.status.version)}  {printable(state.status.mode)}", FAINT)
+    label, colour = state.link.value
+    right = Text(label, f"bold {colour}")
+    if state.link in (Link.LOST, Link.PAUSED) and state.seen_at:
+        right.append(f" as of {state.seen_at}", colour)
+    right.append(f"  {state.clock} ", FAINT)
+    truncate(left, width - right.cell_len - 1)
     left.pad_right(max(1, width - left.cell_len - right.cell_len))
     return left + right
 
 
-def keys(width: int, is_paused: bool, *, has_no_sales: bool = False) -> Text:
+def format_footer(width: int, is_paused: bool, *, has_no_sales: bool = False) -> Text:
     """Return the footer, which lists the keyboard shortcuts."""
     gap = "   " if width >= WIDE_COLUMNS else " "
     line = Text()
-    for key, words, more in KEYS:
+    for key, label, suffix in KEYS:
         if key == PAYMENTS_KEY and has_no_sales:
             continue
-        does = f"{words}{more}" if width >= WIDE_COLUMNS else words
+        description = f"{label}{suffix}" if width >= WIDE_COLUMNS else label
         if key == "m" and is_paused:
-            does = "Resume"
+            description = "Resume"
         line.append(gap if line else "")
         line.append(key, f"bold {WARN if key == 'm' and is_paused else LABEL}")
-        line.append(f" {does}")
-    return fitted(line, width)
+        line.append(f" {description}")
+    return truncate(line, width)
 
 
-def warnings(messages: Sequence[str], width: int, limit: int) -> Text:
+def format_warnings(messages: Sequence[str], width: int, limit: int) -> Text:
     """Return the warnings, using at most `limit` lines.
 
     If they don't all fit, the last line says how many more there are.
     """
-    each = [fitted(Text(f"! {printable(warning)}", WARN), width) for warning in messages]
-    if len(each) > limit:
-        more = f"  ({len(each) - limit} more: press ?)"
-        each = [*each[: limit - 1], fitted(each[limit - 1], width - len(more)) + Text(more, FAINT)]
-    return lines(each)
+    rows = [truncate(Text(f"! {printable(warning)}", WARN), width) for warning in messages]
+    if len(rows) > limit:
+        more = f"  ({len(rows) - limit} more: press ?)"
+        rows = [*rows[: limit - 1], truncate(rows[limit - 1], width - len(more)) + Text(more, FAINT)]
+    return join_lines(rows)

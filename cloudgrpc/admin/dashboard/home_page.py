@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.dashboard.home_text import TextSize, home
+from cloudgrpc.admin.dashboard.home_text import TextSize, format_page
 from cloudgrpc.admin.dashboard.page import Drawn, Page
-from cloudgrpc.admin.dashboard.poller import KEPT_EVENTS
-from cloudgrpc.admin.views.event_text import runs
+from cloudgrpc.admin.dashboard.poller import MAX_EVENTS_KEPT
+from cloudgrpc.admin.views.event_text import merge_runs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,18 +35,18 @@ class HomePage(Page):
     def on_resize(self, event: Resize) -> None:
         self._draw(event.size.width, event.size.height)
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self.screen.set_focus(None)
 
-    def pulsed(self, snapshot: ClusterSnapshot) -> None:
+    def handle_snapshot(self, snapshot: ClusterSnapshot) -> None:
         self._snapshot = snapshot
         self._draw(self.size.width, self.size.height)
 
-    def happened(self, events: Sequence[pb.SystemEvent]) -> None:
-        self._events = runs(events, self._events)[-KEPT_EVENTS:]
+    def handle_events(self, events: Sequence[pb.SystemEvent]) -> None:
+        self._events = merge_runs(events, self._events)[-MAX_EVENTS_KEPT:]
         self._draw(self.size.width, self.size.height)
 
     def _draw(self, width: int, height: int) -> None:
         if self._snapshot is not None and width and height:
             snapshot = self._snapshot
-            self._drawn.draw(home(snapshot.status, snapshot.nodes, self._events, TextSize(width, height)))
+            self._drawn.draw(format_page(snapshot.status, snapshot.nodes, self._events, TextSize(width, height)))

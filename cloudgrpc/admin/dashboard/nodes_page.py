@@ -12,7 +12,7 @@ from textual.message import Message
 
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
-from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section
+from cloudgrpc.admin.dashboard.text import WARN, event_line, join_lines, labelled_lines, section
 from cloudgrpc.admin.views import node_text
 
 if TYPE_CHECKING:
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.dashboard.poller import ClusterSnapshot
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-WHY = "Reason"
+REASON_COLUMN = "Reason"
 
 # The width of a node's usage bar.
-BAR = 12
+BAR_WIDTH = 12
 
 # The maximum number of events shown in a node's details.
-EVENTS = 30
+MAX_EVENTS = 30
 
 
 class NodesPage(Page):
@@ -47,18 +47,23 @@ class NodesPage(Page):
         yield Title("Nodes", [("Enter", "details"), ("a", "drain, scrub, remove")])
         yield self._table
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._table.focus()
 
-    def pulsed(self, snapshot: ClusterSnapshot) -> None:
+    def handle_snapshot(self, snapshot: ClusterSnapshot) -> None:
         now = datetime.now(UTC)
-        bar = BAR if self.is_wide else 0
+        bar = BAR_WIDTH if self.is_wide else 0
         rows = node_text.rows(snapshot.nodes, bar)
-        cells = {node.node_id: [*row, node_text.why(node, now)] for node, row in zip(snapshot.nodes, rows, strict=True)}
-        self._table.show_rows([*node_text.titles(snapshot.nodes, bar), WHY], cells, node_text.RIGHT)
+        cells = {
+            node.node_id: [*row, node_text.summarise_problem(node, now)]
+            for node, row in zip(snapshot.nodes, rows, strict=True)
+        }
+        self._table.show_rows(
+            [*node_text.get_titles(snapshot.nodes, bar), REASON_COLUMN], cells, node_text.RIGHT_ALIGNED
+        )
 
-    def offer(self) -> actions.Offer | None:
-        return partial(actions.of_node, self._table.chosen) if self._table.chosen else None
+    def get_action_menu(self) -> actions.ActionMenu | None:
+        return partial(actions.node_menu, self._table.selected_key) if self._table.selected_key else None
 
     def on_data_table_row_selected(self, event: DataTable.RowSelected) -> None:
         self.post_message(self.Chosen(str(event.row_key.value)))
@@ -81,35 +86,35 @@ class NodePage(Page):
         yield self._title
         yield self._scroll
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._title.say(f"Node {self.node_id}")
         self._scroll.scroll_home(animate=False)
         self._scroll.focus()
         self._draw()
 
-    def pulsed(self, snapshot: ClusterSnapshot) -> None:
+    def handle_snapshot(self, snapshot: ClusterSnapshot) -> None:
         self._snapshot = snapshot
         self._draw()
 
-    def offer(self) -> actions.Offer | None:
-        return partial(actions.of_node, self.node_id)
+    def get_action_menu(self) -> actions.ActionMenu | None:
+        return partial(actions.node_menu, self.node_id)
 
-    def happened(self, events: Sequence[pb.SystemEvent]) -> None:
+    def handle_events(self, events: Sequence[pb.SystemEvent]) -> None:
         self._events = [*self._events, *(event for event in events if event.node_id)][-1000:]
         self._draw()
 
     def _draw(self) -> None:
         if self._snapshot is None or not self.node_id or not self.display:
             return
-        found = next((node for node in self._snapshot.nodes if node.node_id == self.node_id), None)
-        if found is None:
+        info = next((node for node in self._snapshot.nodes if node.node_id == self.node_id), None)
+        if info is None:
             self._drawn.draw(Text("This node was removed.", WARN))
             return
         now = datetime.now(UTC)
-        warnings = [Text(f"! {note}", WARN) for note in node_text.notes(found, now)]
-        mine = [event for event in self._events if event.node_id == self.node_id][-EVENTS:]
-        events = [event_line(event, self.width, "%m-%d %H:%M:%S") for event in reversed(mine)]
-        shown = [*warnings, *labelled(node_text.details(found, now), self.width)]
+        warnings = [Text(f"! {note}", WARN) for note in node_text.list_problems(info, now)]
+        node_events = [event for event in self._events if event.node_id == self.node_id][-MAX_EVENTS:]
+        events = [event_line(event, self.width, "%m-%d %H:%M:%S") for event in reversed(node_events)]
+        shown = [*warnings, *labelled_lines(node_text.iter_details(info, now), self.width)]
         if events:
             shown += [section("Events, newest first", self.width), *events]
-        self._drawn.draw(lines(shown))
+        self._drawn.draw(join_lines(shown))

@@ -11,17 +11,17 @@ from textual.widgets import DataTable, Static
 
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.text import WARN
-from cloudgrpc.terminal.stream_table import cells
+from cloudgrpc.terminal.stream_table import display_width
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
-    from cloudgrpc.admin.dashboard.poller import ClusterSnapshot, Question
+    from cloudgrpc.admin.dashboard.poller import ClusterSnapshot, PollRequest
     from cloudgrpc.errors import CloudError
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The terminal width at which tables include usage bars.
-WIDE = 100
+WIDE_COLUMNS = 100
 
 
 class Page(Vertical):
@@ -46,33 +46,33 @@ class Page(Vertical):
 
     @property
     def is_wide(self) -> bool:
-        return self.app.size.width >= WIDE
+        return self.app.size.width >= WIDE_COLUMNS
 
-    def question(self) -> Question | None:
+    def poll_request(self) -> PollRequest | None:
         """Return the request to poll for this page, or None.
 
         Every page also receives the cluster snapshot.
         """
         return None
 
-    def offer(self) -> actions.Offer | None:
+    def get_action_menu(self) -> actions.ActionMenu | None:
         """Return the actions available for the page's content, or None if the page is empty."""
-        return actions.of_cluster
+        return actions.cluster_menu
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         """Called when the page is opened."""
 
-    def pulsed(self, snapshot: ClusterSnapshot) -> None:
+    def handle_snapshot(self, snapshot: ClusterSnapshot) -> None:
         """Called with each new cluster snapshot."""
 
-    def answered(self, answer: object) -> None:
-        """Called with the response to the request from `question`."""
+    def handle_response(self, answer: object) -> None:
+        """Called with the response to the request from `poll_request`."""
 
-    def refused(self, error: CloudError) -> None:
-        """Called if the request from `question` fails."""
+    def handle_error(self, error: CloudError) -> None:
+        """Called if the request from `poll_request` fails."""
         self.app.notify(str(error), severity="warning", markup=False)
 
-    def happened(self, events: Sequence[pb.SystemEvent]) -> None:
+    def handle_events(self, events: Sequence[pb.SystemEvent]) -> None:
         """Called with new events."""
 
 
@@ -104,7 +104,7 @@ class Table(DataTable[Text]):
     def show_rows(self, titles: Sequence[str], rows: Mapping[str, Sequence[str]], right: Collection[str] = ()) -> None:
         """Show the rows, each identified by its key. Columns whose titles are in `right` are right-aligned."""
         # Each column is as wide as its widest text, including its title.
-        widths = [max(map(cells, column)) for column in zip(titles, *rows.values(), strict=True)]
+        widths = [max(map(display_width, column)) for column in zip(titles, *rows.values(), strict=True)]
         columns = list(zip(titles, widths, strict=True))
         styled_rows = {}
         for key, row in rows.items():
@@ -112,7 +112,7 @@ class Table(DataTable[Text]):
 
         shown_keys = [str(row.key.value) for row in self.ordered_rows]
         if columns != self._shape or shown_keys != list(styled_rows):
-            self._renew(columns, styled_rows, right)
+            self._rebuild_table(columns, styled_rows, right)
         else:
             self._update_changed_cells(titles, styled_rows)
 
@@ -123,21 +123,21 @@ class Table(DataTable[Text]):
                     self.update_cell(key, title, cell)
 
     @property
-    def chosen(self) -> str:
+    def selected_key(self) -> str:
         """The key of the row under the cursor, or "" if there are no rows."""
         if not self.row_count:
             return ""
         return str(self.coordinate_to_cell_key(self.cursor_coordinate).row_key.value)
 
-    def _renew(
+    def _rebuild_table(
         self, columns: list[tuple[str, int]], rows: Mapping[str, Sequence[Text]], right: Collection[str]
     ) -> None:
         """Rebuild the table after its columns, rows or row order have changed.
 
         The cursor stays on the same row if that row still exists.
         """
-        before = self.chosen
-        at = self.cursor_row
+        previous_key = self.selected_key
+        previous_index = self.cursor_row
         with self.app.batch_update():
             self.clear(columns=True)
             # Set the widths explicitly, because Textual's automatic sizing ignored rows that were added at the same
@@ -148,7 +148,9 @@ class Table(DataTable[Text]):
                 self.add_row(*row, key=key)
         self._shape = columns
         keys = list(rows)
-        self.move_cursor(row=keys.index(before) if before in rows else max(0, min(at, len(keys) - 1)))
+        self.move_cursor(
+            row=keys.index(previous_key) if previous_key in rows else max(0, min(previous_index, len(keys) - 1))
+        )
 
 
 def _cell(title: str, words: str, right: Collection[str]) -> Text:
@@ -167,9 +169,9 @@ class Title(Drawn):
 
     def say(self, words: str, warning: str = "") -> None:
         line = Text(words, "bold #9ecbff")
-        for key, does in self._keys:
+        for key, label in self._keys:
             line.append(f"   {key}", "bold")
-            line.append(f" {does}")
+            line.append(f" {label}")
         if warning:
             line.append(f"   {warning}", WARN)
         self.draw(line)

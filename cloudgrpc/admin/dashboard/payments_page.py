@@ -13,15 +13,15 @@ from textual.containers import VerticalScroll
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
-from cloudgrpc.admin.dashboard.poller import Question
-from cloudgrpc.admin.dashboard.text import FAINT, WARN, labelled, lines, section, table
-from cloudgrpc.admin.views.payment_view import OFF
+from cloudgrpc.admin.dashboard.poller import PollRequest
+from cloudgrpc.admin.dashboard.text import FAINT, WARN, join_lines, labelled_lines, section, table
+from cloudgrpc.admin.views.payment_view import SALES_OFF_MESSAGE
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import format_money
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import receipt, render
-from cloudgrpc.terminal.money import NO_SALE
+from cloudgrpc.terminal.money import TEST_MODE_LABELS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -32,13 +32,13 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The polling interval. It's long because each request makes the gateway fetch the balance from Campay.
-EVERY_S = 30.0
-NEWEST = 50
-WAITING = 20
+POLL_INTERVAL_S = 30.0
+MAX_RECENT = 50
+MAX_NEEDING_ATTENTION = 20
 
 
 @dataclass(frozen=True)
-class Sales:
+class SalesSummary:
     today: pb.PaymentTotalsResponse
     waiting: Sequence[pb.PaymentRecord]
     newest: Sequence[pb.PaymentRecord]
@@ -56,35 +56,35 @@ class PaymentsPage(Page):
         yield Title("Payments", [("r", "refresh"), ("a", "check status, refund, close")])
         yield self._scroll
 
-    def question(self) -> Question:
-        return Question(self._ask, EVERY_S)
+    def poll_request(self) -> PollRequest:
+        return PollRequest(self._fetch_sales, POLL_INTERVAL_S)
 
-    def offer(self) -> actions.Offer | None:
-        return partial(actions.of_payments, self._shown)
+    def get_action_menu(self) -> actions.ActionMenu | None:
+        return partial(actions.payments_menu, self._shown)
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._scroll.focus()
 
-    def answered(self, answer: object) -> None:
-        if isinstance(answer, Sales):
+    def handle_response(self, answer: object) -> None:
+        if isinstance(answer, SalesSummary):
             self._shown = [*answer.waiting, *answer.newest]
-            self._drawn.draw(lines(sales(answer, self.width)))
+            self._drawn.draw(join_lines(format_sales(answer, self.width)))
 
-    def _ask(self) -> Sales:
+    def _fetch_sales(self) -> SalesSummary:
         today = datetime.now(UTC).strftime("%Y-%m-%dT00:00:00Z")
-        return Sales(
+        return SalesSummary(
             self._client.payment_totals(PaymentFilter(since=today)),
-            list(self._client.payments(PaymentFilter(only_attention=True), WAITING)),
-            list(self._client.payments(PaymentFilter(), NEWEST)),
+            list(self._client.payments(PaymentFilter(only_attention=True), MAX_NEEDING_ATTENTION)),
+            list(self._client.payments(PaymentFilter(), MAX_RECENT)),
         )
 
 
-def sales(answer: Sales, width: int) -> list[Text]:
-    shown = labelled(_today(answer.today), width)
+def format_sales(answer: SalesSummary, width: int) -> list[Text]:
+    shown = labelled_lines(_today_totals(answer.today), width)
     shown.append(section("Needs attention", width))
     if answer.waiting:
         rows = [
-            [short(each), render.printable(each.email), render.printable(each.attention)] for each in answer.waiting
+            [short(item), render.printable(item.email), render.printable(item.attention)] for item in answer.waiting
         ]
         waiting = table(["ID", "Account", "Reason"], rows, width)
         for line in waiting[1:]:
@@ -95,18 +95,18 @@ def sales(answer: Sales, width: int) -> list[Text]:
     shown.append(section("Recent payments", width))
     titles = ["ID", "Date", "Plan", "Amount", "Status", "Account"]
     shown += (
-        table(titles, [_row(each) for each in answer.newest], width, ["Amount"])
+        table(titles, [_row(item) for item in answer.newest], width, ["Amount"])
         if answer.newest
         else [Text("none", FAINT)]
     )
     return shown
 
 
-def _today(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]:
-    if words := NO_SALE.get(totals.mode, "" if totals.mode or totals.has_places else OFF):
-        yield "Mode", words
-    kinds = [f"{totals.payments[state]:,} {state}" for state in State if totals.payments.get(state)]
-    yield "Today (UTC)", ", ".join(kinds) or "no payments yet"
+def _today_totals(totals: pb.PaymentTotalsResponse) -> Iterator[tuple[str, str]]:
+    if mode := TEST_MODE_LABELS.get(totals.mode, "" if totals.mode or totals.has_places else SALES_OFF_MESSAGE):
+        yield "Mode", mode
+    counts = [f"{totals.payments[state]:,} {state}" for state in PaymentState if totals.payments.get(state)]
+    yield "Today (UTC)", ", ".join(counts) or "no payments yet"
     yield "Revenue", f"{format_money(totals.revenue_xaf, totals.currency)}, {format_size(totals.bytes_sold)} sold"
     if totals.unclear:
         yield "Unclear", f"{totals.unclear:,}"
@@ -123,6 +123,6 @@ def _row(payment: pb.PaymentRecord) -> list[str]:
         render.local_time(payment.created_at),
         render.printable(payment.tier_name),
         format_money(payment.amount_xaf, payment.currency),
-        receipt.status_words(payment) + (" !" if payment.attention else ""),
+        receipt.format_status(payment) + (" !" if payment.attention else ""),
         render.printable(payment.email),
     ]

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from rich.text import Text
 
 from cloudgrpc.admin.views import charts, event_text
-from cloudgrpc.admin.views.event_text import Weight
-from cloudgrpc.admin.views.status_text import State
+from cloudgrpc.admin.views.event_text import EventSeverity
+from cloudgrpc.admin.views.status_text import ClusterState
 from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
@@ -27,27 +27,32 @@ DOWN = "#d7a7ff"
 FAINT = "#8a94a6"
 TITLE = "bold #9ecbff"
 LABEL = "#9ecbff"
-LABEL_LETTERS = 14
-WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACTION: ACTION, Weight.PLAIN: ""}
+LABEL_WIDTH = 14
+SEVERITY_COLOURS = {
+    EventSeverity.GRAVE: BAD,
+    EventSeverity.GOOD: GOOD,
+    EventSeverity.ACTION: ACTION,
+    EventSeverity.PLAIN: "",
+}
 # The label and colour shown in the dashboard's header for each state.
-STATES = {
-    State.HEALTHY: ("HEALTHY", GOOD),
-    State.DISK_LOW: ("DISK NEARLY FULL", WARN),
-    State.MISSING: ("COPIES MISSING", WARN),
-    State.NO_WRITES: ("NO WRITES", BAD),
-    State.RESTORED: ("READ-ONLY", WARN),
-    State.MOVING: ("READ-ONLY", WARN),
-    State.LOST: ("DATA LOST", BAD),
+STATE_LABELS = {
+    ClusterState.HEALTHY: ("HEALTHY", GOOD),
+    ClusterState.DISK_LOW: ("DISK NEARLY FULL", WARN),
+    ClusterState.MISSING: ("COPIES MISSING", WARN),
+    ClusterState.NO_WRITES: ("NO WRITES", BAD),
+    ClusterState.RESTORED: ("READ-ONLY", WARN),
+    ClusterState.MOVING: ("READ-ONLY", WARN),
+    ClusterState.LOST: ("DATA LOST", BAD),
 }
 
 
-def fitted(text: Text, width: int) -> Text:
+def truncate(text: Text, width: int) -> Text:
     """Truncate the text in place to `width` terminal cells, with an ellipsis if needed, and return it."""
     text.truncate(max(1, width), overflow="ellipsis")
     return text
 
 
-def lines(parts: Iterable[Text]) -> Text:
+def join_lines(parts: Iterable[Text]) -> Text:
     return Text("\n").join(parts)
 
 
@@ -56,46 +61,46 @@ def section(title: str, width: int) -> Text:
     return Text.assemble(("─ ", FAINT), (title, TITLE), (f" {rule}", FAINT))
 
 
-def labelled(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
+def labelled_lines(pairs: Iterable[tuple[str, str]], width: int) -> list[Text]:
     """Return a line for each (label, text) pair. Long text wraps onto indented lines."""
     wrapped = []
-    for label, words in pairs:
-        first, *more = textwrap.wrap(words, width - LABEL_LETTERS) or [""]
-        wrapped.append(Text.assemble((label.ljust(LABEL_LETTERS), LABEL), first))
-        wrapped += [Text(" " * LABEL_LETTERS + line) for line in more]
+    for label, text in pairs:
+        first, *more = textwrap.wrap(text, width - LABEL_WIDTH) or [""]
+        wrapped.append(Text.assemble((label.ljust(LABEL_WIDTH), LABEL), first))
+        wrapped += [Text(" " * LABEL_WIDTH + line) for line in more]
     return wrapped
 
 
 def bar(part: float, whole: float, width: int) -> Text:
-    share = part / whole if whole > 0 else 0.0
-    if share > 0.95:
+    fraction = part / whole if whole > 0 else 0.0
+    if fraction > 0.95:
         style = BAD
-    elif share > 0.85:
+    elif fraction > 0.85:
         style = WARN
     else:
         style = BAR
-    drawn = charts.meter(part, whole, width)
+    drawn = charts.draw_meter(part, whole, width)
     filled = drawn.count(charts.FULL)
     return Text.assemble((drawn[:filled], style), (drawn[filled:], "#4a5568"))
 
 
 def table(titles: Sequence[str], rows: Sequence[Sequence[str]], width: int, right: Collection[str] = ()) -> list[Text]:
-    head, *body = charts.aligned(titles, rows, right)
-    return [fitted(Text(head, LABEL), width), *(fitted(Text(line), width) for line in body)]
+    head, *body = charts.format_table(titles, rows, right)
+    return [truncate(Text(head, LABEL), width), *(truncate(Text(line), width) for line in body)]
 
 
-def event_line(event: pb.SystemEvent, width: int, form: str, run: int = 1) -> Text:
-    """Format an event as one line. `run` is the number of repeated events that the line represents."""
-    style = WEIGHTS[event_text.weight(event)]
+def event_line(event: pb.SystemEvent, width: int, time_format: str, repeats: int = 1) -> Text:
+    """Format an event as one line. `repeats` is the number of repeated events that the line represents."""
+    style = SEVERITY_COLOURS[event_text.get_severity(event)]
     line = Text.assemble(
-        (event_text.moment(event, form), FAINT),
-        (f" {event_text.weight(event).value} ", style),
-        (event_text.kind(event), style or LABEL),
-        (f" {run:,} times{_on_node(event)}, latest: " if run > 1 else " ", style),
-        (event_text.message(event), style),
+        (event_text.format_time(event, time_format), FAINT),
+        (f" {event_text.get_severity(event).value} ", style),
+        (event_text.format_type(event), style or LABEL),
+        (f" {repeats:,} times{_node_suffix(event)}, latest: " if repeats > 1 else " ", style),
+        (event_text.format_message(event), style),
     )
-    return fitted(line, width)
+    return truncate(line, width)
 
 
-def _on_node(event: pb.SystemEvent) -> str:
+def _node_suffix(event: pb.SystemEvent) -> str:
     return f" on {printable(event.node_id)}" if event.node_id else ""

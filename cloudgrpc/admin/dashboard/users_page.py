@@ -14,8 +14,8 @@ from textual.widgets import Input
 
 from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
-from cloudgrpc.admin.dashboard.poller import Question
-from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section, table
+from cloudgrpc.admin.dashboard.poller import PollRequest
+from cloudgrpc.admin.dashboard.text import WARN, event_line, join_lines, labelled_lines, section, table
 from cloudgrpc.admin.views import user_text, user_view
 from cloudgrpc.core.units import format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 # The maximum number of users listed. The rest can be found by searching.
 MAX_USERS = 200
 
-EVERY_S = 5.0
+POLL_INTERVAL_S = 5.0
 
 # The width of a user's quota usage bar.
-BAR = 12
+BAR_WIDTH = 12
 
 
 class UsersPage(Page):
@@ -62,26 +62,26 @@ class UsersPage(Page):
         yield self._search
         yield self._table
 
-    def question(self) -> Question:
+    def poll_request(self) -> PollRequest:
         search = self._search.value.strip()
-        return Question(lambda: list(self._client.users(search, MAX_USERS)), EVERY_S)
+        return PollRequest(lambda: list(self._client.users(search, MAX_USERS)), POLL_INTERVAL_S)
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._table.focus()
 
-    def answered(self, answer: object) -> None:
+    def handle_response(self, answer: object) -> None:
         if not isinstance(answer, list):
             return
         now = datetime.now(UTC)
-        bar = BAR if self.is_wide else 0
-        rows = {user.user_id: user_text.row(user, now, bar) for user in answer}
-        self._table.show_rows(user_text.titles(bar), rows, user_text.RIGHT)
-        cut = f"showing the first {MAX_USERS}; search to find others" if len(answer) == MAX_USERS else ""
-        nobody = "no users found" if self._search.value else "no users yet"
-        self._title.say("Users", cut if answer else nobody)
+        bar = BAR_WIDTH if self.is_wide else 0
+        rows = {user.user_id: user_text.format_row(user, now, bar) for user in answer}
+        self._table.show_rows(user_text.get_titles(bar), rows, user_text.RIGHT_ALIGNED)
+        truncated_note = f"showing the first {MAX_USERS}; search to find others" if len(answer) == MAX_USERS else ""
+        empty_note = "no users found" if self._search.value else "no users yet"
+        self._title.say("Users", truncated_note if answer else empty_note)
 
-    def offer(self) -> actions.Offer | None:
-        return partial(actions.of_user, self._table.chosen) if self._table.chosen else None
+    def get_action_menu(self) -> actions.ActionMenu | None:
+        return partial(actions.user_menu, self._table.selected_key) if self._table.selected_key else None
 
     def action_search(self) -> None:
         self._search.display = True
@@ -121,49 +121,49 @@ class UserPage(Page):
         yield self._title
         yield self._scroll
 
-    def question(self) -> Question:
+    def poll_request(self) -> PollRequest:
         who = self.who
-        return Question(lambda: self._client.user(who), EVERY_S)
+        return PollRequest(lambda: self._client.user(who), POLL_INTERVAL_S)
 
-    def entered(self) -> None:
+    def activate(self) -> None:
         self._title.say("User")
         self._drawn.draw(Text("Loading …"))
         self._scroll.scroll_home(animate=False)
         self._scroll.focus()
 
-    def answered(self, answer: object) -> None:
+    def handle_response(self, answer: object) -> None:
         if isinstance(answer, pb.UserDetailsResponse):
             self._title.say(f"User {render.printable(answer.user.email)}")
-            self._drawn.draw(lines(_details(answer, self.width)))
+            self._drawn.draw(join_lines(_format_details(answer, self.width)))
 
-    def offer(self) -> actions.Offer | None:
-        return partial(actions.of_user, self.who)
+    def get_action_menu(self) -> actions.ActionMenu | None:
+        return partial(actions.user_menu, self.who)
 
-    def refused(self, error: CloudError) -> None:
+    def handle_error(self, error: CloudError) -> None:
         self._title.say("User", render.printable(f"{error} Press d to look up another user."))
         self._drawn.draw(Text())
 
 
-def _details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
+def _format_details(reply: pb.UserDetailsResponse, width: int) -> list[Text]:
     now = datetime.now(UTC)
-    shown = labelled(user_text.details(reply, now), width)
+    shown = labelled_lines(user_text.iter_details(reply, now), width)
     # The third line is the account's status. Highlight it if the account is disabled, closed or over quota.
     for text in shown[2:3]:
-        if next(user_text.notes(reply.user), ""):
+        if next(user_text.iter_notes(reply.user), ""):
             text.stylize(WARN)
     files = [
-        [format_size(each.file_size), render.local_time(each.modified_at), user_view.name(each)] for each in reply.files
+        [format_size(item.file_size), render.local_time(item.modified_at), user_view.name(item)] for item in reply.files
     ]
-    sessions = [user_view.session(each, now) for each in reply.sessions]
-    payments = [receipt.row(each) for each in reply.payments]
+    sessions = [user_view.session(item, now) for item in reply.sessions]
+    payments = [receipt.format_row(item) for item in reply.payments]
     for title, titles, rows, right in (
         ("Active sessions", ["Last used", "From", "Client"], sessions, []),
-        ("Recent payments", receipt.TITLES, payments, receipt.FIGURES),
+        ("Recent payments", receipt.COLUMN_TITLES, payments, receipt.NUMERIC_COLUMNS),
         ("Recent files", ["Size", "Modified", "Name"], files, ["Size"]),
     ):
         if rows:
             shown += [section(title, width), *table(titles, rows, width, right)]
-    if events := user_text.events(reply):
+    if events := user_text.sort_events(reply):
         shown += [section("Events, newest first", width)]
         shown += [event_line(event, width, "%m-%d %H:%M:%S") for event in reversed(events)]
     return shown

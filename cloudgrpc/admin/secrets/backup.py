@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.terminal import recovery_kit, render
 from cloudgrpc.trust import secrets_backup
-from cloudgrpc.trust.secrets import DIGEST, MASTER, NAMES, is_generated, secret_place
+from cloudgrpc.trust.secrets import DIGEST, MASTER, SECRET_NAMES, describe_secret_source, is_generated
 
 if TYPE_CHECKING:
     import argparse
@@ -16,9 +16,9 @@ if TYPE_CHECKING:
     from cloudgrpc.system.invocation import Invocation
 
 # Permission bits for everyone except the owner.
-OTHERS = 0o077
+NON_OWNER_PERMISSIONS = 0o077
 
-ELSEWHERE = "Move the file off this machine and keep it somewhere private. Anyone with this file has full access."
+STORAGE_ADVICE = "Move the file off this machine and keep it somewhere private. Anyone with this file has full access."
 
 
 def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
@@ -29,8 +29,8 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     file = args.file
     invocation: Invocation = role_args.invocation
     with invocation.as_service():
-        kit = secrets_backup.collect(config, role_args.config)
-    write_for_operator(file, secrets_backup.archive_of(kit.files), invocation)
+        kit = secrets_backup.build_kit(config, role_args.config)
+    write_for_admin(file, secrets_backup.build_archive(kit.files), invocation)
     _print_line(f"Saved to {file}: {', '.join(kit.files)}.")
     if invocation.service_home and file.stat().st_dev == config.data_folder.stat().st_dev:
         _print_line(
@@ -40,11 +40,14 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     else:
         with invocation.as_service():
             secrets_backup.record_backup(config, file, kit.fingerprints)
-    for key in NAMES:
+    for key in SECRET_NAMES:
         if not is_generated(config, key) and key in {MASTER, DIGEST}:
-            _print_line(f"The {NAMES[key]} key ({secret_place(config, key)}) isn't included. Back it up separately.")
+            _print_line(
+                f"The {SECRET_NAMES[key]} key ({describe_secret_source(config, key)}) isn't included. Back it up "
+                "separately."
+            )
     for line in [
-        ELSEWHERE,
+        STORAGE_ADVICE,
         "Stored files can't be read without the master key, even if you have a metadata backup.",
         f"To restore to a data folder that has no secrets, run:   cloudgrpc secrets restore {file.name}",
     ]:
@@ -53,7 +56,7 @@ def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
 
 def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     invocation: Invocation = role_args.invocation
-    with invocation.rights_for(args.file):
+    with invocation.permissions_for(args.file):
         kit = recovery_kit.open_kit(args.file)
     with invocation.as_service():
         names = secrets_backup.restore(config, kit, args.file)
@@ -64,14 +67,14 @@ def restore(config: Config, args: argparse.Namespace, role_args: argparse.Namesp
             f"Your previous settings are in {path}. To use them, move that file to the folder you start the gateway "
             "from."
         )
-    if args.file.is_file() and args.file.stat().st_mode & OTHERS:
+    if args.file.is_file() and args.file.stat().st_mode & NON_OWNER_PERMISSIONS:
         _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
     _print_line("If you also lost the database, start the gateway and nodes, then run: cloudgrpc admin backups")
 
 
-def write_for_operator(path: Path, content: bytes, invocation: Invocation) -> None:
+def write_for_admin(path: Path, content: bytes, invocation: Invocation) -> None:
     """Create a file that only the admin can read, even on a root-owned disk. Raises: NameTaken, LocalFile."""
-    with invocation.rights_for(path):
+    with invocation.permissions_for(path):
         secrets_backup.write_new(path, content, invocation.owner)
 
 

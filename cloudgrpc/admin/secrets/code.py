@@ -5,13 +5,13 @@ from __future__ import annotations
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.secrets.backup import write_for_operator
+from cloudgrpc.admin.secrets.backup import write_for_admin
 from cloudgrpc.errors import Exit, NameTaken, UsageWrong
 from cloudgrpc.terminal import recovery_kit, recovery_sheet, render, terminal
 from cloudgrpc.terminal.language import tr
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.sealing_keys import SealingKeys
-from cloudgrpc.trust.secrets import DIGEST, MASTER, folder_of, is_generated
+from cloudgrpc.trust.secrets import DIGEST, MASTER, is_generated, secrets_folder
 
 if TYPE_CHECKING:
     import argparse
@@ -30,19 +30,19 @@ def create(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
         raise NameTaken.told(tr("{sheet} already exists.", sheet=sheet))
     with invocation.as_service():
         # Called only to reject a data folder that doesn't belong to a server.
-        secrets_backup.collect(config, role_args.config)
-    _name_configured_keys(config)
+        secrets_backup.build_kit(config, role_args.config)
+    _warn_about_configured_keys(config)
     if not (sheet or args.json):
-        return Exit.OK if hand_over(config, invocation) else Exit.FAILED
+        return Exit.OK if create_interactively(config, invocation) else Exit.FAILED
 
     with invocation.as_service():
-        code = SealingKeys(folder_of(config)).new_code()
+        code = SealingKeys(secrets_folder(config)).create_code()
     if sheet:
-        write_for_operator(sheet, recovery_sheet.text(code, config.web.public_url).encode(), invocation)
-        _tell(tr("Print {sheet}, then delete the file.", sheet=sheet))
+        write_for_admin(sheet, recovery_sheet.text(code, config.web.public_url).encode(), invocation)
+        _print_stderr(tr("Print {sheet}, then delete the file.", sheet=sheet))
     if args.json:
         render.print_json({"code": code})
-    _ask_for_confirmation()
+    _remind_to_confirm()
     return Exit.OK
 
 
@@ -50,12 +50,12 @@ def confirm(config: Config, _args: argparse.Namespace, role_args: argparse.Names
     recovery_kit.ask_code(lambda code: _confirm(config, role_args.invocation, code))
 
 
-def hand_over(config: Config, invocation: Invocation) -> bool:
+def create_interactively(config: Config, invocation: Invocation) -> bool:
     """Create a recovery code and show it in the terminal. Return whether the admin confirmed it."""
     with invocation.as_service():
-        code = SealingKeys(folder_of(config)).new_code()
-    if not recovery_sheet.is_copied(code, config.web.public_url):
-        _ask_for_confirmation()
+        code = SealingKeys(secrets_folder(config)).create_code()
+    if not recovery_sheet.confirm_copied(code, config.web.public_url):
+        _remind_to_confirm()
         return False
     _confirm(config, invocation, code)
     return True
@@ -66,22 +66,26 @@ def offer_replacement(config: Config, invocation: Invocation) -> None:
 
     Call this before creating a new secret, because a leaked code would expose that secret too.
     """
-    if SealingKeys(folder_of(config)).in_use() is None:
+    if SealingKeys(secrets_folder(config)).active_key() is None:
         return
-    _tell(
+    _print_stderr(
         "Your recovery code will also unlock the new secret. If the code has been leaked, replace it first: cloudgrpc "
         "secrets code"
     )
-    if terminal.can_ask() and terminal.confirm("Replace the recovery code now?") and not hand_over(config, invocation):
+    if (
+        terminal.can_ask()
+        and terminal.confirm("Replace the recovery code now?")
+        and not create_interactively(config, invocation)
+    ):
         raise UsageWrong(reason="the new recovery code wasn't confirmed, so no secret was added")
 
 
 def _confirm(config: Config, invocation: Invocation, code: str) -> None:
-    keys = SealingKeys(folder_of(config))
+    keys = SealingKeys(secrets_folder(config))
     with invocation.as_service():
-        earlier = keys.confirmed()
+        previous = keys.confirmed_key()
         keys.confirm(code)
-        is_replaced = earlier not in {None, keys.confirmed()}
+        is_replaced = previous not in {None, keys.confirmed_key()}
     print(tr("Recovery code confirmed."))
     if is_replaced:
         print(
@@ -94,16 +98,18 @@ def _confirm(config: Config, invocation: Invocation, code: str) -> None:
         )
 
 
-def _ask_for_confirmation() -> None:
-    _tell(tr("The new code isn't confirmed yet. Store it somewhere safe, then run:  sudo cloudgrpc secrets confirm"))
+def _remind_to_confirm() -> None:
+    _print_stderr(
+        tr("The new code isn't confirmed yet. Store it somewhere safe, then run:  sudo cloudgrpc secrets confirm")
+    )
 
 
-def _name_configured_keys(config: Config) -> None:
+def _warn_about_configured_keys(config: Config) -> None:
     for key in (MASTER, DIGEST):
         if not is_generated(config, key):
             name = "[{}] {}".format(*key)
-            _tell(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
+            _print_stderr(tr("You set {name} yourself, so keep a separate copy of that key.", name=name))
 
 
-def _tell(line: str) -> None:
+def _print_stderr(line: str) -> None:
     print(render.printable(line), file=sys.stderr)

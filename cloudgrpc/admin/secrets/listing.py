@@ -10,8 +10,8 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.terminal import render
 from cloudgrpc.trust.sealing_keys import SealingKeys
 from cloudgrpc.trust.secret_files import kept
-from cloudgrpc.trust.secrets import folder_of
-from cloudgrpc.trust.secrets_backup import last, saved_fingerprints, sealed_fingerprints
+from cloudgrpc.trust.secrets import secrets_folder
+from cloudgrpc.trust.secrets_backup import read_last_backup, saved_fingerprints, sealed_fingerprints
 
 if TYPE_CHECKING:
     import argparse
@@ -20,22 +20,22 @@ if TYPE_CHECKING:
     from cloudgrpc.trust.secret_files import SecretStatus
 
 TITLES = ["Name", "In use", "Also accepted", "Changed", "Saved", "Where"]
-MICROS = 1_000_000
+MICROS_PER_SECOND = 1_000_000
 
 
 def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    found = kept(config)
+    statuses = kept(config)
     saved = saved_fingerprints(config)
     if args.json:
-        render.print_json([_facts(each, saved) for each in found])
+        render.print_json([_to_json(secret, saved) for secret in statuses])
         return
     now = datetime.now(UTC)
-    render.print_table(TITLES, [_row(each, saved, now) for each in found])
+    render.print_table(TITLES, [_format_row(secret, saved, now) for secret in statuses])
     print()
-    backup = last(config)
+    backup = read_last_backup(config)
     if sealed_fingerprints(config):
         print("The recovery code is confirmed, and its encrypted recovery kit is stored on a node.")
-    elif SealingKeys(folder_of(config)).confirmed():
+    elif SealingKeys(secrets_folder(config)).confirmed_key():
         print(
             "The recovery code is confirmed, but its encrypted recovery kit isn't stored on any node yet. Start or "
             "upgrade a node."
@@ -43,45 +43,45 @@ def show(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
     else:
         print("You don't have a confirmed recovery code. Get one with: cloudgrpc secrets code")
     if backup.made_at:
-        age = charts.ago(_utc_time(backup.made_at), now)
+        age = charts.format_time_ago(_format_utc_time(backup.made_at), now)
         print(f"The last backup was created {age}: {render.printable(backup.file)}")
 
 
-def _row(each: SecretStatus, saved: set[str], now: datetime) -> list[str]:
+def _format_row(secret: SecretStatus, saved: set[str], now: datetime) -> list[str]:
     """Return the table row for a secret.
 
     The first fingerprint is the one in use; the others are only accepted. "Saved" shows whether the recovery code or
     the last backup covers all of them.
     """
-    first = each.fingerprints[:1]
-    others = each.fingerprints[1:]
+    first = secret.fingerprints[:1]
+    others = secret.fingerprints[1:]
     backed_up = ""
     if first:
-        backed_up = "yes" if _is_saved(each, saved) else "no"
+        backed_up = "yes" if _is_saved(secret, saved) else "no"
     return [
-        each.name,
+        secret.name,
         *(first or ["not created yet"]),
         ", ".join(others),
-        charts.ago(_utc_time(each.changed_at), now) if each.changed_at else "",
+        charts.format_time_ago(_format_utc_time(secret.changed_at), now) if secret.changed_at else "",
         backed_up,
-        render.printable(each.place),
+        render.printable(secret.place),
     ]
 
 
-def _facts(each: SecretStatus, saved: set[str]) -> dict[str, object]:
+def _to_json(secret: SecretStatus, saved: set[str]) -> dict[str, object]:
     """Return a secret's metadata as JSON data. changed_at is in UTC, or null if the secret isn't in a file."""
     return {
-        "name": each.name,
-        "place": each.place,
-        "fingerprints": each.fingerprints,
-        "changed_at": _utc_time(each.changed_at) if each.changed_at else None,
-        "is_saved": _is_saved(each, saved),
+        "name": secret.name,
+        "place": secret.place,
+        "fingerprints": secret.fingerprints,
+        "changed_at": _format_utc_time(secret.changed_at) if secret.changed_at else None,
+        "is_saved": _is_saved(secret, saved),
     }
 
 
-def _is_saved(each: SecretStatus, saved: set[str]) -> bool:
-    return set(each.fingerprints) <= saved
+def _is_saved(secret: SecretStatus, saved: set[str]) -> bool:
+    return set(secret.fingerprints) <= saved
 
 
-def _utc_time(seconds: float) -> str:
-    return rfc3339(int(seconds * MICROS))
+def _format_utc_time(seconds: float) -> str:
+    return rfc3339(int(seconds * MICROS_PER_SECOND))

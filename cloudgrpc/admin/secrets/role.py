@@ -10,8 +10,8 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.errors import CloudError, Exit
 from cloudgrpc.terminal import language, render
 from cloudgrpc.terminal.flags import add_yes
-from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.parser import CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet
 
 if TYPE_CHECKING:
     import argparse
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 PROG = "cloudgrpc secrets"
-NAMES = ["cluster", "master"]
+SECRET_NAMES = ["cluster", "master"]
 
 
 def run(config: Config, args: argparse.Namespace) -> int:
@@ -35,8 +35,8 @@ def run(config: Config, args: argparse.Namespace) -> int:
     return code or Exit.OK
 
 
-def build_parser() -> Parser:
-    parser = Parser(
+def build_parser() -> CommandParser:
+    parser = CommandParser(
         PROG,
         "List, back up, restore and rotate the secrets in this machine's data folder.",
         f"""
@@ -46,41 +46,41 @@ def build_parser() -> Parser:
         {PROG} add cluster
         """,
     )
-    actions = Actions(parser, lambda _: parser.print_help())
+    actions = SubcommandSet(parser, lambda _: parser.print_help())
     actions.added.required = True
     _add_list(actions)
     _add_code(actions)
     _add_rotation(actions)
-    _add_copies(actions)
+    _add_backup_and_restore(actions)
     return parser
 
 
-def _add_list(actions: Actions) -> None:
-    words = "List secrets with their locations and fingerprints. Their values aren't shown."
-    listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --json")
-    listed.set_defaults(module="listing", handler="show")
-    common.add_json(listed)
+def _add_list(actions: SubcommandSet) -> None:
+    help_text = "List secrets with their locations and fingerprints. Their values aren't shown."
+    list_parser = actions.add("list", lambda _: None, help_text, f"{PROG} list\n{PROG} list --json")
+    list_parser.set_defaults(module="listing", handler="show")
+    common.add_json(list_parser)
 
 
-def _add_code(actions: Actions) -> None:
-    words = (
+def _add_code(actions: SubcommandSet) -> None:
+    help_text = (
         "Get a recovery code that unlocks the encrypted recovery kit on each node. Once confirmed, it replaces the "
         "previous code."
     )
-    code = actions.add("code", lambda _: None, words, f"{PROG} code\n{PROG} code --sheet /media/stick/sheet.txt")
+    code = actions.add("code", lambda _: None, help_text, f"{PROG} code\n{PROG} code --sheet /media/stick/sheet.txt")
     code.set_defaults(module="code", handler="create")
     code.add_argument("--sheet", metavar="FILE", type=Path, help="save the code to a new file for printing")
     common.add_json(code)
-    words = "Confirm a new recovery code, or check your recovery sheet. The code is read from standard input."
-    confirm = actions.add("confirm", lambda _: None, words, f"{PROG} confirm\n{PROG} confirm --language fr")
+    help_text = "Confirm a new recovery code, or check your recovery sheet. The code is read from standard input."
+    confirm = actions.add("confirm", lambda _: None, help_text, f"{PROG} confirm\n{PROG} confirm --language fr")
     confirm.set_defaults(module="code", handler="confirm")
     for parser in (code, confirm):
         language.add_flag(parser)
 
 
-def _add_rotation(actions: Actions) -> None:
-    words = "Accept another secret alongside the current one. Generates a new secret unless you use --from."
-    add = actions.add("add", lambda _: None, words, f"{PROG} add cluster\n{PROG} add cluster --from -")
+def _add_rotation(actions: SubcommandSet) -> None:
+    help_text = "Accept another secret alongside the current one. Generates a new secret unless you use --from."
+    add = actions.add("add", lambda _: None, help_text, f"{PROG} add cluster\n{PROG} add cluster --from -")
     add.set_defaults(module="rotation", handler="add")
     _add_name(add)
     add.add_argument(
@@ -89,11 +89,11 @@ def _add_rotation(actions: Actions) -> None:
         metavar="FILE",
         help="file containing the secret, or - to enter it at a prompt or read it from standard input",
     )
-    words = "Switch to an accepted secret. The previous secret will still be accepted."
-    use = actions.add("use", lambda _: None, words, f"{PROG} use cluster 1f0c88d2")
+    help_text = "Switch to an accepted secret. The previous secret will still be accepted."
+    use = actions.add("use", lambda _: None, help_text, f"{PROG} use cluster 1f0c88d2")
     use.set_defaults(module="rotation", handler="use")
-    words = "Stop accepting an old secret that's no longer in use."
-    remove = actions.add("remove", lambda _: None, words, f"{PROG} remove cluster 9b1de340")
+    help_text = "Stop accepting an old secret that's no longer in use."
+    remove = actions.add("remove", lambda _: None, help_text, f"{PROG} remove cluster 9b1de340")
     remove.set_defaults(module="rotation", handler="remove")
     for parser in (use, remove):
         _add_name(parser)
@@ -103,15 +103,15 @@ def _add_rotation(actions: Actions) -> None:
     add_yes(remove)
 
 
-def _add_copies(actions: Actions) -> None:
-    words = (
+def _add_backup_and_restore(actions: SubcommandSet) -> None:
+    help_text = (
         "Save the secrets, settings and certificate authority (if any) to an unencrypted file. Store it somewhere else."
     )
-    backup = actions.add("backup", lambda _: None, words, f"{PROG} backup /media/stick/drive-secrets.tar")
+    backup = actions.add("backup", lambda _: None, help_text, f"{PROG} backup /media/stick/drive-secrets.tar")
     backup.set_defaults(module="backup", handler="backup")
     backup.add_argument("file", metavar="FILE", type=Path, help="file to create; only you will be able to read it")
-    words = "Restore secrets to a data folder that has none. Do this before you start the gateway there."
-    restore = actions.add("restore", lambda _: None, words, f"{PROG} restore /media/stick/drive-secrets.tar")
+    help_text = "Restore secrets to a data folder that has none. Do this before you start the gateway there."
+    restore = actions.add("restore", lambda _: None, help_text, f"{PROG} restore /media/stick/drive-secrets.tar")
     restore.set_defaults(module="backup", handler="restore")
     restore.add_argument(
         "file",
@@ -121,7 +121,7 @@ def _add_copies(actions: Actions) -> None:
     )
 
 
-def _add_name(parser: Parser) -> None:
+def _add_name(parser: CommandParser) -> None:
     parser.add_argument(
-        "name", choices=NAMES, help="cluster (authenticates the gateway and nodes) or master (encrypts files)"
+        "name", choices=SECRET_NAMES, help="cluster (authenticates the gateway and nodes) or master (encrypts files)"
     )

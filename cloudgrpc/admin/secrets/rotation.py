@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import common
-from cloudgrpc.admin.key import admin_key
-from cloudgrpc.admin.role import gateway_of
+from cloudgrpc.admin.key import load_admin_key
+from cloudgrpc.admin.role import connect_to_gateway
 from cloudgrpc.admin.secrets.code import offer_replacement
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import CloudError, LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
@@ -62,14 +62,14 @@ def add(config: Config, args: argparse.Namespace, role_args: argparse.Namespace)
 def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
     """Switch to an accepted secret and print the next steps. The previous secret is still accepted."""
     file = SecretFile(config, args.name)
-    before = file.fingerprints()[:1]
+    previous = file.fingerprints()[:1]
     # Fail early with SecretUnknown if the fingerprint is wrong, rather than after making the admin wait.
-    rotation.place_of(file.fingerprints(), args.fingerprint)
+    rotation.find_fingerprint(file.fingerprints(), args.fingerprint)
     _wait_until_applied(file)
     if not file.use(args.fingerprint):
         _print_lines([f"{args.fingerprint} is already in use. Nothing was changed."])
         return
-    lines = [f"{args.fingerprint} is now in use. {before[0]} is still accepted.", ""]
+    lines = [f"{args.fingerprint} is now in use. {previous[0]} is still accepted.", ""]
     if args.name == MASTER:
         lines += [
             (
@@ -77,7 +77,7 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
                 "backup FILE"
             ),
             "The gateway is rewrapping all account keys in the background. Files won't change. When it finishes, run:",
-            f"  {PROG} remove {MASTER} {before[0]}",
+            f"  {PROG} remove {MASTER} {previous[0]}",
             (
                 "After that, the recovery code won't unlock earlier backups. To keep access to them, save a recovery "
                 "kit file first."
@@ -86,7 +86,7 @@ def use(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace
     else:
         lines += [
             f"Next, run this on {OTHER_MACHINES[args.name]}:   {PROG} use {args.name} {args.fingerprint}",
-            f"Once they've all switched, run this on each one:   {PROG} remove {args.name} {before[0]}",
+            f"Once they've all switched, run this on each one:   {PROG} remove {args.name} {previous[0]}",
         ]
     _print_lines(lines)
 
@@ -99,7 +99,7 @@ def remove(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     """
     file = SecretFile(config, args.name)
     fingerprints = file.fingerprints()
-    if rotation.place_of(fingerprints, args.fingerprint) == 0:
+    if rotation.find_fingerprint(fingerprints, args.fingerprint) == 0:
         raise SecretInUse(fingerprint=args.fingerprint, reason="it's currently in use")
     if args.name == MASTER:
         # Until the change is applied, a process could still wrap a new account's key with the previous master key.
@@ -125,10 +125,10 @@ def _release_master_key(config: Config, args: argparse.Namespace, role_args: arg
     If the gateway can't be checked, ask the user instead. Raises: SecretInUse.
     """
     try:
-        with gateway_of(config, role_args) as gateway:
-            client = AdminClient(gateway, admin_key(config))
-            _check_accounts(client, args.fingerprint)
-            _back_up_without(client, args.fingerprint)
+        with connect_to_gateway(config, role_args) as gateway:
+            client = AdminClient(gateway, load_admin_key(config))
+            _check_unused_by_accounts(client, args.fingerprint)
+            _back_up_without_key(client, args.fingerprint)
     except (Unavailable, NotSignedIn, NotOffered) as error:
         print(
             render.printable(f"Couldn't check with the gateway whether this key is still needed: {error}"),
@@ -139,14 +139,14 @@ def _release_master_key(config: Config, args: argparse.Namespace, role_args: arg
     return True
 
 
-def _check_accounts(client: AdminClient, key_id: str) -> None:
+def _check_unused_by_accounts(client: AdminClient, key_id: str) -> None:
     needed = sum(key.accounts for key in client.master_keys() if key.key_id == key_id)
     if needed:
         reason = f"the gateway is still rewrapping the keys of {render.count(needed, 'account')} protected by it"
         raise SecretInUse(fingerprint=key_id, reason=reason)
 
 
-def _back_up_without(client: AdminClient, key_id: str) -> None:
+def _back_up_without_key(client: AdminClient, key_id: str) -> None:
     """Create a full backup on the nodes, since their encrypted recovery kits are about to lose this key.
 
     The backup that the gateway makes after `secrets use` isn't enough: another gateway may have appended to its log
@@ -170,14 +170,14 @@ def _read_secret(source: str) -> str:
     Secrets are never passed as arguments, because other users on this machine can see a process's arguments.
     """
     if source == STDIN:
-        is_person = sys.stdin.isatty() and sys.stderr.isatty()
-        text = getpass.getpass("Secret (hidden): ") if is_person else sys.stdin.read()
+        is_interactive = sys.stdin.isatty() and sys.stderr.isatty()
+        text = getpass.getpass("Secret (hidden): ") if is_interactive else sys.stdin.read()
     else:
         try:
             text = text_files.decode_leniently(Path(source).read_bytes())
         except OSError as error:
             raise LocalFile(path=source, reason=system_reason(error)) from error
-    lines = rotation.lines_of(text)
+    lines = rotation.parse_lines(text)
     if len(lines) != 1:
         raise UsageWrong(
             reason=f"--from {source} must contain exactly one line with one secret (found {len(lines)} lines)"
@@ -191,10 +191,10 @@ def _wait_until_applied(file: SecretFile) -> None:
     There must be a period when every process accepts both the old and the new secret. Two changes in quick succession
     would skip that period.
     """
-    wait_s = file.unsettled_s()
+    wait_s = file.propagation_remaining_s()
     if wait_s:
-        words = f"Waiting {math.ceil(wait_s)} s for all processes to apply the last change…"
-        print(words, file=sys.stderr, flush=True)
+        message = f"Waiting {math.ceil(wait_s)} s for all processes to apply the last change…"
+        print(message, file=sys.stderr, flush=True)
         time.sleep(wait_s)
 
 

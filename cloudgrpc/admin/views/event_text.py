@@ -7,7 +7,7 @@ from datetime import datetime
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.event_kinds import KINDS, REFUSAL, Event
+from cloudgrpc.core.event_kinds import KINDS, REJECTION_PREFIX, ClusterEvent
 from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
 
     Run = tuple[pb.SystemEvent, int]
 
-MANY = {"chunks.collected", "copy.bad", "copy.made"}
-TYPE_LETTERS = 18
+MERGEABLE_TYPES = {"chunks.collected", "copy.bad", "copy.made"}
+TYPE_WIDTH = 18
 
 # For events triggered with an admin key, `by` is this word followed by the key's name.
-OPERATOR = "operator"
+ADMIN_ACTOR = "operator"
 
 
-class Weight(Enum):
+class EventSeverity(Enum):
     """An event's severity. The value is the symbol that marks the event, in addition to its colour."""
 
     GRAVE = "!"
@@ -33,64 +33,64 @@ class Weight(Enum):
     PLAIN = " "
 
 
-def weight(event: pb.SystemEvent) -> Weight:
-    gravity = KINDS.get(event.event_type, Event).gravity
-    if gravity == "warning" or event.event_type.startswith(REFUSAL):
-        return Weight.GRAVE
-    if event.by.partition(" ")[0] == OPERATOR:
-        return Weight.ACTION
-    return Weight.GOOD if gravity == "good" else Weight.PLAIN
+def get_severity(event: pb.SystemEvent) -> EventSeverity:
+    gravity = KINDS.get(event.event_type, ClusterEvent).gravity
+    if gravity == "warning" or event.event_type.startswith(REJECTION_PREFIX):
+        return EventSeverity.GRAVE
+    if event.by.partition(" ")[0] == ADMIN_ACTOR:
+        return EventSeverity.ACTION
+    return EventSeverity.GOOD if gravity == "good" else EventSeverity.PLAIN
 
 
-def moment(event: pb.SystemEvent, form: str = "%Y-%m-%d %H:%M:%S") -> str:
+def format_time(event: pb.SystemEvent, time_format: str = "%Y-%m-%d %H:%M:%S") -> str:
     """Format an event's timestamp in the local time zone."""
-    return datetime.fromisoformat(event.timestamp).astimezone().strftime(form)
+    return datetime.fromisoformat(event.timestamp).astimezone().strftime(time_format)
 
 
-def message(event: pb.SystemEvent) -> str:
-    who = event.by.removeprefix(f"{OPERATOR} ")
-    by = "" if not who or who in event.message else f" (by {who})"
+def format_message(event: pb.SystemEvent) -> str:
+    actor = event.by.removeprefix(f"{ADMIN_ACTOR} ")
+    by = "" if not actor or actor in event.message else f" (by {actor})"
     return printable(f"{event.message}{by}")
 
 
-def kind(event: pb.SystemEvent) -> str:
-    return printable(event.event_type).ljust(TYPE_LETTERS)
+def format_type(event: pb.SystemEvent) -> str:
+    return printable(event.event_type).ljust(TYPE_WIDTH)
 
 
-def line(event: pb.SystemEvent) -> str:
-    return f"{moment(event)} {weight(event).value} {kind(event)} {message(event)}"
+def format_line(event: pb.SystemEvent) -> str:
+    return f"{format_time(event)} {get_severity(event).value} {format_type(event)} {format_message(event)}"
 
 
-def runs(events: Iterable[pb.SystemEvent], before: Sequence[Run] = ()) -> list[Run]:
+def merge_runs(events: Iterable[pb.SystemEvent], before: Sequence[Run] = ()) -> list[Run]:
     """Merge repeated events into runs. Return each run's last event and its number of events.
 
-    Only the types in `MANY` are merged, because they can occur hundreds of times in a row. All events in a run have the
-    same type and node, and an event of another type ends the run.
+    Only the types in `MERGEABLE_TYPES` are merged, because they can occur hundreds of times in a row. All events in a
+    run have the same type and node, and an event of another type ends the run.
 
     To continue from an earlier call, pass its result as `before`.
     """
     merged = list(before)
     for event in events:
         count = 1
-        place = _find_run(merged, event) if event.event_type in MANY else None
-        if place is not None:
-            count += merged.pop(place)[1]
+        index = _find_run(merged, event) if event.event_type in MERGEABLE_TYPES else None
+        if index is not None:
+            count += merged.pop(index)[1]
         merged.append((event, count))
     return merged
 
 
 def _find_run(merged: Sequence[Run], event: pb.SystemEvent) -> int | None:
     """Return the index of the run that `event` continues, or None."""
-    for place in range(len(merged) - 1, -1, -1):
-        other, _ = merged[place]
+    for index in range(len(merged) - 1, -1, -1):
+        other, _ = merged[index]
         if other.event_type != event.event_type:
             return None
         if other.node_id == event.node_id:
-            return place
+            return index
     return None
 
 
-def facts(event: pb.SystemEvent) -> dict[str, object]:
+def to_json(event: pb.SystemEvent) -> dict[str, object]:
     """Return an event as JSON data.
 
     event_id: increases in stream order.

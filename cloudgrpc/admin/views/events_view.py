@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import Kinds, Start
+from cloudgrpc.admin.client import EventSelection, EventStreamStart
 from cloudgrpc.admin.views import event_text
-from cloudgrpc.admin.views.event_text import Weight
+from cloudgrpc.admin.views.event_text import EventSeverity
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import dates, render
 
@@ -21,18 +21,18 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LINES = 50
-LARGEST_ID = 1 << 63
+DEFAULT_LINES = 50
+EVENT_ID_LIMIT = 1 << 63
 
 # ANSI style codes.
-STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACTION: "35", Weight.PLAIN: ""}
+STYLES = {EventSeverity.GRAVE: "31", EventSeverity.GOOD: "32", EventSeverity.ACTION: "35", EventSeverity.PLAIN: ""}
 
 
 @dataclass(frozen=True)
 class EventsOptions:
-    kinds: Kinds
+    kinds: EventSelection
     # Where to start, or None to print only the latest events.
-    start: Start | None
+    start: EventStreamStart | None
     # Maximum number of events to print, or 0 for all.
     lines: int
     is_json: bool
@@ -42,50 +42,50 @@ def wanted(args: argparse.Namespace, now: datetime | None = None) -> EventsOptio
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")
-    start = start_of(args.since, now)
+    start = parse_start(args.since, now)
     # With --since, print every event from that point unless -n sets a limit.
-    usual = LINES if start is None else 0
-    return EventsOptions(kinds_of(args), start, usual if args.lines is None else args.lines, args.json)
+    default = DEFAULT_LINES if start is None else 0
+    return EventsOptions(parse_filter(args), start, default if args.lines is None else args.lines, args.json)
 
 
-def kinds_of(args: argparse.Namespace) -> Kinds:
-    return Kinds(tuple(args.type or ()), args.user or "")
+def parse_filter(args: argparse.Namespace) -> EventSelection:
+    return EventSelection(tuple(args.type or ()), args.user or "")
 
 
-def start_of(word: str | None, now: datetime | None = None) -> Start | None:
+def parse_start(value: str | None, now: datetime | None = None) -> EventStreamStart | None:
     """Parse the value of --since, which is either an event ID or a time. Raises: UsageWrong."""
-    if not word:
+    if not value:
         return None
-    if word.isascii() and word.isdigit():
-        if int(word) >= LARGEST_ID:
-            raise UsageWrong(reason=f"{word} isn't a valid event ID")
-        return Start(after_id=int(word))
-    return Start(since=dates.start(word, now or datetime.now(UTC)))
+    if value.isascii() and value.isdigit():
+        if int(value) >= EVENT_ID_LIMIT:
+            raise UsageWrong(reason=f"{value} isn't a valid event ID")
+        return EventStreamStart(after_id=int(value))
+    return EventStreamStart(since=dates.start(value, now or datetime.now(UTC)))
 
 
 def show(client: AdminClient, view: EventsOptions) -> None:
-    events = _events(client, view)
+    events = _fetch_events(client, view)
     if view.is_json:
-        render.print_json_list(map(event_text.facts, events))
+        render.print_json_list(map(event_text.to_json, events))
         return
     seen = 0
     for event in events:
         seen += 1
-        tell(event)
+        print_event(event)
     if not seen:
         print("No events found.")
     elif view.start is None and view.lines == seen:
         print(f"Showing only the latest {view.lines}. Use -n 0 to show all.", file=sys.stderr)
 
 
-def tell(event: pb.SystemEvent) -> None:
+def print_event(event: pb.SystemEvent) -> None:
     """Print an event on one line, starting with its ID, which can be passed to --since."""
-    line = f"{event.event_id:>7} {event_text.line(event)}"
-    print(render.styled(line, STYLES[event_text.weight(event)]), flush=True)
+    line = f"{event.event_id:>7} {event_text.format_line(event)}"
+    print(render.styled(line, STYLES[event_text.get_severity(event)]), flush=True)
 
 
-def _events(client: AdminClient, view: EventsOptions) -> Iterable[pb.SystemEvent]:
+def _fetch_events(client: AdminClient, view: EventsOptions) -> Iterable[pb.SystemEvent]:
     if view.start is None and view.lines:
         return client.last_events(view.kinds, view.lines)
-    found = client.events(view.kinds, view.start or Start(after_id=0), stop_at_end=True)
-    return deque(found, view.lines) if view.lines else found
+    events = client.events(view.kinds, view.start or EventStreamStart(after_id=0), stop_at_end=True)
+    return deque(events, view.lines) if view.lines else events

@@ -7,7 +7,7 @@ import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.client import Start
+from cloudgrpc.admin.client import EventStreamStart
 from cloudgrpc.admin.feed import follow
 from cloudgrpc.admin.views import event_text, events_view
 from cloudgrpc.terminal import render
@@ -16,40 +16,40 @@ if TYPE_CHECKING:
     import argparse
     from datetime import datetime
 
-    from cloudgrpc.admin.client import AdminClient, Kinds
+    from cloudgrpc.admin.client import AdminClient, EventSelection
     from cloudgrpc.errors import CloudError
 
 
 @dataclass(frozen=True)
 class MonitorOptions:
-    kinds: Kinds
+    kinds: EventSelection
     # Where to start, or None to print only new events.
-    start: Start | None
+    start: EventStreamStart | None
     is_json: bool
 
 
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> MonitorOptions:
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
-    return MonitorOptions(events_view.kinds_of(args), events_view.start_of(args.since, now), args.json)
+    return MonitorOptions(events_view.parse_filter(args), events_view.parse_start(args.since, now), args.json)
 
 
 def show(client: AdminClient, view: MonitorOptions) -> None:
     """Print events until interrupted.
 
-    With --json, each event is one line of JSON, with the fields from `event_text.facts`.
+    With --json, each event is one line of JSON, with the fields from `event_text.to_json`.
     """
     newest = client.status().last_event_id
-    start = view.start or Start(after_id=newest)
+    start = view.start or EventStreamStart(after_id=newest)
     if not view.is_json and view.start is None:
         print(f"Waiting for events from {client.address}. Press Ctrl-C to stop.", file=sys.stderr)
-    for event in follow(client, view.kinds, start, _notice):
+    for event in follow(client, view.kinds, start, _print_connection_status):
         if view.is_json:
-            print(json.dumps(event_text.facts(event)), flush=True)
+            print(json.dumps(event_text.to_json(event)), flush=True)
         else:
-            events_view.tell(event)
+            events_view.print_event(event)
 
 
-def _notice(error: CloudError | None) -> None:
+def _print_connection_status(error: CloudError | None) -> None:
     if error is None:
         print("Reconnected. Showing events since the connection was lost.", file=sys.stderr)
     else:

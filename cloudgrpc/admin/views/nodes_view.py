@@ -29,25 +29,25 @@ def show(client: AdminClient, is_json: bool) -> None:
     # `upgrade` polls this view until every node has responded again, and an idle node only responds when probed.
     nodes = list(client.node_listing(probe=True).nodes)
     if is_json:
-        render.print_json([facts(node) for node in nodes])
+        render.print_json([to_json(node) for node in nodes])
         return
     if not nodes:
         print("No nodes yet. Start one with: cloudgrpc node node1 9001 2")
         return
-    rows = [[*row, node_text.version(node)] for row, node in zip(node_text.rows(nodes), nodes, strict=True)]
-    head, *lines = charts.aligned([*node_text.titles(nodes), "Version"], rows, node_text.RIGHT)
+    rows = [[*row, node_text.format_version(node)] for row, node in zip(node_text.rows(nodes), nodes, strict=True)]
+    head, *lines = charts.format_table([*node_text.get_titles(nodes), "Version"], rows, node_text.RIGHT_ALIGNED)
     print(styled(head, BOLD))
     now = datetime.now(UTC)
     for node, line in zip(nodes, lines, strict=True):
         print(styled(line, RED if node.status == node_text.OFFLINE else ""))
         speeds = {"reads": node.read_bytes_s, "writes": node.write_bytes_s}
-        if measured := [f"{verb} {charts.speed(speed)}" for verb, speed in speeds.items() if speed]:
+        if measured := [f"{verb} {charts.format_speed(speed)}" for verb, speed in speeds.items() if speed]:
             print(styled(f"  {', '.join(measured)}", DIM))
-        for note in node_text.notes(node, now):
+        for note in node_text.list_problems(node, now):
             print(styled(f"  ! {note}", YELLOW))
 
 
-def facts(node: pb.NodeInfo) -> dict[str, object]:
+def to_json(node: pb.NodeInfo) -> dict[str, object]:
     """Return a node as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     health, error_rate: 0 to 1.

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.client.payments import short
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
-from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import dates, receipt, render
-from cloudgrpc.terminal.money import NO_SALE
+from cloudgrpc.terminal.money import TEST_MODE_LABELS
 from cloudgrpc.terminal.stream_table import StreamTable, terminal_width
 
 if TYPE_CHECKING:
@@ -23,17 +23,17 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_LETTERS = 14
-LINES = 20
-OFF = "Customers can't buy storage: no payment number is set up, and the gateway has no Campay account"
+LABEL_WIDTH = 14
+DEFAULT_LINES = 20
+SALES_OFF_MESSAGE = "Customers can't buy storage: no payment number is set up, and the gateway has no Campay account"
 TITLES = ["ID", "Date", "Plan", "Amount", "Status", "From", "Account"]
-DAYS = 14
+CHART_DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
 
 # Limits on the width of the longest bar.
-MIN_BAR = 10
-MAX_BAR = 60
+MIN_BAR_WIDTH = 10
+MAX_BAR_WIDTH = 60
 GAP = "  "
 
 
@@ -50,65 +50,65 @@ class PaymentsOptions:
 def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:
     """Parse this view's command-line options. `now` is the cluster's time, if known. Raises: UsageWrong."""
     now = now or datetime.now(UTC)
-    if args.status is not None and args.status not in [*State]:
-        raise UsageWrong(reason=f"--status must be one of {', '.join(State)}, not {args.status!r}")
+    if args.status is not None and args.status not in [*PaymentState]:
+        raise UsageWrong(reason=f"--status must be one of {', '.join(PaymentState)}, not {args.status!r}")
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number (use 0 to show all)")
     since = dates.start(args.since, now) if args.since else ""
-    until = dates.period_end(args.until, now) if args.until else ""
+    until = dates.parse_period_end(args.until, now) if args.until else ""
     # `until` is exclusive, so the last included second is one second earlier.
     last = min(now, datetime.fromisoformat(until) - timedelta(seconds=1)) if until else now
     payment_filter = PaymentFilter(
         args.status or "", args.user or "", since, until, args.attention, reference=args.search or ""
     )
-    lines = LINES if args.lines is None else args.lines
+    lines = DEFAULT_LINES if args.lines is None else args.lines
     return PaymentsOptions(payment_filter, lines, args.json, last.astimezone(UTC).date())
 
 
 def show(client: AdminClient, view: PaymentsOptions) -> None:
     if view.is_json:
-        payments = [facts(payment) for payment in client.payments(view.wanted, view.lines)]
-        render.print_json({"payments": payments, "totals": totals_facts(client.payment_totals(view.wanted))})
+        payments = [to_json(payment) for payment in client.payments(view.wanted, view.lines)]
+        render.print_json({"payments": payments, "totals": totals_to_json(client.payment_totals(view.wanted))})
         return
     totals = client.payment_totals(view.wanted)
-    if words := NO_SALE.get(totals.mode, "" if totals.mode or totals.has_places else OFF):
-        print(f"{words}.\n")
+    if text := TEST_MODE_LABELS.get(totals.mode, "" if totals.mode or totals.has_places else SALES_OFF_MESSAGE):
+        print(f"{text}.\n")
     _show_payments(client, view)
     if not view.wanted.only_attention and totals.attention:
         waiting = PaymentFilter("", view.wanted.user, view.wanted.since, view.wanted.until, only_attention=True)
         print(f"\n{render.styled('Needs attention', render.BOLD)}")
-        _show_waiting(client.payments(waiting))
+        _show_needing_attention(client.payments(waiting))
     _show_totals(totals)
     _show_revenue(totals, view.last_day)
 
 
 def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:
     if view.wanted.only_attention:
-        _show_waiting(client.payments(view.wanted, view.lines))
+        _show_needing_attention(client.payments(view.wanted, view.lines))
         return
     # Fetch one extra payment to find out whether there are more.
-    found = list(client.payments(view.wanted, view.lines + 1 if view.lines else 0))
+    payments = list(client.payments(view.wanted, view.lines + 1 if view.lines else 0))
     table = StreamTable(TITLES, right=["Amount"])
-    table.add([_row(payment) for payment in (found[: view.lines] if view.lines else found)])
-    if not found:
+    table.add([_format_row(payment) for payment in (payments[: view.lines] if view.lines else payments)])
+    if not payments:
         print("No payments found.")
-    elif view.lines and len(found) > view.lines:
+    elif view.lines and len(payments) > view.lines:
         print(f"Showing only the latest {view.lines}. Use -n 0 to show all.")
 
 
-def _row(payment: pb.PaymentRecord) -> list[str]:
+def _format_row(payment: pb.PaymentRecord) -> list[str]:
     return [
         short(payment),
         render.local_time(payment.created_at),
         render.printable(payment.tier_name),
         format_money(payment.amount_xaf, payment.currency),
-        receipt.status_words(payment) + (" !" if payment.attention else ""),
+        receipt.format_status(payment) + (" !" if payment.attention else ""),
         render.printable(payment.phone_number or payment.place_name),
         render.printable(payment.email),
     ]
 
 
-def _show_waiting(payments: Iterable[pb.PaymentRecord]) -> None:
+def _show_needing_attention(payments: Iterable[pb.PaymentRecord]) -> None:
     table = StreamTable(["ID", "Date", "Account", "Amount", "Status", "Reason"], right=["Amount"])
     rows = [
         [
@@ -116,7 +116,7 @@ def _show_waiting(payments: Iterable[pb.PaymentRecord]) -> None:
             render.local_time(payment.created_at),
             render.printable(payment.email or payment.phone_number),
             format_money(payment.amount_xaf, payment.currency),
-            receipt.status_words(payment),
+            receipt.format_status(payment),
             render.printable(payment.attention),
         ]
         for payment in payments
@@ -128,14 +128,14 @@ def _show_waiting(payments: Iterable[pb.PaymentRecord]) -> None:
 
 def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
     count = sum(totals.payments.values())
-    known = [state for state in State if totals.payments.get(state)]
-    by_status = ", ".join(f"{totals.payments[state]:,} {state}" for state in known)
-    has_ended = any(state not in OPEN for state in known)
+    states = [state for state in PaymentState if totals.payments.get(state)]
+    by_status = ", ".join(f"{totals.payments[state]:,} {state}" for state in states)
+    has_finished = any(state not in OPEN for state in states)
     lines = [
         ("Payments", f"{count:,}" + (f": {by_status}" if by_status else "")),
         ("Unclear", f"{totals.unclear:,}"),
         ("To review", f"{totals.attention:,}"),
-        ("Success rate", f"{totals.success_rate:.1%} of finished payments" if has_ended else "no finished payments"),
+        ("Success rate", f"{totals.success_rate:.1%} of finished payments" if has_finished else "no finished payments"),
         ("Revenue", format_money(totals.revenue_xaf, totals.currency)),
         ("Refunded", format_money(totals.refunded_xaf, totals.currency)),
         ("Storage sold", format_size(totals.bytes_sold)),
@@ -152,25 +152,25 @@ def _show_totals(totals: pb.PaymentTotalsResponse) -> None:
             ("Campay balance", balance),
         ]
     print()
-    for label, words in lines:
-        print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{words}")
+    for label, text in lines:
+        print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{text}")
 
 
 def _show_revenue(totals: pb.PaymentTotalsResponse, last: date) -> None:
-    print(f"\n{render.styled(f'Revenue by day (UTC), {DAYS} days up to {last}', render.BOLD)}")
-    for line in chart(by_day(totals.days, last), terminal_width(), totals.currency):
+    print(f"\n{render.styled(f'Revenue by day (UTC), {CHART_DAYS} days up to {last}', render.BOLD)}")
+    for line in draw_chart(fill_missing_days(totals.days, last), terminal_width(), totals.currency):
         print(line)
 
 
-def facts(payment: pb.PaymentRecord) -> dict[str, object]:
-    """Return a payment as JSON data: the fields from `receipt.facts`, plus some for admins.
+def to_json(payment: pb.PaymentRecord) -> dict[str, object]:
+    """Return a payment as JSON data: the fields from `receipt.to_json`, plus some for admins.
 
     email, user_id: the customer's email address and account ID.
     attention: why the payment needs an admin's attention, or null.
     looks_again_at: when the gateway will next check the status with Campay, or null for never.
     """
     return {
-        **receipt.facts(payment),
+        **receipt.to_json(payment),
         "email": payment.email,
         "user_id": payment.user_id,
         "operator_reference": payment.operator_reference or None,
@@ -181,7 +181,7 @@ def facts(payment: pb.PaymentRecord) -> dict[str, object]:
     }
 
 
-def totals_facts(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
+def totals_to_json(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
     """Return the payment totals as JSON data.
 
     payments: the number of payments by status.
@@ -201,7 +201,7 @@ def totals_facts(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
     }
     return {
         "mode": totals.mode or None,
-        "payments": {state: totals.payments[state] for state in State if state in totals.payments},
+        "payments": {state: totals.payments[state] for state in PaymentState if state in totals.payments},
         "unclear": totals.unclear,
         "attention": totals.attention,
         "success_rate": totals.success_rate,
@@ -217,7 +217,7 @@ def totals_facts(totals: pb.PaymentTotalsResponse) -> dict[str, object]:
     }
 
 
-def by_day(days: Sequence[pb.RevenueDay], last: date, count: int = DAYS) -> list[pb.RevenueDay]:
+def fill_missing_days(days: Sequence[pb.RevenueDay], last: date, count: int = CHART_DAYS) -> list[pb.RevenueDay]:
     """Return the last `count` days up to `last`, including days without revenue."""
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -226,32 +226,34 @@ def by_day(days: Sequence[pb.RevenueDay], last: date, count: int = DAYS) -> list
     return [known.get(day, pb.RevenueDay(day=day)) for day in wanted]
 
 
-def chart(days: Sequence[pb.RevenueDay], width: int, currency: str) -> list[str]:
+def draw_chart(days: Sequence[pb.RevenueDay], width: int, currency: str) -> list[str]:
     """Return a line for each day, with its date, bar, amount and number of payments.
 
     Bars are scaled to the day with the highest revenue.
     """
     sums = [format_money(day.amount_xaf, currency) if day.amount_xaf else "-" for day in days]
     counts = [f"({day.payments})" if day.payments else "" for day in days]
-    letters = max(map(len, sums), default=0)
+    amount_width = max(map(len, sums), default=0)
     free_cells = (
         width
         - sum(map(len, (*(day.day for day in days[:1]), GAP, GAP)))
-        - letters
+        - amount_width
         - 1
         - max(map(len, counts), default=0)
     )
-    cells = max(MIN_BAR, min(MAX_BAR, free_cells - 1))
-    best = max((day.amount_xaf for day in days), default=0)
+    cells = max(MIN_BAR_WIDTH, min(MAX_BAR_WIDTH, free_cells - 1))
+    max_amount = max((day.amount_xaf for day in days), default=0)
     return [
-        f"{day.day}{GAP}{bar(day.amount_xaf, best, cells):<{cells}}{GAP}{amount:>{letters}} {count}".rstrip()
+        (
+            f"{day.day}{GAP}{draw_bar(day.amount_xaf, max_amount, cells):<{cells}}{GAP}{amount:>{amount_width}} {count}"
+        ).rstrip()
         for day, amount, count in zip(days, sums, counts, strict=True)
     ]
 
 
-def bar(amount: int, best: int, cells: int) -> str:
+def draw_bar(amount: int, max_amount: int, cells: int) -> str:
     """Return a bar drawn to the nearest eighth of a cell. Any amount above 0 is visible."""
-    if amount <= 0 or best <= 0:
+    if amount <= 0 or max_amount <= 0:
         return ""
-    eighths = max(1, round(amount / best * cells * 8))
+    eighths = max(1, round(amount / max_amount * cells * 8))
     return FULL * (eighths // 8) + EIGHTHS[eighths % 8].strip()

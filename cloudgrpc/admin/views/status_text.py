@@ -6,10 +6,10 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.monitoring.concerns import DiskFull, DiskLow
+from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull, ServerDiskLow
 from cloudgrpc.core.payments.money import format_money
-from cloudgrpc.core.payments.payment_states import State as PaymentState
-from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.core.units import format_percent, format_size
 from cloudgrpc.errors import Exit
 from cloudgrpc.terminal.render import count
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 RESTORED = "restored"
 
 
-class State(Enum):
+class ClusterState(Enum):
     """Cluster states and their descriptions, worst first. If several apply, the first is shown."""
 
     LOST = "data loss detected"
@@ -32,23 +32,27 @@ class State(Enum):
     HEALTHY = "healthy"
 
 
-def state(status: pb.SystemStatusResponse) -> State:
+def get_state(status: pb.SystemStatusResponse) -> ClusterState:
     if status.chunks.lost:
-        return State.LOST
+        return ClusterState.LOST
     if status.mode == RESTORED:
-        return State.RESTORED
+        return ClusterState.RESTORED
     if status.mode == "moving":
-        return State.MOVING
+        return ClusterState.MOVING
     if not status.can_write:
         # Heartbeats can't be recorded on a full disk, which makes healthy nodes look like they're failing.
-        is_disk_full = any(one.coded.code == DiskFull.code for one in status.concerns)
-        return State.DISK_LOW if is_disk_full else State.NO_WRITES
+        is_disk_full = any(warning.coded.code == ServerDiskFull.code for warning in status.concerns)
+        return ClusterState.DISK_LOW if is_disk_full else ClusterState.NO_WRITES
     if _lacks_copies(status.chunks):
-        return State.MISSING
-    return State.DISK_LOW if any(one.kind == DiskLow.code for one in status.concerns) else State.HEALTHY
+        return ClusterState.MISSING
+    return (
+        ClusterState.DISK_LOW
+        if any(warning.kind == ServerDiskLow.code for warning in status.concerns)
+        else ClusterState.HEALTHY
+    )
 
 
-def exit_code(status: pb.SystemStatusResponse) -> int:
+def get_exit_code(status: pb.SystemStatusResponse) -> int:
     if status.chunks.lost:
         return Exit.LOST
     return Exit.MISSING if _lacks_copies(status.chunks) else Exit.OK
@@ -58,12 +62,12 @@ def _lacks_copies(counts: pb.ChunkCounts) -> bool:
     return bool(counts.missing or (counts.whole and counts.copies_wanted < counts.copies_promised))
 
 
-def pool_used(status: pb.SystemStatusResponse) -> int:
+def pool_used_bytes(status: pb.SystemStatusResponse) -> int:
     """Return the used disk space. Older gateways report only what counts toward quotas."""
     return status.disk.used_bytes if status.HasField("disk") else status.global_used_bytes
 
 
-def allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
+def get_allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
     """Return the label and byte count to show against `promisable_bytes`.
 
     With shared space, quotas don't reserve anything.
@@ -73,24 +77,27 @@ def allocation(status: pb.SystemStatusResponse) -> tuple[str, int]:
     return "Allocated", status.promised_bytes
 
 
-def chunks(counts: pb.ChunkCounts) -> str:
+def describe_chunks(counts: pb.ChunkCounts) -> str:
     return f"{counts.whole:,} complete, {counts.missing:,} with too few copies, {counts.lost:,} lost"
 
 
-def copies(counts: pb.ChunkCounts) -> str:
+def describe_copies(counts: pb.ChunkCounts) -> str:
     instead = f" instead of {counts.copies_promised}" if counts.copies_wanted < counts.copies_promised else ""
     return f"{counts.copies_wanted} per chunk{instead}, {counts.write_quorum} required per write"
 
 
-def repair(counts: pb.ChunkCounts) -> str:
+def describe_repair(counts: pb.ChunkCounts) -> str:
     if not counts.copies_missing:
         return "nothing to repair"
     missing = f"{counts.copies_missing:,} " + ("copy" if counts.copies_missing == 1 else "copies")
-    pace = f" at {charts.speed(counts.repair_bytes_s)}" if counts.repair_bytes_s > 0 else ""
-    return f"{missing}, {format_size(counts.bytes_missing)}{pace}, {charts.left(counts.repair_seconds_left)}"
+    speed_text = f" at {charts.format_speed(counts.repair_bytes_s)}" if counts.repair_bytes_s > 0 else ""
+    return (
+        f"{missing}, {format_size(counts.bytes_missing)}{speed_text}, "
+        f"{charts.format_time_left(counts.repair_seconds_left)}"
+    )
 
 
-def encryption(status: pb.SystemStatusResponse) -> str:
+def describe_encryption(status: pb.SystemStatusResponse) -> str:
     """Describe the state of encryption at rest. `unsealed` is the number of chunks stored unencrypted."""
     left = status.chunks.unsealed
     size = format_size(status.chunks.bytes_unsealed)
@@ -98,48 +105,48 @@ def encryption(status: pb.SystemStatusResponse) -> str:
         return f"off: {size} stored unencrypted" if left else "off for new data"
     if not left:
         return "all data"
-    done = percent(status.total_chunks - left, status.total_chunks)
+    done = format_percent(status.total_chunks - left, status.total_chunks)
     return f"encrypting existing data: {done}, {size} left"
 
 
-def nodes(status: pb.SystemStatusResponse) -> str:
-    away = status.total_nodes - status.online_nodes
-    return f"{status.online_nodes} online" + (f", {away} offline" if away else "")
+def describe_nodes(status: pb.SystemStatusResponse) -> str:
+    offline = status.total_nodes - status.online_nodes
+    return f"{status.online_nodes} online" + (f", {offline} offline" if offline else "")
 
 
-def people(status: pb.SystemStatusResponse) -> str:
+def describe_users(status: pb.SystemStatusResponse) -> str:
     disabled = f" ({status.disabled_users:,} disabled)" if status.disabled_users else ""
     return f"{count(status.total_users, 'user')}{disabled}, {count(status.sessions, 'session')}"
 
 
-def content(status: pb.SystemStatusResponse) -> str:
+def describe_content(status: pb.SystemStatusResponse) -> str:
     return f"{count(status.total_files, 'file')}, {status.uploads:,} uploading"
 
 
-def payments(status: pb.SystemStatusResponse) -> str:
+def describe_payments(status: pb.SystemStatusResponse) -> str:
     """Describe today's payments, most important part first, because narrow terminals truncate the line."""
     today = status.payments_today
     kinds = [f"{today[kind]:,} {kind}" for kind in PaymentState if today.get(kind)]
-    words = f"{sum(today.values()):,} today" + (
+    summary = f"{sum(today.values()):,} today" + (
         f", {format_money(status.revenue_today_xaf, status.currency)}" if kinds else ""
     )
     waiting = status.payments_attention
     verb = "needs" if waiting == 1 else "need"
-    waits = f"; {waiting:,} {verb} admin attention" if waiting else ""
-    return words + waits + (f" ({', '.join(kinds)})" if kinds else "")
+    attention_text = f"; {waiting:,} {verb} admin attention" if waiting else ""
+    return summary + attention_text + (f" ({', '.join(kinds)})" if kinds else "")
 
 
-def ups(status: pb.SystemStatusResponse) -> list[float]:
+def upload_speeds(status: pb.SystemStatusResponse) -> list[float]:
     """Return the total upload speeds over the last few minutes, in bytes per second, newest last."""
     return [*(sample.up_bytes_s for sample in status.speeds), status.up_bytes_s]
 
 
-def downs(status: pb.SystemStatusResponse) -> list[float]:
+def download_speeds(status: pb.SystemStatusResponse) -> list[float]:
     """Return the total download speeds over the last few minutes, in bytes per second, newest last."""
     return [*(sample.down_bytes_s for sample in status.speeds), status.down_bytes_s]
 
 
-def speed_span(status: pb.SystemStatusResponse) -> str:
+def describe_speed_period(status: pb.SystemStatusResponse) -> str:
     """Describe the period that the speed graphs cover, or return "" if there's no data yet."""
     seconds = sum(sample.span_s for sample in status.speeds)
-    return f"last {charts.age(seconds)}" if seconds else ""
+    return f"last {charts.format_duration(seconds)}" if seconds else ""

@@ -9,11 +9,11 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, status_text
-from cloudgrpc.admin.views.status_text import State
-from cloudgrpc.core.monitoring.cluster_health import RISK_WORDS
-from cloudgrpc.core.monitoring.concerns import DatabaseBehind
+from cloudgrpc.admin.views.status_text import ClusterState
+from cloudgrpc.core.monitoring.admin_warnings import DatabaseBehind
+from cloudgrpc.core.monitoring.cluster_health import RISK_MESSAGES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
-from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.core.units import format_percent, format_size
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -23,17 +23,17 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_LETTERS = 14
+LABEL_WIDTH = 14
 
 # Widths in terminal cells.
-BAR = 30
-GRAPH = 30
+BAR_WIDTH = 30
+GRAPH_WIDTH = 30
 # ANSI styles
 RED = "31"
 GREEN = "32"
 YELLOW = "33"
-STYLES = {State.HEALTHY: GREEN, State.LOST: RED}
-COUNTED_LATELY = timedelta(minutes=1)
+STYLES = {ClusterState.HEALTHY: GREEN, ClusterState.LOST: RED}
+STALE_COUNT_AGE = timedelta(minutes=1)
 DISK_PARTS = {
     "live_bytes": "live data",
     "history_bytes": "versions and trash",
@@ -53,64 +53,64 @@ def show(client: AdminClient, is_json: bool) -> int:
     """Print the status and return the exit code."""
     status = client.status()
     if is_json:
-        render.print_json(facts(status))
-        return status_text.exit_code(status)
+        render.print_json(to_json(status))
+        return status_text.get_exit_code(status)
     for warning in status.warnings:
         print(render.styled(render.printable(f"! {warning}"), YELLOW))
     if status.warnings:
         print()
-    for label, words, style in _lines(status, client.address, datetime.fromisoformat(status.asked_at)):
-        print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{render.styled(words, style)}")
-    return status_text.exit_code(status)
+    for label, text, style in _format_lines(status, client.address, datetime.fromisoformat(status.asked_at)):
+        print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{render.styled(text, style)}")
+    return status_text.get_exit_code(status)
 
 
-def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iterator[tuple[str, str, str]]:
+def _format_lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iterator[tuple[str, str, str]]:
     """Yield (label, text, ANSI style) for each line of the status.
 
     "Allocated" compares the sum of all quotas with the limit on that sum. Chunks are counted in stages, so an extra
     line shows the age of the oldest count unless it's recent.
     """
-    state = status_text.state(status)
-    health = charts.health(status.system_health)
+    state = status_text.get_state(status)
+    health = charts.format_health(status.system_health)
     yield "Cluster", f"{state.value} (health {health})", STYLES.get(state, YELLOW)
-    up = charts.ago(status.started_at, now).removesuffix(" ago")
-    yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {up}", ""
+    uptime = charts.format_time_ago(status.started_at, now).removesuffix(" ago")
+    yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {uptime}", ""
     if status.database:
         yield "Database", render.printable(status.database), ""
-    yield "Pool used", _bar(status_text.pool_used(status), status.global_capacity_bytes), ""
-    for part, words in DISK_PARTS.items() if status.HasField("disk") else ():
-        yield "", f"{format_size(getattr(status.disk, part)):>9}  {words}", ""
+    yield "Pool used", _format_usage_bar(status_text.pool_used_bytes(status), status.global_capacity_bytes), ""
+    for part, text in DISK_PARTS.items() if status.HasField("disk") else ():
+        yield "", f"{format_size(getattr(status.disk, part)):>9}  {text}", ""
     if status.disk.saved_bytes:
         yield "Compression", f"{format_size(status.disk.saved_bytes)} saved", ""
-    label, taken_bytes = status_text.allocation(status)
-    yield label, _bar(taken_bytes, status.promisable_bytes), ""
+    label, taken_bytes = status_text.get_allocation(status)
+    yield label, _format_usage_bar(taken_bytes, status.promisable_bytes), ""
     if status.HasField("zone_safe_bytes"):
         yield "Zone-safe", f"{format_size(status.zone_safe_bytes)} of capacity with each copy in a different zone", ""
-    yield "Nodes", status_text.nodes(status), ""
-    yield "Chunks", status_text.chunks(status.chunks), ""
-    if status.chunks.counted_at and now - datetime.fromisoformat(status.chunks.counted_at) >= COUNTED_LATELY:
-        yield "", f"counted in stages, oldest count from {charts.ago(status.chunks.counted_at, now)}", ""
-    yield "Copies", status_text.copies(status.chunks), ""
-    if status.accepted_risk in RISK_WORDS:
-        yield "Accepted risk", RISK_WORDS[status.accepted_risk], ""
-    yield "Repair", status_text.repair(status.chunks), ""
-    yield "Backup", _backup(status, now), ""
-    yield "Encrypted", status_text.encryption(status), ""
-    span = status_text.speed_span(status)
+    yield "Nodes", status_text.describe_nodes(status), ""
+    yield "Chunks", status_text.describe_chunks(status.chunks), ""
+    if status.chunks.counted_at and now - datetime.fromisoformat(status.chunks.counted_at) >= STALE_COUNT_AGE:
+        yield "", f"counted in stages, oldest count from {charts.format_time_ago(status.chunks.counted_at, now)}", ""
+    yield "Copies", status_text.describe_copies(status.chunks), ""
+    if status.accepted_risk in RISK_MESSAGES:
+        yield "Accepted risk", RISK_MESSAGES[status.accepted_risk], ""
+    yield "Repair", status_text.describe_repair(status.chunks), ""
+    yield "Backup", _describe_backup(status, now), ""
+    yield "Encrypted", status_text.describe_encryption(status), ""
+    span = status_text.describe_speed_period(status)
     for label, now_bytes_s, values in (
-        ("Up", status.up_bytes_s, status_text.ups(status)),
-        ("Down", status.down_bytes_s, status_text.downs(status)),
+        ("Up", status.up_bytes_s, status_text.upload_speeds(status)),
+        ("Down", status.down_bytes_s, status_text.download_speeds(status)),
     ):
-        (drawn,) = charts.graph(values, GRAPH)
-        yield label, f"{drawn}  {charts.speed(now_bytes_s)}" + (f", {span}" if span else ""), ""
-    yield "People", status_text.people(status), ""
-    yield "Content", status_text.content(status), ""
+        (drawn,) = charts.draw_graph(values, GRAPH_WIDTH)
+        yield label, f"{drawn}  {charts.format_speed(now_bytes_s)}" + (f", {span}" if span else ""), ""
+    yield "People", status_text.describe_users(status), ""
+    yield "Content", status_text.describe_content(status), ""
     if not status.has_no_sales:
-        yield "Payments", status_text.payments(status), ""
+        yield "Payments", status_text.describe_payments(status), ""
 
 
-def _backup(status: pb.SystemStatusResponse, now: datetime) -> str:
-    if any(concern.coded.code == DatabaseBehind.code for concern in status.concerns):
+def _describe_backup(status: pb.SystemStatusResponse, now: datetime) -> str:
+    if any(warning.coded.code == DatabaseBehind.code for warning in status.concerns):
         return "nodes are ahead of the database"
     if not status.backup_made_at:
         return "no backup on the nodes"
@@ -121,12 +121,12 @@ def _backup(status: pb.SystemStatusResponse, now: datetime) -> str:
     return f"nodes are up to date as of {render.local_time(status.backup_made_at)}"
 
 
-def _bar(part: int, whole: int) -> str:
-    bar = charts.meter(part, whole, BAR)
-    return f"{bar}  {charts.sizes(part, whole)}, {percent(part, whole)}"
+def _format_usage_bar(part: int, whole: int) -> str:
+    bar = charts.draw_meter(part, whole, BAR_WIDTH)
+    return f"{bar}  {charts.format_usage(part, whole)}, {format_percent(part, whole)}"
 
 
-def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
+def to_json(status: pb.SystemStatusResponse) -> dict[str, object]:
     """Return the status as JSON data. Sizes are in bytes, speeds in bytes per second, and times in UTC.
 
     state: "healthy", "disk_low", "missing", "no_writes", "moving", "restored" or "lost" (the worst that applies).
@@ -146,12 +146,12 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
     """
     chunks = status.chunks
     return {
-        "state": status_text.state(status).name.lower(),
+        "state": status_text.get_state(status).name.lower(),
         "health": status.system_health,
         "mode": status.mode,
         "can_write": status.can_write,
         "warnings": list(status.warnings),
-        "warning_codes": [concern.coded.code or concern.kind for concern in status.concerns],
+        "warning_codes": [warning.coded.code or warning.kind for warning in status.concerns],
         "accepted_risk": status.accepted_risk or None,
         "backup_made_at": status.backup_made_at or None,
         "backup_lag_s": status.backup_lag_s,
@@ -194,8 +194,8 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
         "up_bytes_s": status.up_bytes_s,
         "down_bytes_s": status.down_bytes_s,
         "speeds": [
-            {"up_bytes_s": each.up_bytes_s, "down_bytes_s": each.down_bytes_s, "span_s": each.span_s}
-            for each in status.speeds
+            {"up_bytes_s": sample.up_bytes_s, "down_bytes_s": sample.down_bytes_s, "span_s": sample.span_s}
+            for sample in status.speeds
         ],
         "users": status.total_users,
         "disabled_users": status.disabled_users,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.core.units import format_percent, format_size
 from cloudgrpc.terminal.render import count, local_time, printable
 
 if TYPE_CHECKING:
@@ -15,30 +15,30 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 TITLES = ["Account", "Usage", "Used", "Files", "Signed in", "Status and name"]
-RIGHT = ["Used", "Files", "Signed in"]
+RIGHT_ALIGNED = ["Used", "Files", "Signed in"]
 
 # Width of the quota usage bar.
-BAR = 5
+BAR_WIDTH = 5
 
 
-def titles(bar: int = BAR) -> list[str]:
+def get_titles(bar: int = BAR_WIDTH) -> list[str]:
     """Return the table's column titles. Omit "Usage" if the bar's width is 0."""
     return [title for title in TITLES if title != "Usage" or bar]
 
 
-def row(user: pb.UserInfo, now: datetime, bar: int = BAR) -> list[str]:
-    bars = [charts.meter(user.storage_used, user.storage_allocated, bar)] if bar else []
+def format_row(user: pb.UserInfo, now: datetime, bar: int = BAR_WIDTH) -> list[str]:
+    bars = [charts.draw_meter(user.storage_used, user.storage_allocated, bar)] if bar else []
     return [
         printable(user.email),
         *bars,
-        charts.sizes(user.storage_used, user.storage_allocated),
+        charts.format_usage(user.storage_used, user.storage_allocated),
         f"{user.file_count:,}",
-        charts.ago(user.last_login, now),
-        "; ".join([*notes(user), printable(user.name)]),
+        charts.format_time_ago(user.last_login, now),
+        "; ".join([*iter_notes(user), printable(user.name)]),
     ]
 
 
-def notes(user: pb.UserInfo) -> Iterator[str]:
+def iter_notes(user: pb.UserInfo) -> Iterator[str]:
     if user.disabled_at:
         yield f"disabled {local_time(user.disabled_at)}" + (
             f": {printable(user.disabled_reason)}" if user.disabled_reason else ""
@@ -49,31 +49,31 @@ def notes(user: pb.UserInfo) -> Iterator[str]:
         yield "over quota, read-only"
 
 
-def details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str, str]]:
+def iter_details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str, str]]:
     """Yield an account's details as (label, text) pairs."""
     user = reply.user
     yield "Account", f"{printable(user.email)}, {printable(user.name)}"
     yield "ID", user.user_id
-    yield "Status", "; ".join(notes(user)) or "active"
-    full = percent(user.storage_used, user.storage_allocated)
-    used = f"{charts.sizes(user.storage_used, user.storage_allocated)}, {full}"
-    yield "Used", f"{charts.meter(user.storage_used, user.storage_allocated, 10)} {used}"
-    kept = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in previous versions")]
-    kept += [(user.reserved_bytes, "reserved for uploads in progress")]
-    if words := ", ".join(f"{format_size(size)} {where}" for size, where in kept if size):
-        yield "Including", words
+    yield "Status", "; ".join(iter_notes(user)) or "active"
+    full = format_percent(user.storage_used, user.storage_allocated)
+    used = f"{charts.format_usage(user.storage_used, user.storage_allocated)}, {full}"
+    yield "Used", f"{charts.draw_meter(user.storage_used, user.storage_allocated, 10)} {used}"
+    parts = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in previous versions")]
+    parts += [(user.reserved_bytes, "reserved for uploads in progress")]
+    if breakdown := ", ".join(f"{format_size(size)} {where}" for size, where in parts if size):
+        yield "Including", breakdown
     yield "Content", f"{count(user.file_count, 'file')}, {count(reply.folder_count, 'folder')}"
     yield "Signed up", local_time(user.created_at)
     sessions = count(user.sessions, "active session")
-    yield "Signed in", f"{charts.ago(user.last_login, now)}, {sessions}"
+    yield "Signed in", f"{charts.format_time_ago(user.last_login, now)}, {sessions}"
 
 
-def events(reply: pb.UserDetailsResponse) -> list[pb.SystemEvent]:
+def sort_events(reply: pb.UserDetailsResponse) -> list[pb.SystemEvent]:
     """Return the account's events, oldest first. Sort by time, since the newest may not have an ID yet."""
     return sorted(reply.events, key=lambda event: (event.timestamp, event.event_id))
 
 
-def facts(user: pb.UserInfo) -> dict[str, object]:
+def to_json(user: pb.UserInfo) -> dict[str, object]:
     """Return an account as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     reserved_bytes: space reserved for uploads in progress.

@@ -20,11 +20,11 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_LETTERS = 14
+LABEL_WIDTH = 14
 
 # Maximum number of files and events to print. --json returns more.
-FILES = 10
-EVENTS = 20
+MAX_FILES = 10
+MAX_EVENTS = 20
 
 
 @dataclass(frozen=True)
@@ -40,23 +40,28 @@ def wanted(args: argparse.Namespace) -> UserOptions:
 def show(client: AdminClient, view: UserOptions) -> None:
     reply = client.user(view.who)
     if view.is_json:
-        render.print_json(facts(reply))
+        render.print_json(to_json(reply))
         return
     now = datetime.now(UTC)
-    for label, words in user_text.details(reply, now):
-        print(f"{styled(label.ljust(LABEL_LETTERS), BOLD)}{words}")
+    for label, text in user_text.iter_details(reply, now):
+        print(f"{styled(label.ljust(LABEL_WIDTH), BOLD)}{text}")
     files = [
-        (each.file_id[:12], format_size(each.file_size), render.local_time(each.modified_at), name(each))
-        for each in reply.files
+        (item.file_id[:12], format_size(item.file_size), render.local_time(item.modified_at), name(item))
+        for item in reply.files
     ]
-    _table("Recent files", ["ID", "Size", "Modified", "Name"], files[:FILES], ["Size"])
-    _table("Active sessions", ["Last used", "From", "Client"], [session(each, now) for each in reply.sessions])
-    _table("Recent payments", receipt.TITLES, [receipt.row(each) for each in reply.payments], receipt.FIGURES)
-    events = user_text.events(reply)[-EVENTS:]
+    _print_table("Recent files", ["ID", "Size", "Modified", "Name"], files[:MAX_FILES], ["Size"])
+    _print_table("Active sessions", ["Last used", "From", "Client"], [session(item, now) for item in reply.sessions])
+    _print_table(
+        "Recent payments",
+        receipt.COLUMN_TITLES,
+        [receipt.format_row(item) for item in reply.payments],
+        receipt.NUMERIC_COLUMNS,
+    )
+    events = user_text.sort_events(reply)[-MAX_EVENTS:]
     if events:
         print(f"\n{styled('Events', BOLD)}")
     for event in events:
-        print(event_text.line(event))
+        print(event_text.format_line(event))
 
 
 def name(file: pb.FileEntry) -> str:
@@ -64,17 +69,17 @@ def name(file: pb.FileEntry) -> str:
 
 
 def session(info: pb.SessionInfo, now: datetime) -> list[str]:
-    return [charts.ago(info.last_used_at, now), render.printable(info.peer), client_name(info.client)]
+    return [charts.format_time_ago(info.last_used_at, now), render.printable(info.peer), client_name(info.client)]
 
 
-def _table(title: str, titles: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = ()) -> None:
+def _print_table(title: str, titles: Sequence[str], rows: Sequence[Sequence[str]], right: Sequence[str] = ()) -> None:
     if rows:
         print(f"\n{styled(title, BOLD)}")
         StreamTable(titles, right).add(rows)
 
 
-def facts(reply: pb.UserDetailsResponse) -> dict[str, object]:
-    """Return an account's details as JSON data: the fields from `user_text.facts`, plus the following.
+def to_json(reply: pb.UserDetailsResponse) -> dict[str, object]:
+    """Return an account's details as JSON data: the fields from `user_text.to_json`, plus the following.
 
     trash_bytes, version_bytes: how much of used_bytes is in the trash and in previous versions.
     newest_files: up to 100 files.
@@ -83,7 +88,7 @@ def facts(reply: pb.UserDetailsResponse) -> dict[str, object]:
     events: the latest 50 at most, oldest first.
     """
     return {
-        **user_text.facts(reply.user),
+        **user_text.to_json(reply.user),
         "trash_bytes": reply.trash_bytes,
         "version_bytes": reply.version_bytes,
         "folders": reply.folder_count,
@@ -100,15 +105,15 @@ def facts(reply: pb.UserDetailsResponse) -> dict[str, object]:
         ],
         "open_sessions": [
             {
-                "session_id": each.session_id,
-                "created_at": each.created_at,
-                "last_used_at": each.last_used_at,
-                "expires_at": each.expires_at,
-                "peer": each.peer,
-                "client": each.client,
+                "session_id": info.session_id,
+                "created_at": info.created_at,
+                "last_used_at": info.last_used_at,
+                "expires_at": info.expires_at,
+                "peer": info.peer,
+                "client": info.client,
             }
-            for each in reply.sessions
+            for info in reply.sessions
         ],
-        "payments": [payment_view.facts(payment) for payment in reply.payments],
-        "events": [event_text.facts(event) for event in user_text.events(reply)],
+        "payments": [payment_view.to_json(payment) for payment in reply.payments],
+        "events": [event_text.to_json(event) for event in user_text.sort_events(reply)],
     }

@@ -32,13 +32,13 @@ def wanted(args: argparse.Namespace) -> UsersOptions:
 def show(client: AdminClient, view: UsersOptions) -> None:
     users = client.users(view.search)
     if view.is_json:
-        render.print_json_list(map(user_text.facts, users))
+        render.print_json_list(map(user_text.to_json, users))
         return
     now = datetime.now(UTC)
-    table = StreamTable(user_text.titles(), user_text.RIGHT)
+    table = StreamTable(user_text.get_titles(), user_text.RIGHT_ALIGNED)
     seen = 0
     while page := list(islice(users, PAGE)):
         seen += len(page)
-        table.add([user_text.row(user, now) for user in page])
+        table.add([user_text.format_row(user, now) for user in page])
     if not seen:
         print(f"No accounts match {render.printable(view.search)}." if view.search else "No accounts yet.")

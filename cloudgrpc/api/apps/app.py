@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from starlette.routing import BaseRoute
     from starlette.types import ASGIApp, Receive, Scope, Send
 
-_OURS = re.compile(r"/+(?:ocs|(?:status|index|remote)\.php)(?:/|\Z)")
+_APP_PATH_PATTERN = re.compile(r"/+(?:ocs|(?:status|index|remote)\.php)(?:/|\Z)")
 
 
 class AppsApp:
@@ -28,7 +28,7 @@ class AppsApp:
         self._router = Router(routes, redirect_slashes=False, default=Response(status_code=404))
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if _OURS.match(scope["path"]):
+        if _APP_PATH_PATTERN.match(scope["path"]):
             await self._router({**scope, "path": re.sub("/+", "/", scope["path"]).rstrip("/")}, receive, send)
         else:
             await self._others(scope, receive, send)

@@ -10,8 +10,8 @@ from cloudgrpc.api.webdav.app_properties import LINK_SHARE, has_preview
 from cloudgrpc.core.files.paths import split_path
 from cloudgrpc.errors import InvalidField, LinkUnknown, SessionNeeded
 from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.app_reading import id_of
-from cloudgrpc.meta.webdav.places import DavRequest
+from cloudgrpc.meta.webdav.app_queries import get_entry_id
+from cloudgrpc.meta.webdav.path_lookup import DavRequest
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -19,13 +19,13 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.links.links import Links
-    from cloudgrpc.actions.webdav.resources import Resources
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.actions.links.links import PublicLinks
+    from cloudgrpc.actions.webdav.resources import DavResources
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.links.links import ListedLink
-    from cloudgrpc.meta.webdav.reading import Resource
+    from cloudgrpc.meta.webdav.read_operations import DavResource
 
 PATH = "/apps/files_sharing/api/v1/shares"
 
@@ -38,7 +38,7 @@ PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
 FOLDER_TYPE = "httpd/unix-directory"
 
 
-def capabilities(links: Links) -> object:
+def capabilities(links: PublicLinks) -> object:
     # The apps count the whole of a link's last day, so advertise one day less than the limit.
     days = links.policy.max_days
     expiry = {"enabled": True, "enforced": True, "days": max(1, days - 1)} if days else {"enabled": False}
@@ -54,97 +54,102 @@ def capabilities(links: Links) -> object:
 
 
 class LinkShares:
-    def __init__(self, links: Links, resources: Resources) -> None:
+    def __init__(self, links: PublicLinks, resources: DavResources) -> None:
         self._links = links
         self._resources = resources
 
-    def routes(self, keys: KeyCalls) -> list[Route]:
+    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
         return [
             ocs.route(keys, "GET", PATH, self._list, "SharingService/ListLinks"),
             ocs.route(keys, "POST", PATH, self._create, "SharingService/CreateLink"),
             ocs.route(keys, "GET", f"{PATH}/{{share}}", self._get, "SharingService/ListLinks"),
             ocs.route(keys, "PUT", f"{PATH}/{{share}}", self._change, "SharingService/ChangeLink"),
-            ocs.route(keys, "DELETE", f"{PATH}/{{share}}", self._end, "SharingService/EndLink"),
+            ocs.route(keys, "DELETE", f"{PATH}/{{share}}", self._disable, "SharingService/EndLink"),
         ]
 
     async def _list(self, request: Request, caller: Caller) -> object:
         """Return all links, the links to `path`, or (with `subfiles`) the links to its direct children."""
-        given = request.query_params
-        if not _is_device(caller) or given.get("shared_with_me") == "true":
+        params = request.query_params
+        if not _is_device(caller) or params.get("shared_with_me") == "true":
             return []
-        found = await self._all(caller)
-        if given.get("subfiles") == "true":
-            found = [link for link in found if _names(link.path)[:-1] == _names(given.get("path", ""))]
-        elif given.get("path"):
-            entry_id = id_of(
-                (await self._resources.find(DavRequest(caller, _names(given["path"])), with_usage=False))[1]
+        matches = await self._list_all_links(caller)
+        if params.get("subfiles") == "true":
+            matches = [link for link in matches if _path_parts(link.path)[:-1] == _path_parts(params.get("path", ""))]
+        elif params.get("path"):
+            entry_id = get_entry_id(
+                (await self._resources.find(DavRequest(caller, _path_parts(params["path"])), with_usage=False))[1]
             )
-            found = [link for link in found if link.entry_id == entry_id]
-        return await self._described(caller, [link for link in found if link.state in {"active", "used_up"}])
+            matches = [link for link in matches if link.entry_id == entry_id]
+        return await self._serialise_links(caller, [link for link in matches if link.state in {"active", "used_up"}])
 
     async def _create(self, request: Request, caller: Caller) -> object:
         if not _is_device(caller):
             raise SessionNeeded
-        fields = await ocs.fields_of(request)
+        fields = await ocs.read_fields(request)
         if fields.get("shareType") != str(LINK_SHARE):
             raise InvalidField(field="shareType", reason="must be a link; to share with people, use the web app")
-        entry_id = await self._resources.id_at(DavRequest(caller, _names(fields.get("path", ""))))
+        entry_id = await self._resources.find_id_by_path(DavRequest(caller, _path_parts(fields.get("path", ""))))
         # Always hide photo locations, because the apps have no way to request it.
-        options = _options(fields) | {"hide_position": True}
-        return await self._one(caller, await self._links.create(caller, entry_id, options))
+        options = _parse_options(fields) | {"hide_position": True}
+        return await self._serialise_link(caller, await self._links.create(caller, entry_id, options))
 
     async def _get(self, request: Request, caller: Caller) -> object:
-        return [await self._one(caller, await self._named(request, caller))]
+        return [await self._serialise_link(caller, await self._get_requested_link(request, caller))]
 
     async def _change(self, request: Request, caller: Caller) -> object:
-        link = await self._named(request, caller)
-        options = _options(await ocs.fields_of(request))
-        return await self._one(caller, await self._links.change(caller, link.link_id, options))
+        link = await self._get_requested_link(request, caller)
+        options = _parse_options(await ocs.read_fields(request))
+        return await self._serialise_link(caller, await self._links.change(caller, link.link_id, options))
 
-    async def _end(self, request: Request, caller: Caller) -> object:
-        await self._links.end(caller, (await self._named(request, caller)).link_id)
+    async def _disable(self, request: Request, caller: Caller) -> object:
+        await self._links.end(caller, (await self._get_requested_link(request, caller)).link_id)
         return []
 
-    async def _named(self, request: Request, caller: Caller) -> ListedLink:
+    async def _get_requested_link(self, request: Request, caller: Caller) -> ListedLink:
         if not _is_device(caller):
             raise SessionNeeded
-        found = [link for link in await self._all(caller) if _number(link) == request.path_params["share"]]
-        if len(found) != 1:
+        matches = [
+            link for link in await self._list_all_links(caller) if _share_id(link) == request.path_params["share"]
+        ]
+        if len(matches) != 1:
             raise LinkUnknown
-        return found[0]
+        return matches[0]
 
-    async def _all(self, caller: Caller) -> list[ListedLink]:
-        found, token = await self._links.mine(caller, "", 0, "")
+    async def _list_all_links(self, caller: Caller) -> list[ListedLink]:
+        links, token = await self._links.list_own(caller, "", 0, "")
         while token:
-            page, token = await self._links.mine(caller, "", 0, token)
-            found += page
-        return [link for link in found if not link.terms.is_invitation]
+            page, token = await self._links.list_own(caller, "", 0, token)
+            links += page
+        return [link for link in links if not link.terms.is_invitation]
 
-    async def _one(self, caller: Caller, link: ListedLink) -> object:
-        for found in await self._described(caller, [link]):
-            return found
+    async def _serialise_link(self, caller: Caller, link: ListedLink) -> object:
+        for share in await self._serialise_links(caller, [link]):
+            return share
         raise LinkUnknown
 
-    async def _described(self, caller: Caller, links: Sequence[ListedLink]) -> list[object]:
-        entries = {id_of(one): one for one in await self._resources.by_ids(caller, [one.entry_id for one in links])}
+    async def _serialise_links(self, caller: Caller, links: Sequence[ListedLink]) -> list[object]:
+        entries = {
+            get_entry_id(item): item
+            for item in await self._resources.find_by_ids(caller, [item.entry_id for item in links])
+        }
         live = (link for link in links if link.entry_id in entries)
-        return [_share(caller, link, entries[link.entry_id], self._links.address(link)) for link in live]
+        return [_to_share(caller, link, entries[link.entry_id], self._links.address(link)) for link in live]
 
 
 def _is_device(caller: Caller) -> bool:
     return caller.key is not None and caller.key.is_for_device
 
 
-def _names(path: str) -> Names:
+def _path_parts(path: str) -> Names:
     return tuple(split_path(f"/{path}"))
 
 
-def _number(link: ListedLink) -> str:
+def _share_id(link: ListedLink) -> str:
     """Return the link's ID for the apps, which must fit in 31 bits."""
     return str(int(link.link_id[:8], 16) >> 1)
 
 
-def _options(fields: Mapping[str, str]) -> dict[str, object]:
+def _parse_options(fields: Mapping[str, str]) -> dict[str, object]:
     """Convert Nextcloud share API fields to link options. Omitted fields leave their options unset.
 
     Raises: InvalidField for features that links don't support.
@@ -163,18 +168,18 @@ def _options(fields: Mapping[str, str]) -> dict[str, object]:
     if (bits := fields.get("permissions", "")) in map(str, range(1, 32)):
         options["access"] = {value: name for name, value in PERMISSIONS.items()}.get(int(bits) & (READ | CREATE), "")
     if "expireDate" in fields:
-        options["until"] = fields["expireDate"] and _end_of(fields["expireDate"])
+        options["until"] = fields["expireDate"] and _end_of_day(fields["expireDate"])
     return options
 
 
-def _end_of(day: str) -> str:
+def _end_of_day(day: str) -> str:
     try:
         return datetime.combine(date.fromisoformat(day[:10]), time(23, 59, 59), UTC).isoformat()
     except ValueError as error:
         raise InvalidField(field="expireDate", reason="must be a date, such as 2030-01-31") from error
 
 
-def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:
+def _to_share(caller: Caller, link: ListedLink, entry: DavResource, url: str) -> object:
     """Serialise a public link as a Nextcloud share."""
     terms = link.terms
     path = "/" + "/".join(entry.names)
@@ -182,7 +187,7 @@ def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> objec
     # Apps only check whether there is a password.
     password = "hidden" if terms.password_hash else None
     return {
-        "id": _number(link),
+        "id": _share_id(link),
         "share_type": LINK_SHARE,
         "url": url,
         "token": url.rpartition("/")[2],

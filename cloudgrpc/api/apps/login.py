@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from starlette.responses import JSONResponse, Response
 
 from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.webdav.headers import key_of
+from cloudgrpc.api.webdav.headers import get_access_key
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -15,11 +15,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.meta.accounts.accounts import Caller
 
-BEGIN = "/index.php/login/v2"
-POLL = "/index.php/login/v2/poll"
+BEGIN_PATH = "/index.php/login/v2"
+POLL_PATH = "/index.php/login/v2/poll"
 
 
 class Login:
@@ -30,34 +30,38 @@ class Login:
         self._access_keys = access_keys
         self._public_url = public_url
 
-    def routes(self, keys: KeyCalls) -> list[Route]:
+    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
         return [
-            keys.calls.route(BEGIN, self._begin, "AuthService/GetDeviceRequest", ["POST"]),
-            keys.calls.route(POLL, self._poll, "AuthService/GetDeviceRequest", ["POST"]),
-            ocs.route(keys, "GET", "/core/getapppassword", self._same_key, "AuthService/WhoAmI"),
-            ocs.route(keys, "DELETE", "/core/apppassword", self._end, "AuthService/EndAccessKey"),
+            keys.calls.route(BEGIN_PATH, self._begin, "AuthService/GetDeviceRequest", ["POST"]),
+            keys.calls.route(POLL_PATH, self._poll, "AuthService/GetDeviceRequest", ["POST"]),
+            ocs.route(keys, "GET", "/core/getapppassword", self._get_app_password, "AuthService/WhoAmI"),
+            ocs.route(keys, "DELETE", "/core/apppassword", self._revoke_device_key, "AuthService/EndAccessKey"),
         ]
 
     async def _begin(self, request: Request) -> Response:
         name = request.headers.get("user-agent", "").encode("latin-1").decode(errors="replace")
         secret, token = await self._sign_in.begin(name)
-        origin = ocs.origin_of(request, self._public_url)
-        flow = {"poll": {"token": secret, "endpoint": origin + POLL}, "login": f"{origin}/connect/{token}"}
+        origin = ocs.get_origin(request, self._public_url)
+        flow = {"poll": {"token": secret, "endpoint": origin + POLL_PATH}, "login": f"{origin}/connect/{token}"}
         return JSONResponse(flow, headers=ocs.HEADERS)
 
     async def _poll(self, request: Request) -> Response:
-        found = await self._sign_in.collect((await ocs.fields_of(request)).get("token", ""))
-        if found is None:
+        credentials = await self._sign_in.collect((await ocs.read_fields(request)).get("token", ""))
+        if credentials is None:
             # Android stops polling if the response has a body, so leave it empty.
             return Response(None, 404, ocs.HEADERS)
-        granted = {"server": ocs.origin_of(request, self._public_url), "loginName": found[0], "appPassword": found[1]}
+        granted = {
+            "server": ocs.get_origin(request, self._public_url),
+            "loginName": credentials[0],
+            "appPassword": credentials[1],
+        }
         return JSONResponse(granted, headers=ocs.HEADERS)
 
-    async def _same_key(self, request: Request, _caller: Caller) -> object:
+    async def _get_app_password(self, request: Request, _caller: Caller) -> object:
         """Return the caller's own key when an app asks to exchange a QR code's password, which is already a key."""
-        return {"apppassword": key_of(request)}
+        return {"apppassword": get_access_key(request)}
 
-    async def _end(self, _request: Request, caller: Caller) -> object:
+    async def _revoke_device_key(self, _request: Request, caller: Caller) -> object:
         """Revoke the caller's key if it's a device key. A manually entered key may be used by other programs too."""
         if caller.key and caller.key.is_for_device:
             await self._access_keys.end(caller.account_id, caller.key.key_id)

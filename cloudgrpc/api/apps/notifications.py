@@ -16,58 +16,60 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.accounts.notice_lists import Listed, NoticeLists
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.actions.accounts.notification_lists import NotificationLists, TranslatedNotification
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.meta.accounts.accounts import Caller
 
 PATH = "/apps/notifications/api/v2/notifications"
 
 
-class Notifications:
-    def __init__(self, notices: NoticeLists, public_url: str) -> None:
+class AppNotifications:
+    def __init__(self, notices: NotificationLists, public_url: str) -> None:
         self._notices = notices
         self._public_url = public_url
 
-    def routes(self, keys: KeyCalls) -> list[Route]:
+    def routes(self, keys: AccessKeyRequestRunner) -> list[Route]:
         return [
             ocs.route(keys, "GET", PATH, self._list, "HistoryService/ListNotices"),
             ocs.route(keys, "DELETE", PATH, self._dismiss, "HistoryService/ReadNotices"),
             ocs.route(keys, "DELETE", f"{PATH}/{{number:int}}", self._dismiss, "HistoryService/ReadNotices"),
         ]
 
-    async def _unread(self, caller: Caller) -> Sequence[Listed]:
+    async def _list_unread(self, caller: Caller) -> Sequence[TranslatedNotification]:
         """Return the caller's unread notifications. Only device keys get any: others may be limited to a folder."""
         if caller.key is None or not caller.key.is_for_device:
             return []
         return await self._notices.list(caller, with_read=False)
 
     async def _list(self, request: Request, caller: Caller) -> object:
-        origin = ocs.origin_of(request, self._public_url)
-        return [_notification(notice, caller, origin) for notice in await self._unread(caller)]
+        origin = ocs.get_origin(request, self._public_url)
+        return [
+            _serialise_notification(notification, caller, origin) for notification in await self._list_unread(caller)
+        ]
 
     async def _dismiss(self, request: Request, caller: Caller) -> object:
         """Mark the notification specified in the URL as read, or all notifications if none is specified."""
-        numbers = [notice.number for notice in await self._unread(caller)]
-        named = request.path_params.get("number")
-        if named is not None:
-            numbers = [number for number in numbers if number == named]
+        numbers = [notification.number for notification in await self._list_unread(caller)]
+        requested = request.path_params.get("number")
+        if requested is not None:
+            numbers = [number for number in numbers if number == requested]
         await self._notices.mark_read(caller, numbers)
         return ()
 
 
-def _notification(notice: Listed, caller: Caller, origin: str) -> dict[str, object]:
+def _serialise_notification(notification: TranslatedNotification, caller: Caller, origin: str) -> dict[str, object]:
     """Serialise a notification for Nextcloud's API, whose timestamps use whole seconds and a numeric offset."""
-    whole_seconds, _, _ = rfc3339(notice.created_at).partition(".")
+    whole_seconds, _, _ = rfc3339(notification.created_at).partition(".")
     return {
-        "notification_id": notice.number,
+        "notification_id": notification.number,
         "app": "drive",
         "user": caller.account_id,
         "datetime": f"{whole_seconds}+00:00",
-        "object_type": notice.kind,
-        "object_id": str(notice.number),
-        "subject": notice.subject,
-        "message": f"{notice.line}\n{notice.advice}",
-        "link": origin + notice.path,
+        "object_type": notification.kind,
+        "object_id": str(notification.number),
+        "subject": notification.subject,
+        "message": f"{notification.line}\n{notification.advice}",
+        "link": origin + notification.path,
         "icon": f"{origin}/static/mark.svg",
         "actions": (),
         # Nextcloud's server always sends these fields, and Android crashes if a parameter map is missing. When the rich

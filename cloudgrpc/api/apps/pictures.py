@@ -5,20 +5,20 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.parameters import to_number
+from cloudgrpc.api.http.parameters import parse_number
 from cloudgrpc.api.http.previews import picture_response
 from cloudgrpc.core.files.paths import split_path
-from cloudgrpc.meta.webdav.checks import etags
-from cloudgrpc.meta.webdav.places import DavRequest
+from cloudgrpc.meta.webdav.checks import get_etags
+from cloudgrpc.meta.webdav.path_lookup import DavRequest
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.previews import Previews
-    from cloudgrpc.actions.webdav.resources import Resources
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.actions.photos.previews import PreviewProvider
+    from cloudgrpc.actions.webdav.resources import DavResources
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.accounts.accounts import Caller
 
@@ -31,7 +31,7 @@ PATHS = (
 
 # The largest size that a high-density screen requests for a grid tile. Tiles get a thumbnail, because a preview would
 # use many times more data.
-TILE_PIXELS = 512
+MAX_TILE_PIXELS = 512
 
 # Half the screen height of the tallest phones.
 HALF_SCREEN_PIXELS = 1600
@@ -41,30 +41,32 @@ MIN_PIXELS = 256
 MAX_PIXELS = 800
 
 
-def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Route]:
+def routes(keys: AccessKeyRequestRunner, resources: DavResources, previews: PreviewProvider) -> list[Route]:
     async def send(request: Request, caller: Caller) -> Response:
-        given = {**request.query_params, **request.path_params}
-        if "fileId" in given:
-            file_id = await resources.id_by_number(caller, to_number(given["fileId"], "fileId"))
+        params = {**request.query_params, **request.path_params}
+        if "fileId" in params:
+            file_id = await resources.find_id_by_number(caller, parse_number(params["fileId"], "fileId"))
         else:
-            file_id = await resources.id_at(DavRequest(caller, tuple(split_path(f"/{given.get('file', '')}", "file"))))
+            file_id = await resources.find_id_by_path(
+                DavRequest(caller, tuple(split_path(f"/{params.get('file', '')}", "file")))
+            )
         # The apps send -1 for a side that can be any length.
-        short, long = sorted(to_number(given.get(side, "0").removeprefix("-"), side) for side in "xy")
+        short, long = sorted(parse_number(params.get(side, "0").removeprefix("-"), side) for side in "xy")
         # Android requests half its screen size, both for the viewer and for each tile in the media tab.
         is_screen = 1 < short < long
-        size: Size = "thumbnail" if long <= TILE_PIXELS and not is_screen else "preview"
+        size: Size = "thumbnail" if long <= MAX_TILE_PIXELS and not is_screen else "preview"
         # The last argument skips reading the image if the request's ETag shows that the app already has it.
-        picture = await previews.read(caller, file_id, 0, size, conditional.is_settled(request))
+        picture = await previews.read(caller, file_id, 0, size, conditional.make_etag_check(request))
         if is_screen and long <= HALF_SCREEN_PIXELS:
-            picture = await previews.shrunk(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
+            picture = await previews.downscale(caller.account_id, picture, min(max(long, MIN_PIXELS), MAX_PIXELS))
         # The file's ETag, as the app saw it in its listing.
-        etag = (given.get("c") or given.get("etag", "")).strip('"')
+        etag = (params.get("c") or params.get("etag", "")).strip('"')
         return picture_response(
             request,
             picture,
             size,
             # A URL that identifies the file's current version can be cached without revalidation.
-            names_version=f'"{etag}"' in etags(picture.file, DavRequest(caller, (), is_by_app=True)),
+            names_version=f'"{etag}"' in get_etags(picture.file, DavRequest(caller, (), is_by_app=True)),
         )
 
     return [keys.route("GET", path, send, "FileService/DownloadFile") for path in PATHS]

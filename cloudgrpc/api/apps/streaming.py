@@ -9,30 +9,30 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.apps import ocs
-from cloudgrpc.api.http.parameters import to_number
+from cloudgrpc.api.http.parameters import parse_number
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.webdav.resources import Resources
+    from cloudgrpc.actions.webdav.resources import DavResources
     from cloudgrpc.actions.webdav.stream_links import StreamLinks
-    from cloudgrpc.api.http.downloads import FileDownload
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.api.http.downloads import FileDownloadRoute
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
     from cloudgrpc.meta.accounts.accounts import Caller
 
 PATH = "/remote.php/direct"
 
 
 def routes(
-    keys: KeyCalls, links: StreamLinks, resources: Resources, files: FileDownload, public_url: str
+    keys: AccessKeyRequestRunner, links: StreamLinks, resources: DavResources, files: FileDownloadRoute, public_url: str
 ) -> list[Route]:
     async def issue_address(request: Request, caller: Caller) -> object:
-        fields = await ocs.fields_of(request)
-        entry_number = to_number(fields.get("fileId", ""), "fileId")
-        file_id = await resources.id_by_number(caller, entry_number)
-        origin = ocs.origin_of(request, public_url)
+        fields = await ocs.read_fields(request)
+        entry_number = parse_number(fields.get("fileId", ""), "fileId")
+        file_id = await resources.find_id_by_number(caller, entry_number)
+        origin = ocs.get_origin(request, public_url)
         return {"url": f"{origin}{PATH}/{links.token(caller, file_id)}"}
 
     async def send_file(request: Request) -> Response:
@@ -40,7 +40,7 @@ def routes(
 
         # The URL is only valid for the content the file had when it was issued. Otherwise, a rewind could expose an old
         # draft through it.
-        return await files.unchanged_content(request, player, asked.file_id, since_at=asked.asked_at)
+        return await files.serve_if_unchanged(request, player, asked.file_id, since_at=asked.asked_at)
 
     return [
         ocs.route(keys, "POST", "/apps/dav/api/v1/direct", issue_address, "FileService/GetFileMetadata"),

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 # These RPCs send or receive messages as raw bytes, to avoid copying file content: see network/wire.py. Each upload RPC
 # maps to the field that its first message must contain.
 UPLOADS = {"UploadFile": "metadata", "PutChunks": "header"}
-DOWNLOAD = "DownloadFile"
+DOWNLOAD_RPC = "DownloadFile"
 
 
 def add_rpcs(server: grpc.aio.Server, rpcs: Iterable[GuardedRpc], silence_s: float) -> None:
@@ -31,7 +31,7 @@ def add_rpcs(server: grpc.aio.Server, rpcs: Iterable[GuardedRpc], silence_s: flo
     for rpc in rpcs:
         service_name = rpc.method.containing_service.full_name
         handlers = handlers_by_service.setdefault(service_name, {})
-        handlers[rpc.method.name] = _handler(rpc, silence_s)
+        handlers[rpc.method.name] = _build_handler(rpc, silence_s)
 
     # Register each service in both ways, as gRPC's generated code does.
     for service_name, handlers in handlers_by_service.items():
@@ -39,7 +39,7 @@ def add_rpcs(server: grpc.aio.Server, rpcs: Iterable[GuardedRpc], silence_s: flo
         server.add_registered_method_handlers(service_name, handlers)
 
 
-def _handler(rpc: GuardedRpc, silence_s: float) -> Handler:
+def _build_handler(rpc: GuardedRpc, silence_s: float) -> Handler:
     """Return the right kind of gRPC handler for the RPC: unary, client-streaming or server-streaming.
 
     A client-streaming handler reads the first message itself, because the access check needs it.
@@ -63,7 +63,7 @@ def _handler(rpc: GuardedRpc, silence_s: float) -> Handler:
 
     if method.name in UPLOADS:
         return grpc.stream_unary_rpc_method_handler(answer_upload, response_serializer=serialize)
-    if method.name == DOWNLOAD:
+    if method.name == DOWNLOAD_RPC:
         return grpc.unary_stream_rpc_method_handler(rpc.answer, request_deserializer=parse)
     if method.client_streaming:
         return grpc.stream_unary_rpc_method_handler(answer_stream, parse, serialize)

@@ -17,28 +17,28 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.monitoring.readiness import Ready
+    from cloudgrpc.actions.monitoring.readiness import ReadinessResult
 
 log = logging.getLogger(__name__)
 
-EVERY_S = 1.0
+INTERVAL_S = 1.0
 
 # In the gRPC health protocol, an empty service name means the whole process.
-ALL = ""
+WHOLE_PROCESS = ""
 
 PACKAGE = pb.DESCRIPTOR.package
-WRITING = (f"{PACKAGE}.FileService", f"{PACKAGE}.UploadService")
+WRITE_SERVICES = (f"{PACKAGE}.FileService", f"{PACKAGE}.UploadService")
 STATUSES = {True: HealthCheckResponse.SERVING, False: HealthCheckResponse.NOT_SERVING}
 
 
 class HealthReporter:
     """Reports the current health of each service.
 
-    `look` returns the readiness of the process, and `services` lists the full service names. The services in `WRITING`,
-    and the process as a whole, are only healthy while files can be written.
+    `look` returns the readiness of the process, and `services` lists the full service names. The services in
+    `WRITE_SERVICES`, and the process as a whole, are only healthy while files can be written.
     """
 
-    def __init__(self, look: Callable[[], Awaitable[Ready]], services: Collection[str]) -> None:
+    def __init__(self, look: Callable[[], Awaitable[ReadinessResult]], services: Collection[str]) -> None:
         self._look = look
         self._services = services
         self._health = health.aio.HealthServicer()
@@ -53,23 +53,23 @@ class HealthReporter:
         """Update the statuses every second until cancelled."""
         while True:
             try:
-                await self.beat()
+                await self.update_statuses()
             except Exception:
                 log.exception("health check failed; will retry")
-            await asyncio.sleep(EVERY_S)
+            await asyncio.sleep(INTERVAL_S)
 
-    async def beat(self) -> None:
+    async def update_statuses(self) -> None:
         """Update the status of every service once."""
         ready = await self._look()
-        for name in (ALL, *self._services):
-            serves = ready.can_answer and (ready.can_write or name not in {ALL, *WRITING})
-            await self._health.set(name, STATUSES[serves])
+        for name in (WHOLE_PROCESS, *self._services):
+            is_serving = ready.can_answer and (ready.can_write or name not in {WHOLE_PROCESS, *WRITE_SERVICES})
+            await self._health.set(name, STATUSES[is_serving])
 
     async def stop(self) -> None:
         """Report every service as not serving from now on."""
         await self._health.enter_graceful_shutdown()
 
 
-def services_of(*names: str) -> list[str]:
+def full_service_names(*names: str) -> list[str]:
     """Return the full names of the given services, or of all services if none are given."""
     return [f"{PACKAGE}.{name}" for name in names or pb.DESCRIPTOR.services_by_name]

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.api.calls import NODE_SERVICE, PREFIX
-from cloudgrpc.api.grpc.interceptors import preceded_by
-from cloudgrpc.core.nodes.peers import VISITOR, visitor_of
+from cloudgrpc.api.grpc.interceptors import wrap_with_check
+from cloudgrpc.core.nodes.peers import VISITOR, identify_visitor
 from cloudgrpc.errors import CertificateOver, IdentityWrong
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.rpc_rules import rules
@@ -31,31 +31,31 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # The key of the client certificate in gRPC's auth context.
-CERTIFICATE = "x509_pem_cert"
+CERTIFICATE_KEY = "x509_pem_cert"
 
-MAX_KNOWN = 1024
+CERTIFICATE_CACHE_SIZE = 1024
 
 # The roles of all machines in the cluster.
-ANYBODY = frozenset({GATEWAY, NODE})
+ALL_ROLES = frozenset({GATEWAY, NODE})
 
 ONLY_GATEWAYS = frozenset({GATEWAY})
 ONLY_NODES = frozenset({NODE})
 # The roles allowed to call a NodeService method, keyed by the `callers` value of the method's rule.
-AT_GATEWAYS: Mapping[int, frozenset[str]] = {pb.Rule.NODE: ONLY_NODES}
-AT_NODES: Mapping[int, frozenset[str]] = {pb.Rule.MACHINE: ANYBODY}
+ALLOWED_ON_GATEWAYS: Mapping[int, frozenset[str]] = {pb.Rule.NODE: ONLY_NODES}
+ALLOWED_ON_NODES: Mapping[int, frozenset[str]] = {pb.Rule.MACHINE: ALL_ROLES}
 
 # The client certificate of the current call, or None on ports that don't require one.
 CALLER: ContextVar[PresentedCertificate | None] = ContextVar("caller", default=None)
 
 
-class Identities(grpc.aio.ServerInterceptor):
+class CertificateInterceptor(grpc.aio.ServerInterceptor):
     """Rejects callers whose certificate doesn't permit the call.
 
-    `allowed` is `AT_GATEWAYS` or `AT_NODES`. NodeService methods that it doesn't cover can only be called by gateways.
-    Any role can call other services, such as health. `refusal(certificate)` returns the error to reject an unexpired
-    certificate with, or None to accept it.
+    `allowed` is `ALLOWED_ON_GATEWAYS` or `ALLOWED_ON_NODES`. NodeService methods that it doesn't cover can only be
+    called by gateways. Any role can call other services, such as health. `refusal(certificate)` returns the error to
+    reject an unexpired certificate with, or None to accept it.
 
-    Must come after `ErrorsToStatuses`, which converts this interceptor's errors to gRPC statuses.
+    Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """
 
     def __init__(
@@ -77,54 +77,54 @@ class Identities(grpc.aio.ServerInterceptor):
         async def check(request: object, context: Context) -> None:
             await self._check(method, request, context)
 
-        return preceded_by(check, handler)
+        return wrap_with_check(check, handler)
 
     async def _check(self, method: str, request: object, context: Context) -> None:
         """Check the caller's certificate and set CALLER.
 
         Raises: IdentityWrong, CertificateOver, and the error that `refusal` returns.
         """
-        VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
+        VISITOR.set(identify_visitor(context.peer(), "", "", behind_proxy=False))
         name = method.removeprefix(NODE_SERVICE)
-        roles = ANYBODY
+        roles = ALL_ROLES
         if name != method:
             roles = self._allowed.get(rules()[method.removeprefix(PREFIX)].callers, ONLY_GATEWAYS)
-        presented = shown_by(context)
+        presented = get_peer_certificate(context)
         if presented is None or presented.identity.role not in roles:
             identity = presented.identity.host if presented else "none from this cluster"
-            raise _logged(context, IdentityWrong(method=name, needed=_role_names(roles), shown=identity))
+            raise _log_rejection(context, IdentityWrong(method=name, needed=_role_names(roles), shown=identity))
         # The certificate may have expired since the connection was opened.
         if presented.expires_at < time.time():
-            raise _logged(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
+            raise _log_rejection(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
         if error := await self._refusal(presented):
-            raise _logged(context, error)
-        named_node = node_named(request, context) if roles == ONLY_NODES else ""
-        if roles == ONLY_NODES and named_node != presented.identity.name:
-            needed = f"node {named_node!r} (named in the request)"
-            raise _logged(context, IdentityWrong(method=name, needed=needed, shown=presented.identity.host))
+            raise _log_rejection(context, error)
+        claimed_node_id = get_claimed_node_id(request, context) if roles == ONLY_NODES else ""
+        if roles == ONLY_NODES and claimed_node_id != presented.identity.name:
+            needed = f"node {claimed_node_id!r} (named in the request)"
+            raise _log_rejection(context, IdentityWrong(method=name, needed=needed, shown=presented.identity.host))
         CALLER.set(presented)
 
 
-def node_named(request: object, context: Context) -> str:
+def get_claimed_node_id(request: object, context: Context) -> str:
     """Return the ID of the node a call claims to come from. Streaming calls send it in the metadata."""
     in_metadata = next((value for key, value in context.invocation_metadata() or () if key == NODE_KEY), "")
     return str(getattr(request, "node_id", in_metadata))
 
 
-def shown_by(context: Context) -> PresentedCertificate | None:
+def get_peer_certificate(context: Context) -> PresentedCertificate | None:
     """Return the caller's certificate, or None if it didn't present one from this cluster."""
-    pem = next(iter(context.auth_context().get(CERTIFICATE, ())), b"")
-    return _read(bytes(pem)) if pem else None
+    pem = next(iter(context.auth_context().get(CERTIFICATE_KEY, ())), b"")
+    return _parse_certificate(bytes(pem)) if pem else None
 
 
-@functools.lru_cache(MAX_KNOWN)
-def _read(pem: bytes) -> PresentedCertificate | None:
+@functools.lru_cache(CERTIFICATE_CACHE_SIZE)
+def _parse_certificate(pem: bytes) -> PresentedCertificate | None:
     from cryptography import x509
 
     return describe(x509.load_pem_x509_certificate(pem))
 
 
-def _logged(context: Context, error: CloudError) -> CloudError:
+def _log_rejection(context: Context, error: CloudError) -> CloudError:
     log.warning("rejected %s: %s", context.peer(), error)
     return error
 

@@ -15,7 +15,7 @@ from google.protobuf.message import DecodeError
 
 from cloudgrpc.api import calls, message_limits
 from cloudgrpc.api.calls import NODE_SERVICE
-from cloudgrpc.core.nodes.peers import VISITOR, visitor_of
+from cloudgrpc.core.nodes.peers import VISITOR, identify_visitor
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
 from cloudgrpc.network import rpc
 from cloudgrpc.system import clock
@@ -26,14 +26,14 @@ if TYPE_CHECKING:
     from google.protobuf.descriptor import Descriptor
 
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.system.meters import ProcessMetrics
 
     # A function that returns the request, or raises InvalidField if the request is invalid.
     Check = Callable[[object], object]
 
 log = logging.getLogger(__name__)
 
-READ_METADATA = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
+VISITOR_METADATA_KEYS = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
 
 Context = grpc.aio.ServicerContext[Any, Any]
 
@@ -44,7 +44,7 @@ Handler = Any
 class RequestMeter(grpc.aio.ServerInterceptor):
     """Counts calls by method and status, and measures their duration. Must be the outermost interceptor."""
 
-    def __init__(self, meters: Meters) -> None:
+    def __init__(self, meters: ProcessMetrics) -> None:
         self._meters = meters
 
     async def intercept_service(
@@ -55,23 +55,23 @@ class RequestMeter(grpc.aio.ServerInterceptor):
             # Unknown methods share one label, because callers can make up any number of them.
             self._meters.requests.labels("other", "UNIMPLEMENTED").inc()
             return None
-        kind = _kind(handler)
+        kind = _handler_kind(handler)
         method = str(details.method)
-        return handler._replace(**{kind: self._metered(getattr(handler, kind), method)})
+        return handler._replace(**{kind: self._wrap_with_metrics(getattr(handler, kind), method)})
 
-    def _metered(self, behaviour: Callable[..., Any], method: str) -> Callable[..., Any]:
+    def _wrap_with_metrics(self, behaviour: Callable[..., Any], method: str) -> Callable[..., Any]:
         """Wrap an RPC handler to record its status and duration when it finishes."""
-        began = clock.monotonic()
+        started_at = clock.monotonic()
 
         def record(context: Context, failure: BaseException | None) -> None:
-            calls.count(self._meters, method, began, _status(context, failure))
+            calls.count(self._meters, method, started_at, _status_name(context, failure))
 
         if inspect.isasyncgenfunction(behaviour):
 
             async def streaming(request: object, context: Context) -> AsyncIterator[object]:
                 try:
-                    async for answer in behaviour(request, context):
-                        yield answer
+                    async for response in behaviour(request, context):
+                        yield response
                 except BaseException as error:
                     # gRPC keeps the exception, whose traceback would keep the request in memory.
                     request = None
@@ -83,19 +83,19 @@ class RequestMeter(grpc.aio.ServerInterceptor):
 
         async def answering(request: object, context: Context) -> object:
             try:
-                answer = await behaviour(request, context)
+                response = await behaviour(request, context)
             except BaseException as error:
                 # gRPC keeps the exception, whose traceback would keep the request in memory.
                 request = None
                 record(context, error)
                 raise
             record(context, None)
-            return answer
+            return response
 
         return answering
 
 
-class ErrorsToStatuses(grpc.aio.ServerInterceptor):
+class ErrorInterceptor(grpc.aio.ServerInterceptor):
     """Converts a CloudError to its gRPC status, and any other exception to INTERNAL with a log reference.
 
     `on_error(method, error)` is called for every CloudError. `adapt_advice(error)` is called before the error is sent.
@@ -115,19 +115,19 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
         handler = await continuation(details)
         if handler is None:
             return None
-        kind = _kind(handler)
+        kind = _handler_kind(handler)
         behaviour = getattr(handler, kind)
         # A handler that writes its responses to the context is wrapped like a unary handler.
         guard = self._guard_stream if inspect.isasyncgenfunction(behaviour) else self._guard_unary
-        parse = handler.request_deserializer and _guarded_parser(handler.request_deserializer, str(details.method))
-        check = _readable_each if parse and handler.request_streaming else _readable
+        parse = handler.request_deserializer and _wrap_parser(handler.request_deserializer, str(details.method))
+        check = _check_parsed_stream if parse and handler.request_streaming else _check_parsed
         return handler._replace(request_deserializer=parse, **{kind: guard(behaviour, str(details.method), check)})
 
     def _guard_unary(self, behaviour: Callable[..., Any], method: str, check: Check) -> Callable[..., Any]:
         async def guarded(request: object, context: Context) -> object:
             try:
-                answer = behaviour(check(request), context)
-                return await answer if inspect.isawaitable(answer) else answer
+                response = behaviour(check(request), context)
+                return await response if inspect.isawaitable(response) else response
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
                 # gRPC keeps the exception, whose traceback would keep the request in memory.
                 request = None
@@ -138,8 +138,8 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
     def _guard_stream(self, behaviour: Callable[..., Any], method: str, check: Check) -> Callable[..., Any]:
         async def guarded(request: object, context: Context) -> AsyncIterator[object]:
             try:
-                async for answer in behaviour(check(request), context):
-                    yield answer
+                async for response in behaviour(check(request), context):
+                    yield response
             except Exception as error:  # noqa: BLE001 - the one place that turns every failure into a status
                 # gRPC keeps the exception, whose traceback would keep the request in memory.
                 request = None
@@ -154,20 +154,20 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
         # gRPC raises this when a write fails before it has cancelled the call.
         if isinstance(error, grpc.aio.InternalError):
             await context.abort(grpc.StatusCode.CANCELLED, "The connection was lost.")
-        failure = calls.reported(method, error, self._on_error)
+        failure = calls.report_error(method, error, self._on_error)
         release_frames(error)
         if self._adapt_advice:
             await self._adapt_advice(failure)
         await _abort(context, failure)
 
 
-class Visitors(grpc.aio.ServerInterceptor):
+class AdmissionInterceptor(grpc.aio.ServerInterceptor):
     """Identifies the caller and runs the admission checks in `Calls`.
 
-    Must come after `ErrorsToStatuses`, which converts this interceptor's errors to gRPC statuses.
+    Must come after `ErrorInterceptor`, which converts this interceptor's errors to gRPC statuses.
     """
 
-    def __init__(self, admission: calls.Calls, *, behind_proxy: bool) -> None:
+    def __init__(self, admission: calls.RequestRunner, *, behind_proxy: bool) -> None:
         self._admission = admission
         self._behind_proxy = behind_proxy
 
@@ -177,38 +177,38 @@ class Visitors(grpc.aio.ServerInterceptor):
         handler = await continuation(details)
         if handler is None:
             return None
-        metadata = {key: str(value) for key, value in details.invocation_metadata or () if key in READ_METADATA}
+        metadata = {key: str(value) for key, value in details.invocation_metadata or () if key in VISITOR_METADATA_KEYS}
         method = str(details.method)
 
         async def admit(_request: object, context: Context) -> None:
             client = metadata.get(rpc.CLIENT_KEY) or metadata.get("user-agent") or ""
-            visitor = visitor_of(
+            visitor = identify_visitor(
                 context.peer(), metadata.get("x-forwarded-for", ""), client, behind_proxy=self._behind_proxy
             )
             await self._admission.admit(method, visitor)
 
-        return preceded_by(admit, handler)
+        return wrap_with_check(admit, handler)
 
 
-def preceded_by(check: Callable[[object, Context], Awaitable[None]], handler: Handler) -> Handler:
+def wrap_with_check(check: Callable[[object, Context], Awaitable[None]], handler: Handler) -> Handler:
     """Wrap a handler so that `check` runs before it."""
-    kind = _kind(handler)
+    kind = _handler_kind(handler)
     behaviour = getattr(handler, kind)
 
     async def streaming(request: object, context: Context) -> AsyncIterator[object]:
         await check(request, context)
-        async for answer in behaviour(request, context):
-            yield answer
+        async for response in behaviour(request, context):
+            yield response
 
     async def answering(request: object, context: Context) -> object:
         await check(request, context)
-        answer = behaviour(request, context)
-        return await answer if inspect.isawaitable(answer) else answer
+        response = behaviour(request, context)
+        return await response if inspect.isawaitable(response) else response
 
     return handler._replace(**{kind: streaming if inspect.isasyncgenfunction(behaviour) else answering})
 
 
-class ClusterSecret(grpc.aio.ServerInterceptor):
+class ClusterSecretInterceptor(grpc.aio.ServerInterceptor):
     """Rejects NodeService calls that don't carry the cluster secret, whether from gateways or nodes."""
 
     def __init__(self, secret: AnySecret) -> None:
@@ -231,7 +231,7 @@ class ClusterSecret(grpc.aio.ServerInterceptor):
             log.warning("rejected %s from %s: incorrect cluster secret", details.method, context.peer())
             # The caller may not have been recorded by an earlier interceptor.
             if not VISITOR.get().host:
-                VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
+                VISITOR.set(identify_visitor(context.peer(), "", "", behind_proxy=False))
             raise ClusterSecretWrong
 
         # A unary handler can reject streaming calls too.
@@ -252,7 +252,7 @@ def release_frames(error: BaseException | None) -> None:
         error = error.__cause__ or error.__context__
 
 
-def _guarded_parser(parse: Callable[[bytes], object], method: str) -> Callable[[bytes], object]:
+def _wrap_parser(parse: Callable[[bytes], object], method: str) -> Callable[[bytes], object]:
     """Wrap a parser so that it returns an InvalidField for a message that is invalid or exceeds the limits.
 
     If the parser raised the error instead, gRPC would respond with UNKNOWN and print a traceback.
@@ -284,18 +284,18 @@ def _request_type(method: str) -> Descriptor | None:
     return None
 
 
-def _readable(request: object) -> object:
+def _check_parsed(request: object) -> object:
     if isinstance(request, InvalidField):
         raise request
     return request
 
 
-async def _readable_each(requests: Any) -> AsyncIterator[object]:
+async def _check_parsed_stream(requests: Any) -> AsyncIterator[object]:
     async for request in requests:
-        yield _readable(request)
+        yield _check_parsed(request)
 
 
-def _status(context: Context, failure: BaseException | None) -> str:
+def _status_name(context: Context, failure: BaseException | None) -> str:
     """Return the name of the gRPC status that a call finished with."""
     if failure is None:
         return "OK"
@@ -306,7 +306,7 @@ def _status(context: Context, failure: BaseException | None) -> str:
     return "CANCELLED"
 
 
-def _kind(handler: Handler) -> str:
+def _handler_kind(handler: Handler) -> str:
     """Return the name of the attribute that holds a handler's function, such as unary_stream."""
     names = {False: "unary", True: "stream"}
     return f"{names[handler.request_streaming]}_{names[handler.response_streaming]}"

@@ -15,23 +15,23 @@ if TYPE_CHECKING:
     from starlette.routing import Route
 
     from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.actions.accounts.own_account import OwnAccount
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.actions.accounts.self_service import AccountSelfService
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.streamed_response import BodyWriter
 
-NAME = "account.json"
+FILENAME = "account.json"
 
 
-def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> list[Route]:
+def routes(calls: HttpRequestRunner, accounts: Accounts, own_account: AccountSelfService) -> list[Route]:
     async def export(request: Request) -> Response:
         # The owner of a closed account can still export it.
-        caller = await accounts.owner(calls.cookie.token_in(request))
+        caller = await accounts.owner(calls.cookie.get_token(request))
 
-        async def write_body(write: Write) -> None:
+        async def write_body(write: BodyWriter) -> None:
             async for piece in own_account.export(caller):
                 await write(piece.encode())
 
-        headers = {**content_headers(NAME, UNKNOWN_TYPE), "Cache-Control": "no-store"}
+        headers = {**content_headers(FILENAME, UNKNOWN_TYPE), "Cache-Control": "no-store"}
         return conditional.generated(request, StreamedResponse(write_body, headers))
 
-    return [calls.route(f"/{NAME}", export, "AuthService/ExportAccount")]
+    return [calls.route(f"/{FILENAME}", export, "AuthService/ExportAccount")]

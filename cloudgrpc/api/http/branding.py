@@ -11,40 +11,40 @@ from starlette.routing import Route
 from cloudgrpc import languages
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import content_headers
-from cloudgrpc.api.http.static_files import FOREVER, KINDS, REVALIDATED, STATIC
+from cloudgrpc.api.http.static_files import CACHE_FOREVER, CACHE_REVALIDATE, CONTENT_TYPES, STATIC
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import LOGO_PATH, logo_digest, logo_type
-from cloudgrpc.languages import tag_of
+from cloudgrpc.core.accounts.site import LOGO_PATH, detect_logo_type, logo_digest
+from cloudgrpc.languages import to_tag
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.accounts.site import SiteSettings
 
 MANIFEST = "manifest.webmanifest"
 
 
-def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
+def routes(calls: HttpRequestRunner, site: SiteAdmin) -> list[Route]:
     async def logo(request: Request) -> Response:
         picture = await site.logo()
-        caching = FOREVER if request.query_params.get("v") == logo_digest(picture) else REVALIDATED
-        headers = {**content_headers("logo", logo_type(picture)), "Cache-Control": caching}
+        caching = CACHE_FOREVER if request.query_params.get("v") == logo_digest(picture) else CACHE_REVALIDATE
+        headers = {**content_headers("logo", detect_logo_type(picture)), "Cache-Control": caching}
         return conditional.from_memory(request, picture, headers)
 
     async def manifest(request: Request) -> Response:
-        title = (await site.for_pages()).title
+        title = (await site.get_cached()).title
         named = json.loads((STATIC / MANIFEST).read_bytes()) | {"name": title, "short_name": title}
-        headers = {"Content-Type": KINDS[".webmanifest"], "Cache-Control": REVALIDATED}
+        headers = {"Content-Type": CONTENT_TYPES[".webmanifest"], "Cache-Control": CACHE_REVALIDATE}
         return conditional.from_memory(request, json.dumps(named).encode(), headers)
 
     async def plain_terms(request: Request) -> Response:
         """Return the terms as plain text for link visitors, whose browsers may not run JavaScript."""
-        language = languages.best([request.query_params.get("lang", "")])
-        _, text = await site.terms_for(Locale(language))
-        return PlainTextResponse(text, 200 if text else 404, {"Cache-Control": REVALIDATED})
+        language = languages.best_match([request.query_params.get("lang", "")])
+        _, text = await site.get_localised_terms(Locale(language))
+        return PlainTextResponse(text, 200 if text else 404, {"Cache-Control": CACHE_REVALIDATE})
 
     return [
         calls.route(LOGO_PATH, logo, "AdminService/GetSite"),
@@ -53,13 +53,13 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
     ]
 
 
-def public_facts(site: SiteSettings) -> dict[str, object]:
+def public_settings(site: SiteSettings) -> dict[str, object]:
     """Return the public site settings. Domains are left out because they may identify the admin's customers."""
     return {
         "name": site.name,
         "logo": site.logo_path,
         "text": site.text,
-        "textTranslations": {tag_of(code): text for code, text in site.text_translations.items()},
+        "textTranslations": {to_tag(code): text for code, text in site.text_translations.items()},
         "termsUrl": site.terms_link,
         "join": site.join,
         "hasNoShop": not site.sells,

@@ -13,10 +13,10 @@ if TYPE_CHECKING:
 # Shorter bodies aren't compressed, because they already fit in one packet.
 PACKET_BYTES = 1400
 
-LEVEL = 4
+GZIP_LEVEL = 4
 
 
-class Compressed(Response):
+class CompressedResponse(Response):
     """Wraps another response and compresses it, using a thread for large pieces.
 
     The response must not contain a secret alongside text that other people control, because the compressed length would
@@ -28,7 +28,7 @@ class Compressed(Response):
         self.raw_headers = plain.raw_headers
         # Without the empty tuple, the middleware would process its list of already compressed media types twice for
         # each response.
-        self._app = GZipMiddleware(plain, PACKET_BYTES, LEVEL, exclude_content_types=())
+        self._app = GZipMiddleware(plain, PACKET_BYTES, GZIP_LEVEL, exclude_content_types=())
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         await self._app(scope, receive, send)

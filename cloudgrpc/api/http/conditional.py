@@ -24,17 +24,17 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-READS = frozenset({"GET", "HEAD"})
+READ_METHODS = frozenset({"GET", "HEAD"})
 
 # Lets browsers cache the content, but makes them revalidate it on every use.
-CHECKED = {"Cache-Control": "private, no-cache"}
+CACHE_REVALIDATE = {"Cache-Control": "private, no-cache"}
 
 # For URLs that include the version. Browsers only reuse the cached content within the same session.
-KEPT = {"Cache-Control": "private, max-age=604800, immutable", "Vary": "Cookie, Authorization"}
+CACHE_IMMUTABLE = {"Cache-Control": "private, max-age=604800, immutable", "Vary": "Cookie, Authorization"}
 
 
 @dataclass(frozen=True)
-class Selection:
+class ByteSelection:
     """The byte range to send, with the response's status and headers."""
 
     part: range
@@ -42,57 +42,59 @@ class Selection:
     headers: dict[str, str]
 
 
-def preconditions_of(request: Request) -> Preconditions:
+def parse_preconditions(request: Request) -> Preconditions:
     if not any(name.startswith(b"if-") for name, _ in request.scope["headers"]):
         return NO_PRECONDITIONS
     headers = request.headers
     if_range = headers.get("if-range", "").strip()
-    range_date_s = None if '"' in if_range else date_s(if_range)
+    range_date_s = None if '"' in if_range else parse_date_s(if_range)
     return Preconditions(
         match=",".join(headers.getlist("if-match")),
         none_match=",".join(headers.getlist("if-none-match")),
-        unmodified_since_s=date_s(headers.get("if-unmodified-since", "")),
-        modified_since_s=date_s(headers.get("if-modified-since", "")),
+        unmodified_since_s=parse_date_s(headers.get("if-unmodified-since", "")),
+        modified_since_s=parse_date_s(headers.get("if-modified-since", "")),
         range_validator=if_range if range_date_s is None else range_date_s,
     )
 
 
-def select(request: Request, current: Validators, size_bytes: int, headers: Mapping[str, str]) -> Selection | Response:
+def select(
+    request: Request, current: Validators, size_bytes: int, headers: Mapping[str, str]
+) -> ByteSelection | Response:
     """Return the byte range to send, or a 304, 412 or 416 response to send instead."""
     headers = {**headers, "ETag": current.etags[0], "Accept-Ranges": "bytes"}
     if current.modified_s is not None:
         headers["Last-Modified"] = format_date_time(current.modified_s)
-    conditions = preconditions_of(request)
-    if refused := _refusal(request, conditions, current, headers):
-        return refused
-    wanted = requested_range(request.headers.get("range", ""), size_bytes)
-    if wanted is None or not conditions.allows_range(current):
-        return Selection(range(size_bytes), HTTPStatus.OK, headers)
+    conditions = parse_preconditions(request)
+    if early_response := _check_preconditions(request, conditions, current, headers):
+        return early_response
+    byte_range = requested_range(request.headers.get("range", ""), size_bytes)
+    if byte_range is None or not conditions.allows_range(current):
+        return ByteSelection(range(size_bytes), HTTPStatus.OK, headers)
     # The range is only guarded by a date that another version shares, so the client could end up mixing parts of both
     # versions.
-    if conditions.may_join_versions(current):
-        return _failed()
-    if not wanted:
+    if conditions.may_mix_versions(current):
+        return _precondition_failed()
+    if not byte_range:
         error = InvalidField(field="Range", reason=f"is beyond the end of the file ({size_bytes} bytes)")
-        response = _error(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
+        response = _error_with_status(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
         response.headers.update({"Content-Range": f"bytes */{size_bytes}", "ETag": headers["ETag"]})
         return response
-    headers["Content-Range"] = f"bytes {wanted.start}-{wanted.stop - 1}/{size_bytes}"
-    return Selection(wanted, HTTPStatus.PARTIAL_CONTENT, headers)
+    headers["Content-Range"] = f"bytes {byte_range.start}-{byte_range.stop - 1}/{size_bytes}"
+    return ByteSelection(byte_range, HTTPStatus.PARTIAL_CONTENT, headers)
 
 
 def from_memory(request: Request, content: bytes, headers: Mapping[str, str], tag: str = "") -> Response:
     """Serve in-memory content or the requested range. `tag` is the unquoted ETag, or "" to hash the content."""
     current = Validators((f'"{tag or hashlib.sha256(content).hexdigest()[:32]}"',))
-    chosen = select(request, current, len(content), headers)
-    if isinstance(chosen, Response):
-        return chosen
-    return Response(content[chosen.part.start : chosen.part.stop], chosen.status, chosen.headers)
+    selection = select(request, current, len(content), headers)
+    if isinstance(selection, Response):
+        return selection
+    return Response(content[selection.part.start : selection.part.stop], selection.status, selection.headers)
 
 
-def is_settled(request: Request) -> Callable[[str], bool]:
+def make_etag_check(request: Request) -> Callable[[str], bool]:
     """Return a function that says whether `from_memory` can answer the request from the ETag alone."""
-    return lambda tag: bool(preconditions_of(request).refusal(Validators((f'"{tag}"',)), is_read=True))
+    return lambda tag: bool(parse_preconditions(request).evaluate(Validators((f'"{tag}"',)), is_read=True))
 
 
 def generated(request: Request, response: Response) -> Response:
@@ -101,10 +103,10 @@ def generated(request: Request, response: Response) -> Response:
     Such a response has no ETag, date or range support. A client that tries to resume it gets the whole body, or 412 if
     it requires an ETag to match.
     """
-    return _refusal(request, preconditions_of(request), Validators(), response.headers) or response
+    return _check_preconditions(request, parse_preconditions(request), Validators(), response.headers) or response
 
 
-def date_s(text: str) -> int | None:
+def parse_date_s(text: str) -> int | None:
     """Parse an HTTP date into a Unix timestamp in seconds. Return None if it's invalid."""
     try:
         date = parsedate_to_datetime(text)
@@ -113,20 +115,20 @@ def date_s(text: str) -> int | None:
     return int(date.replace(tzinfo=date.tzinfo or UTC).timestamp())
 
 
-def _refusal(
+def _check_preconditions(
     request: Request, conditions: Preconditions, current: Validators, headers: Mapping[str, str]
 ) -> Response | None:
-    status = conditions.refusal(current, is_read=request.method in READS)
+    status = conditions.evaluate(current, is_read=request.method in READ_METHODS)
     if status is HTTPStatus.NOT_MODIFIED:
         return Response(None, status, headers)
-    return _failed() if status else None
+    return _precondition_failed() if status else None
 
 
-def _failed() -> Response:
-    return _error(ConditionFailed(path="The file"), HTTPStatus.PRECONDITION_FAILED)
+def _precondition_failed() -> Response:
+    return _error_with_status(ConditionFailed(path="The file"), HTTPStatus.PRECONDITION_FAILED)
 
 
-def _error(error: CloudError, status: HTTPStatus) -> Response:
+def _error_with_status(error: CloudError, status: HTTPStatus) -> Response:
     response = error_response(error)
     response.status_code = status
     return response

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
-from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, usual_type
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, canonical_type
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -26,7 +26,7 @@ TEXT = "text/plain; charset=utf-8"
 SVG = "image/svg+xml"
 
 # The types that browsers display without executing anything. Everything else is downloaded.
-SHOWN = frozenset(
+INLINE_TYPES = frozenset(
     {
         *("image/png", "image/jpeg", "image/gif", "image/webp", "image/avif"),
         *("video/mp4", "video/webm", "video/ogg", "video/quicktime", "video/x-matroska"),
@@ -34,7 +34,7 @@ SHOWN = frozenset(
         *(PDF, TEXT),
     }
 )
-SHOWN_AS_TEXT = ("text/", "application/json", "application/xml", "application/javascript")
+TEXT_TYPE_PREFIXES = ("text/", "application/json", "application/xml", "application/javascript")
 
 
 def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[str, str]:
@@ -43,22 +43,22 @@ def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[
     `name` is the filename to save it as. `kind` is the MIME type reported by the owner's client, which could be
     anything. `download` makes the browser save the file instead of displaying it.
     """
-    kind = usual_type(kind)
-    if kind.startswith(SHOWN_AS_TEXT):
+    kind = canonical_type(kind)
+    if kind.startswith(TEXT_TYPE_PREFIXES):
         kind = TEXT
-    elif kind not in SHOWN and kind != SVG:
+    elif kind not in INLINE_TYPES and kind != SVG:
         kind = UNKNOWN_TYPE
-    disposition = "attachment" if download or kind not in SHOWN else "inline"
+    disposition = "attachment" if download or kind not in INLINE_TYPES else "inline"
     return {
         "Content-Type": kind,
-        "Content-Disposition": f"{disposition}; {_file_name(name)}",
+        "Content-Disposition": f"{disposition}; {_filename_params(name)}",
         "Content-Security-Policy": PDF_POLICY if (kind, disposition) == (PDF, "inline") else POLICY,
         "X-Content-Type-Options": "nosniff",
         "Cross-Origin-Resource-Policy": "same-origin",
     }
 
 
-def _file_name(name: str) -> str:
+def _filename_params(name: str) -> str:
     """Return the filename parameters: an ASCII fallback for old clients, and the full name."""
-    plain = "".join(letter if " " <= letter <= "~" and letter not in '"\\%;' else "_" for letter in name)
+    plain = "".join(char if " " <= char <= "~" and char not in '"\\%;' else "_" for char in name)
     return f"filename=\"{plain}\"; filename*=UTF-8''{quote(name, safe='')}"

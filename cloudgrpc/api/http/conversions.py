@@ -17,7 +17,7 @@ from starlette.responses import JSONResponse, Response
 from cloudgrpc.actions.transfers.downloads import SLOW_PIECE_BYTES
 from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.content_headers import content_headers
-from cloudgrpc.api.http.downloads import FileDownload
+from cloudgrpc.api.http.downloads import FileDownloadRoute
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.photos.media import MIME_TYPE
@@ -29,19 +29,21 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.jpegs import Jpegs
+    from cloudgrpc.actions.photos.jpegs import JpegConverter
     from cloudgrpc.actions.photos.video_copies import VideoCopies
-    from cloudgrpc.actions.transfers.downloads import Downloads, Opened
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.streamed_response import BodyWriter
 
 ETAG_DIGITS = 32
 
 
-class Conversions:
+class ConversionRoutes:
     """Handles requests for converted files. Converted files never contain location data."""
 
-    def __init__(self, calls: HttpCalls, downloads: Downloads, videos: VideoCopies, jpegs: Jpegs) -> None:
+    def __init__(
+        self, calls: HttpRequestRunner, downloads: Downloads, videos: VideoCopies, jpegs: JpegConverter
+    ) -> None:
         self._calls = calls
         self._downloads = downloads
         self.videos = videos
@@ -50,43 +52,47 @@ class Conversions:
     def routes(self) -> list[Route]:
         return [self._route("/videos/{file_id}", self.video), self._route("/jpegs/{file_id}", self.jpeg)]
 
-    async def video(self, request: Request, original: Opened) -> Response:
+    async def video(self, request: Request, original: OpenDownload) -> Response:
         """Return a video's small copy, or its state. Raises: Missing."""
         if parameters.is_set(request, "state"):
             state = await self.videos.state(original.file, is_played=parameters.is_set(request, "play"))
-            return JSONResponse({"state": state}, headers=conditional.CHECKED)
+            return JSONResponse({"state": state}, headers=conditional.CACHE_REVALIDATE)
         copy, tag = await self.videos.open(original)
         etag = f'"{tag}"'
         modified_s = copy.file.modified_at // SECOND_US
-        return await FileDownload(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
+        return await FileDownloadRoute(self._calls, self._downloads).answer(request, copy, (etag,), modified_s)
 
-    async def jpeg(self, request: Request, original: Opened) -> Response:
-        """Return a HEIC photo as a JPEG, or the requested range of it. Raises: the same as `Jpegs.of`."""
-        jpeg = await self.jpegs.of(original.file)
+    async def jpeg(self, request: Request, original: OpenDownload) -> Response:
+        """Return a HEIC photo as a JPEG, or the requested range of it. Raises: the same as
+        `JpegConverter.get_or_convert`.
+        """
+        jpeg = await self.jpegs.get_or_convert(original.file)
         stem = original.file.name.rpartition(".")[0]
-        headers = {**content_headers(f"{stem}.jpg", MIME_TYPE, download=True), **conditional.CHECKED}
+        headers = {**content_headers(f"{stem}.jpg", MIME_TYPE, download=True), **conditional.CACHE_REVALIDATE}
         etag = f'"{jpeg.digest.hexdigest()[:ETAG_DIGITS]}"'
-        chosen = conditional.select(request, Validators((etag,)), jpeg.spool.size_bytes, headers)
-        if isinstance(chosen, Response):
-            return chosen
+        selected = conditional.select(request, Validators((etag,)), jpeg.spool.size_bytes, headers)
+        if isinstance(selected, Response):
+            return selected
 
-        async def write_body(write: Write) -> None:
-            end = chosen.part.stop
-            for offset in range(chosen.part.start, end, SLOW_PIECE_BYTES):
+        async def write_body(write: BodyWriter) -> None:
+            end = selected.part.stop
+            for offset in range(selected.part.start, end, SLOW_PIECE_BYTES):
                 length = min(SLOW_PIECE_BYTES, end - offset)
                 piece = await asyncio.to_thread(jpeg.spool.read_at, offset, length)
                 # These bytes count against the same traffic limit as the original, such as a public link's limit.
                 self._downloads.gate.count(original.payer, length, has_more=offset + length < end)
-                await self._downloads.pass_on(write, piece, write.delivered_bytes)
+                await self._downloads.send_piece(write, piece, write.delivered_bytes)
 
-        return StreamedResponse(write_body, {**chosen.headers, "Content-Length": str(len(chosen.part))}, chosen.status)
+        return StreamedResponse(
+            write_body, {**selected.headers, "Content-Length": str(len(selected.part))}, selected.status
+        )
 
-    def _route(self, path: str, answer: Callable[[Request, Opened], Awaitable[Response]]) -> Route:
+    def _route(self, path: str, answer: Callable[[Request, OpenDownload], Awaitable[Response]]) -> Route:
         """Return a route that opens the original as the signed-in user and passes it to `answer` to convert."""
 
         async def endpoint(request: Request) -> Response:
-            caller = await self._calls.caller_of(request)
-            version = parameters.number(request, "version") or 0
+            caller = await self._calls.authenticate(request)
+            version = parameters.get_number(request, "version") or 0
             original = await self._downloads.open(caller, request.path_params["file_id"], version)
             return await answer(request, original)
 

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from starlette.responses import Response
 
 from cloudgrpc.api.http import origins
-from cloudgrpc.api.http.session_cookie import LONGEST_S
-from cloudgrpc.core.nodes.peers import Visitor
+from cloudgrpc.api.http.session_cookie import MAX_AGE_S
+from cloudgrpc.core.nodes.peers import PeerInfo
 
 if TYPE_CHECKING:
     from starlette.requests import HTTPConnection
@@ -36,17 +36,17 @@ class DeviceCookie:
     def _name(self) -> str:
         return "__Host-cloudgrpc-device" if self._is_secure else f"cloudgrpc-device-{self._port}"
 
-    def identify(self, request: HTTPConnection, visitor: Visitor) -> Visitor:
+    def identify(self, request: HTTPConnection, visitor: PeerInfo) -> PeerInfo:
         """Return the visitor, with their device filled in if the request has the cookie."""
         return self._key.identify(visitor, request.cookies.get(self._name, ""))
 
-    def first_header(self, request: HTTPConnection) -> str:
+    def header_if_missing(self, request: HTTPConnection) -> str:
         """Return a Set-Cookie header that lasts until the browser closes, or "" if it already has the cookie."""
-        if self.identify(request, Visitor()).device:
+        if self.identify(request, PeerInfo()).device:
             return ""
         response = Response()
         self.set(response, self._key.token(secrets.token_hex(16)), None)
         return response.headers["Set-Cookie"]
 
-    def set(self, response: Response, token: str, max_age: int | None = LONGEST_S) -> None:
+    def set(self, response: Response, token: str, max_age: int | None = MAX_AGE_S) -> None:
         response.set_cookie(self._name, token, max_age, secure=self._is_secure, httponly=True)

@@ -22,10 +22,10 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.transfers.downloads import Downloads, Opened
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Write
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.actions.transfers.downloads import Downloads, OpenDownload
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.streamed_response import BodyWriter
+    from cloudgrpc.meta.files.tree import Principal
 
 
 class _EntryId(StringConvertor):
@@ -34,23 +34,23 @@ class _EntryId(StringConvertor):
     regex = "[0-9a-f]{32}"
 
 
-def routes(calls: HttpCalls, downloads: Downloads) -> list[Route]:
+def routes(calls: HttpRequestRunner, downloads: Downloads) -> list[Route]:
     register_url_convertor("entry_id", _EntryId())
-    endpoint = FileDownload(calls, downloads).respond
+    endpoint = FileDownloadRoute(calls, downloads).respond
     return [calls.route("/files/{file_id:entry_id}/{name}", endpoint, "FileService/DownloadFile")]
 
 
-class FileDownload:
-    def __init__(self, calls: HttpCalls, downloads: Downloads) -> None:
+class FileDownloadRoute:
+    def __init__(self, calls: HttpRequestRunner, downloads: Downloads) -> None:
         self._calls = calls
         self._downloads = downloads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.caller_of(request)
-        version = parameters.number(request, "version") or 0
+        caller = await self._calls.authenticate(request)
+        version = parameters.get_number(request, "version") or 0
         return await self.content(request, caller, request.path_params["file_id"], version)
 
-    async def content(self, request: Request, person: Person, file_id: str, version: int = 0) -> Response:
+    async def content(self, request: Request, person: Principal, file_id: str, version: int = 0) -> Response:
         """Return a file, or the requested range of it. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, version)
         file = opened.file
@@ -60,10 +60,10 @@ class FileDownload:
         # Browsers may cache a specific version of a media file. Other files, which may be opened in an editor, are
         # always revalidated: after a restore from backup, a version number may refer to different content.
         if version and file.media and response.status_code < HTTPStatus.BAD_REQUEST:
-            response.headers.update(conditional.KEPT)
+            response.headers.update(conditional.CACHE_IMMUTABLE)
         return response
 
-    async def unchanged_content(self, request: Request, person: Person, file_id: str, *, since_at: int) -> Response:
+    async def serve_if_unchanged(self, request: Request, person: Principal, file_id: str, *, since_at: int) -> Response:
         """Return a file like `content` does, unless it was modified after `since_at`. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, 0)
         file = opened.file
@@ -71,25 +71,25 @@ class FileDownload:
             raise Missing(what="This URL")
         return await self.answer(request, opened, file_etags(file.digest, file.version_id), file.modified_at // 10**6)
 
-    async def answer(self, request: Request, opened: Opened, etags: tuple[str, ...], modified_s: int) -> Response:
+    async def answer(self, request: Request, opened: OpenDownload, etags: tuple[str, ...], modified_s: int) -> Response:
         """Return an opened file like `content` does, with the given ETags and modification time."""
         file = opened.file
         headers = content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download"))
-        has_dates = conditional.preconditions_of(request).has_dates
+        has_dates = conditional.parse_preconditions(request).has_dates
         current = Validators(etags, modified_s, await self._downloads.date_history(opened) if has_dates else NO_HISTORY)
-        chosen = conditional.select(request, current, file.size_bytes, {**headers, **conditional.CHECKED})
-        if isinstance(chosen, Response):
-            return chosen
-        part = replace(opened, offset=chosen.part.start, length=len(chosen.part))
-        return await self._send(request, part, chosen.headers, chosen.status)
+        selection = conditional.select(request, current, file.size_bytes, {**headers, **conditional.CACHE_REVALIDATE})
+        if isinstance(selection, Response):
+            return selection
+        part = replace(opened, offset=selection.part.start, length=len(selection.part))
+        return await self._send(request, part, selection.headers, selection.status)
 
-    async def _send(self, request: Request, opened: Opened, headers: dict[str, str], status: int) -> Response:
+    async def _send(self, request: Request, opened: OpenDownload, headers: dict[str, str], status: int) -> Response:
         """Return a response for the opened range: from memory for a small file, otherwise streamed."""
-        content = await self._downloads.small(opened) if request.method != "HEAD" else None
+        content = await self._downloads.read_small(opened) if request.method != "HEAD" else None
         if content is not None:
             return Response(content, status, headers)
 
-        async def write_body(write: Write) -> None:
+        async def write_body(write: BodyWriter) -> None:
             await self._downloads.send(opened, write, write.delivered_bytes)
 
         return StreamedResponse(write_body, {**headers, "Content-Length": str(opened.length)}, status)

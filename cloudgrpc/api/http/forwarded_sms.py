@@ -11,22 +11,22 @@ from typing import TYPE_CHECKING
 import msgspec
 from starlette.responses import PlainTextResponse, Response
 
-from cloudgrpc.api.http.http_calls import body_of
-from cloudgrpc.core.payments.incoming.forwarder import PATH, SENDER_LETTERS, Envelope
+from cloudgrpc.api.http.http_calls import read_body
+from cloudgrpc.core.payments.incoming.forwarder import MAX_SENDER_LENGTH, PATH, SmsEnvelope
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.routing import Route
 
-    from cloudgrpc.actions.payments.incoming import Incoming
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
 MAX_BYTES = 16 << 10
 PATIENCE_S = 30.0
 
 # On many phones the app reports "undetected", which is treated as the first SIM.
-FURTHER_SIMS = ("sim2", "sim3")
+SECONDARY_SIMS = ("sim2", "sim3")
 
 
 class ForwardedSms(msgspec.Struct, rename={"sender": "from", "sent_ms": "sentStamp"}):
@@ -36,15 +36,15 @@ class ForwardedSms(msgspec.Struct, rename={"sender": "from", "sent_ms": "sentSta
     sim: str = ""
 
 
-def routes(calls: HttpCalls, incoming: Incoming) -> list[Route]:
+def routes(calls: HttpRequestRunner, incoming: IncomingTransactions) -> list[Route]:
     async def receive(request: Request) -> Response:
         key = request.path_params["key"]
         await incoming.check_key(key)
-        sms = _parsed(await body_of(request, MAX_BYTES, PATIENCE_S))
-        is_plain_sender = len(sms.sender) <= SENDER_LETTERS and sms.sender.isprintable()
-        envelope = Envelope(
+        sms = _parse_sms(await read_body(request, MAX_BYTES, PATIENCE_S))
+        is_plain_sender = len(sms.sender) <= MAX_SENDER_LENGTH and sms.sender.isprintable()
+        envelope = SmsEnvelope(
             sender=sms.sender if is_plain_sender else "",
-            sim=sms.sim if sms.sim in FURTHER_SIMS else "",
+            sim=sms.sim if sms.sim in SECONDARY_SIMS else "",
             sent_at=sms.sent_ms * 1000,
         )
         await incoming.deliver(key, envelope, sms.text)
@@ -54,7 +54,7 @@ def routes(calls: HttpCalls, incoming: Incoming) -> list[Route]:
     return [calls.route(PATH + "{key}", receive, "PaymentService/ClaimPayment", ["POST"])]
 
 
-def _parsed(body: bytes) -> ForwardedSms:
+def _parse_sms(body: bytes) -> ForwardedSms:
     try:
         return msgspec.json.decode(body, type=ForwardedSms, strict=False)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):

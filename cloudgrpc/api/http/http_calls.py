@@ -1,6 +1,6 @@
 """Run HTTP requests like RPCs: identify the caller, apply the same rules as gRPC, and return errors as JSON.
 
-Every route on the [web] port that reads or changes anything goes through `HttpCalls.run`.
+Every route on the [web] port that reads or changes anything goes through `HttpRequestRunner.run`.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.api.calls import PREFIX
-from cloudgrpc.core.nodes.peers import Visitor, visitor_of
+from cloudgrpc.core.nodes.peers import PeerInfo, identify_visitor
 from cloudgrpc.errors import (
     BodyTooLarge,
     CloudError,
@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from starlette.types import Message, Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.api.calls import Calls
+    from cloudgrpc.api.calls import RequestRunner
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -57,23 +57,29 @@ HTTP_STATUS = {
     Status.DEADLINE_EXCEEDED: 504,
 }
 # Errors that have a more specific HTTP status than the rest of their category.
-OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, LinkFull: 413, LinkUsedUp: 410}
+STATUS_OVERRIDES: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, LinkFull: 413, LinkUsedUp: 410}
 
 # Boilerplate in most browsers' User-Agent, besides the name and OS. It's removed because only the start of the header
 # is kept.
-COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
-HEADER_LETTERS = 500
+USER_AGENT_BOILERPLATE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
+MAX_HEADER_CHARS = 500
 
 # The number of tiny body pieces is limited, because each piece costs the event loop as much as many kilobytes of data.
-TINY_PIECES = 1000
-TINY_BYTES = 256
+MAX_TINY_PIECES = 1000
+TINY_PIECE_BYTES = 256
 
 
-class HttpCalls:
+class HttpRequestRunner:
     """Request handling shared by all routes. `behind_proxy` is the [gateway] setting of the same name."""
 
     def __init__(
-        self, calls: Calls, accounts: Accounts, cookie: SessionCookie, devices: DeviceCookie, *, behind_proxy: bool
+        self,
+        calls: RequestRunner,
+        accounts: Accounts,
+        cookie: SessionCookie,
+        devices: DeviceCookie,
+        *,
+        behind_proxy: bool,
     ) -> None:
         self.cookie = cookie
         self.devices = devices
@@ -81,16 +87,16 @@ class HttpCalls:
         self._accounts = accounts
         self._behind_proxy = behind_proxy
 
-    async def caller_of(self, request: Request) -> Caller:
+    async def authenticate(self, request: Request) -> Caller:
         """Return the signed-in user, whose account must be open.
 
         Raises: SessionEnded, AccountDisabled, AccountClosed, TooManyCalls.
         """
-        return await self._accounts.caller(self.cookie.token_in(request))
+        return await self._accounts.authenticate(self.cookie.get_token(request))
 
     async def check_session(self, request: Request) -> None:
-        """Check that someone is signed in, even to a closed account. Raises: the same as `caller_of`."""
-        await self._accounts.owner(self.cookie.token_in(request))
+        """Check that someone is signed in, even to a closed account. Raises: the same as `authenticate`."""
+        await self._accounts.owner(self.cookie.get_token(request))
 
     def route(self, path: str, endpoint: Endpoint, method: str, verbs: Sequence[str] = ("GET",)) -> Route:
         """Return a route whose endpoint runs like an RPC and may raise any CloudError.
@@ -98,7 +104,7 @@ class HttpCalls:
         `method` is the equivalent gRPC method, such as FileService/DownloadFile. It determines whether the route is
         allowed in read-only mode, and labels the route in metrics. The call lasts until the response has been sent.
         """
-        return Route(path, _Call(self, endpoint, method), methods=list(verbs))
+        return Route(path, _EndpointApp(self, endpoint, method), methods=list(verbs))
 
     async def run(
         self,
@@ -109,11 +115,11 @@ class HttpCalls:
         report: Callable[[CloudError], Response] | None = None,
     ) -> None:
         """Run an endpoint like an RPC and send its response or error. `report` overrides the JSON error format."""
-        has_begun = False
+        has_started = False
 
         async def watched(message: Message) -> None:
-            nonlocal has_begun
-            has_begun = True
+            nonlocal has_started
+            has_started = True
             await send(message)
 
         async def respond() -> None:
@@ -121,18 +127,18 @@ class HttpCalls:
             await response(request.scope, request.receive, watched)
 
         try:
-            await self._calls.run(f"{PREFIX}{method}", self.visitor(request), respond)
+            await self._calls.run(f"{PREFIX}{method}", self.identify_visitor(request), respond)
         except CloudError as error:
-            if has_begun:
+            if has_started:
                 # Re-raising makes the server drop the connection, so the client notices the failure.
                 raise
             await (report or error_response)(error)(request.scope, request.receive, send)
 
     async def admit(self, request: Request, method: str) -> None:
-        """Check that the sender may call this RPC now. Raises: the same as `Calls.admit`."""
-        await self._calls.admit(f"{PREFIX}{method}", self.visitor(request))
+        """Check that the sender may call this RPC now. Raises: the same as `RequestRunner.admit`."""
+        await self._calls.admit(f"{PREFIX}{method}", self.identify_visitor(request))
 
-    def visitor(self, request: Request) -> Visitor:
+    def identify_visitor(self, request: Request) -> PeerInfo:
         """Identify the sender of a request.
 
         Unlike with gRPC, the connection doesn't identify anyone, because a proxy sends many people's requests over the
@@ -142,21 +148,25 @@ class HttpCalls:
         # A proxy may add its own header line instead of extending the existing one.
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         agent = request.headers.get("user-agent", "")
-        visitor = _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
+        visitor = _parse_visitor(
+            host, forwarded[-MAX_HEADER_CHARS:], agent[:MAX_HEADER_CHARS], behind_proxy=self._behind_proxy
+        )
         return self.devices.identify(request, visitor)
 
 
 # Cached because a client sends the same headers with every request.
 @lru_cache(1024)
-def _visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> Visitor:
-    visitor = visitor_of(f"ipv4:{host}:0", forwarded, COMPATIBLE.sub("", agent), behind_proxy=behind_proxy)
-    return Visitor("", visitor.host, visitor.client)
+def _parse_visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> PeerInfo:
+    visitor = identify_visitor(
+        f"ipv4:{host}:0", forwarded, USER_AGENT_BOILERPLATE.sub("", agent), behind_proxy=behind_proxy
+    )
+    return PeerInfo("", visitor.host, visitor.client)
 
 
-class _Call:
+class _EndpointApp:
     """An ASGI app that runs one endpoint like an RPC. Starlette treats objects as apps and functions as endpoints."""
 
-    def __init__(self, calls: HttpCalls, endpoint: Endpoint, method: str) -> None:
+    def __init__(self, calls: HttpRequestRunner, endpoint: Endpoint, method: str) -> None:
         self._calls = calls
         self._endpoint = endpoint
         self._method = method
@@ -167,7 +177,7 @@ class _Call:
 
 def error_response(error: CloudError) -> Response:
     """Return an error as JSON. `facts` lets the web app show the message in the user's language."""
-    answer = {
+    body = {
         "code": error.status.lower(),
         "message": str(error),
         "error": error.code,
@@ -180,10 +190,10 @@ def error_response(error: CloudError) -> Response:
     if isinstance(error, BodyTooLarge | PeerSilent):
         # The connection can't be reused, because the rest of the body won't be read.
         headers["Connection"] = "close"
-    return JSONResponse(answer, OWN_STATUS.get(type(error), HTTP_STATUS[error.status]), headers)
+    return JSONResponse(body, STATUS_OVERRIDES.get(type(error), HTTP_STATUS[error.status]), headers)
 
 
-async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
+async def read_body(request: Request, max_bytes: int, timeout_s: float) -> bytes:
     """Read the request body. Raises: BodyTooLarge, InvalidField, PeerSilent."""
     limit = f"{max_bytes >> 10} KiB"
     length = request.headers.get("content-length", "")
@@ -194,14 +204,14 @@ async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
     body = bytearray()
     pieces = 0
     try:
-        async with asyncio.timeout(patience_s):
+        async with asyncio.timeout(timeout_s):
             async for piece in request.stream():
                 body += piece
                 pieces += 1
-                if pieces > TINY_PIECES + len(body) // TINY_BYTES:
+                if pieces > MAX_TINY_PIECES + len(body) // TINY_PIECE_BYTES:
                     raise InvalidField(field="body", reason="was sent in too many small chunks")
                 if len(body) > max_bytes:
                     raise BodyTooLarge(most=limit)
     except (TimeoutError, ClientDisconnect) as error:
-        raise PeerSilent(seconds=patience_s) from error
+        raise PeerSilent(seconds=timeout_s) from error
     return bytes(body)

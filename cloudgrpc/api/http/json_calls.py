@@ -17,12 +17,12 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from cloudgrpc.api import message_limits
-from cloudgrpc.api.http.compression import Compressed
-from cloudgrpc.api.http.http_calls import body_of, error_response
-from cloudgrpc.api.http.request_body import length_of
+from cloudgrpc.api.http.compression import CompressedResponse
+from cloudgrpc.api.http.http_calls import error_response, read_body
+from cloudgrpc.api.http.request_body import get_content_length
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, NotOffered, SessionEnded
-from cloudgrpc.network.rpc_rules import name_of
+from cloudgrpc.network.rpc_rules import method_name
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -33,14 +33,14 @@ if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
     from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
 M = TypeVar("M", bound="Message")
 
 MAX_BYTES = 1 << 20
 
 # Larger bodies are only read after the sender has been authenticated.
-UNCHECKED_BYTES = 16 << 10
+MAX_ANONYMOUS_BYTES = 16 << 10
 
 # Counting commas and brackets gives an upper bound on the number of elements before parsing. The limit is high because
 # strings can contain these characters too.
@@ -50,29 +50,29 @@ MAX_SEPARATORS = 50_000
 PATIENCE_S = 30.0
 
 # The maximum nesting depth of a message.
-DEPTH = 20
+MAX_DEPTH = 20
 
-REASON_LETTERS = 300
+MAX_REASON_CHARS = 300
 
 # Responses whose protobuf size exceeds this are converted to JSON in a thread.
-LARGE_BYTES = 32 << 10
+LARGE_RESPONSE_BYTES = 32 << 10
 
 LOGOUT = "AuthService/Logout"
-TOKEN = "session_token"  # noqa: S105 - the name of a field, not a token
+TOKEN_FIELD = "session_token"  # noqa: S105 - the name of a field, not a token
 
 
-def routes(calls: HttpCalls, rpcs: Iterable[GuardedRpc]) -> list[Route]:
+def routes(calls: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> list[Route]:
     """Return the single route that serves all unary RPCs."""
-    return [Route("/api/{name:path}", _JsonCalls(calls, rpcs), methods=["GET", "POST"])]
+    return [Route("/api/{name:path}", _JsonApiRouter(calls, rpcs), methods=["GET", "POST"])]
 
 
-class _JsonCalls:
+class _JsonApiRouter:
     """An ASGI app that looks up RPCs by name. With one route per RPC, Starlette would try each in turn."""
 
-    def __init__(self, calls: HttpCalls, rpcs: Iterable[GuardedRpc]) -> None:
+    def __init__(self, calls: HttpRequestRunner, rpcs: Iterable[GuardedRpc]) -> None:
         unary = (rpc for rpc in rpcs if not rpc.method.client_streaming and not rpc.method.server_streaming)
         self._calls = calls
-        self._by_name = {name_of(rpc.method): JsonCall(calls, rpc.method, rpc.answer) for rpc in unary}
+        self._by_name = {method_name(rpc.method): JsonEndpoint(calls, rpc.method, rpc.answer) for rpc in unary}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
@@ -83,15 +83,17 @@ class _JsonCalls:
             await error_response(NotOffered(method=name[:100]))(scope, receive, send)
 
 
-class JsonCall:
+class JsonEndpoint:
     """Serves one RPC as JSON. `answer(request)` is the same handler that serves gRPC."""
 
-    def __init__(self, calls: HttpCalls, method: MethodDescriptor, answer: Callable[..., Awaitable[Any]]) -> None:
+    def __init__(
+        self, calls: HttpRequestRunner, method: MethodDescriptor, answer: Callable[..., Awaitable[Any]]
+    ) -> None:
         self._calls = calls
         self._answer = answer
-        self._name = name_of(method)
+        self._name = method_name(method)
         self._request: type[Message] = GetMessageClass(method.input_type)
-        self._takes_session_token = TOKEN in method.input_type.fields_by_name
+        self._takes_session_token = TOKEN_FIELD in method.input_type.fields_by_name
 
     async def respond(self, request: Request) -> Response:
         """Run the RPC with the JSON request body and the session token from the cookie.
@@ -99,40 +101,42 @@ class JsonCall:
         If the response contains a session token, it's moved into the cookie so that scripts in the web app can't see
         it.
         """
-        message = await message_in(request, self._request, await self._max_bytes(request))
-        if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
+        message = await read_message(request, self._request, await self._max_bytes(request))
+        if getattr(message, TOKEN_FIELD, "") or is_access_key(
+            getattr(getattr(message, "metadata", None), TOKEN_FIELD, "")
+        ):
             raise InvalidField(
                 field="sessionToken", reason="isn't allowed here because the session token is sent in a cookie"
             )
         if self._takes_session_token:
-            setattr(message, TOKEN, self._calls.cookie.token_in(request))
-        answer = await self._answered(message)
-        token = getattr(answer, TOKEN, "")
+            setattr(message, TOKEN_FIELD, self._calls.cookie.get_token(request))
+        result = await self._call_rpc(message)
+        token = getattr(result, TOKEN_FIELD, "")
         if token:
-            answer.ClearField(TOKEN)
-        response = await response_to(answer)
+            result.ClearField(TOKEN_FIELD)
+        response = await to_response(result)
         if token:
             self._calls.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
         elif self._name == LOGOUT:
             self._calls.cookie.clear(response)
-        elif isinstance(answer, pb.VerifyOTPResponse):
-            self._calls.devices.set(response, answer.device_token)
+        elif isinstance(result, pb.VerifyOTPResponse):
+            self._calls.devices.set(response, result.device_token)
         return response
 
     async def _max_bytes(self, request: Request) -> int:
         """Return the body size limit, checking the session first if the body may be large. Raises: SessionEnded."""
-        length = length_of(request)
+        length = get_content_length(request)
         if length is None:
-            is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.token_in(request))
+            is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.get_token(request))
         else:
-            is_large = length > UNCHECKED_BYTES
+            is_large = length > MAX_ANONYMOUS_BYTES
         if not (is_large and self._takes_session_token):
-            return UNCHECKED_BYTES
+            return MAX_ANONYMOUS_BYTES
         if (length or 0) <= MAX_BYTES:
             await self._calls.check_session(request)
         return MAX_BYTES
 
-    async def _answered(self, message: Message) -> Any:
+    async def _call_rpc(self, message: Message) -> Any:
         try:
             return await self._answer(message)
         except SessionEnded:
@@ -142,22 +146,22 @@ class JsonCall:
             return pb.LogoutResponse(success=True, message="You've been signed out.")
 
 
-async def message_in(request: Request, message_type: type[M], max_bytes: int = UNCHECKED_BYTES) -> M:
+async def read_message(request: Request, message_type: type[M], max_bytes: int = MAX_ANONYMOUS_BYTES) -> M:
     """Parse the JSON request body into a message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
-    body = await body_of(request, max_bytes, PATIENCE_S)
-    kind = request.headers.get("content-type", "").partition(";")[0].strip().lower()
-    if kind != "application/json":
+    body = await read_body(request, max_bytes, PATIENCE_S)
+    content_type = request.headers.get("content-type", "").partition(";")[0].strip().lower()
+    if content_type != "application/json":
         raise InvalidField(field="Content-Type", reason="must be application/json")
     if sum(map(body.count, b",[{")) > MAX_SEPARATORS:
-        raise InvalidField(field="body", reason=message_limits.TOO_MANY)
+        raise InvalidField(field="body", reason=message_limits.TOO_MANY_ELEMENTS)
     message = message_type()
     try:
         fields = msgspec.json.decode(body or b"{}", type=dict[str, Any])
         _check_elements(fields)
-        json_format.ParseDict(fields, message, max_recursion_depth=DEPTH)
+        json_format.ParseDict(fields, message, max_recursion_depth=MAX_DEPTH)
     except (msgspec.DecodeError, json_format.ParseError, UnicodeDecodeError, RecursionError) as error:
         reason = str(error).partition("\n")[0].rstrip(".")
-        raise InvalidField(field="body", reason=reason[:REASON_LETTERS]) from error
+        raise InvalidField(field="body", reason=reason[:MAX_REASON_CHARS]) from error
     message_limits.check(message.SerializeToString(), cast("Descriptor", message.DESCRIPTOR))
     return message
 
@@ -167,21 +171,21 @@ def _check_elements(fields: dict[str, Any]) -> None:
     elements = list(fields.values())
     for element in elements:
         if len(elements) > message_limits.MAX_ELEMENTS:
-            raise InvalidField(field="body", reason=message_limits.TOO_MANY)
+            raise InvalidField(field="body", reason=message_limits.TOO_MANY_ELEMENTS)
         if isinstance(element, dict | list):
             elements += element.values() if isinstance(element, dict) else element
 
 
-async def response_to(answer: Message) -> Response:
+async def to_response(answer: Message) -> Response:
     # Encoding a large response would block the event loop: a list of 1,000 files takes 20 ms.
-    is_large = answer.ByteSize() > LARGE_BYTES
-    content = await asyncio.to_thread(_encoded, answer) if is_large else _encoded(answer)
+    is_large = answer.ByteSize() > LARGE_RESPONSE_BYTES
+    content = await asyncio.to_thread(_encode_json, answer) if is_large else _encode_json(answer)
     response = Response(content, media_type="application/json", headers={"Cache-Control": "no-store"})
     # Don't compress responses with links: a link's URL is a secret, and other people choose the names next to it. No
     # other long response contains a secret.
     has_links = any(field.message_type is pb.LinkInfo.DESCRIPTOR for field in answer.DESCRIPTOR.fields)
-    return response if has_links else Compressed(response)
+    return response if has_links else CompressedResponse(response)
 
 
-def _encoded(answer: Message) -> bytes:
+def _encode_json(answer: Message) -> bytes:
     return msgspec.json.encode(json_format.MessageToDict(answer))

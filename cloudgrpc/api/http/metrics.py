@@ -11,8 +11,8 @@ from prometheus_client.registry import Collector
 
 from cloudgrpc import __version__
 from cloudgrpc.actions.single_flight import SingleFlight
-from cloudgrpc.core.monitoring.concerns import Concern
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import CloudError
 from cloudgrpc.system import clock
 
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
     from prometheus_client import Metric
 
-    from cloudgrpc.actions.monitoring.overview import NodeView, Overviews, Status
-    from cloudgrpc.actions.monitoring.readiness import Readiness, Ready
+    from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView, StatusCollector
+    from cloudgrpc.actions.monitoring.readiness import ReadinessCheck, ReadinessResult
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.system.meters import Meters
-    from cloudgrpc.system.turns import Turns
+    from cloudgrpc.system.fair_semaphore import FairSemaphore
+    from cloudgrpc.system.meters import ProcessMetrics
 
 log = logging.getLogger(__name__)
 
@@ -36,10 +36,10 @@ PATIENCE_S = 5.0
 NODE_STATES = ("online", "offline", "read-only", "draining", "drained")
 
 
-class _Figures(Collector):
+class _MetricsCollector(Collector):
     """Collects the live counters, and the metrics read by the last `refresh`."""
 
-    def __init__(self, meters: Meters) -> None:
+    def __init__(self, meters: ProcessMetrics) -> None:
         self.registry = CollectorRegistry()
         self._meters = meters
         self._metrics: list[Metric] = []
@@ -57,7 +57,7 @@ class _Figures(Collector):
         yield from self._metrics
 
 
-class GatewayFigures(_Figures):
+class GatewayMetrics(_MetricsCollector):
     """A gateway's metrics.
 
     All gateways that share a database report the same cluster-wide values, so queries must take the maximum, not the
@@ -65,18 +65,23 @@ class GatewayFigures(_Figures):
     """
 
     def __init__(
-        self, meters: Meters, database: Database, overviews: Overviews, readiness: Readiness, turns: Mapping[str, Turns]
+        self,
+        meters: ProcessMetrics,
+        database: Database,
+        overviews: StatusCollector,
+        readiness: ReadinessCheck,
+        turns: Mapping[str, FairSemaphore],
     ) -> None:
         super().__init__(meters)
         self._turns = turns
         self._db = database
         self._reading = SingleFlight(overviews.status, PATIENCE_S)
-        self.look = readiness.look
+        self.look = readiness.check
 
     async def refresh(self) -> None:
-        lanes = [*_of_lanes(self._db), *_of_turns(self._turns)]
+        lanes = [*_database_metrics(self._db), *_pool_metrics(self._turns)]
         try:
-            status = await self._reading.ask()
+            status = await self._reading.get_result()
         except (CloudError, TimeoutError) as error:
             log.warning("couldn't collect database metrics: %s", str(error) or "timed out")
             # A timeout may just mean that the first count of a large database is still running.
@@ -84,117 +89,121 @@ class GatewayFigures(_Figures):
             from_database = []
         else:
             is_up = True
-            from_database = [*_of_status(status), *_of_nodes(status.nodes)]
-        self._metrics = [_single("database_up", "Whether the database is responding.", is_up), *lanes, *from_database]
+            from_database = [*_status_metrics(status), *_node_metrics(status.nodes)]
+        self._metrics = [_scalar("database_up", "Whether the database is responding.", is_up), *lanes, *from_database]
 
     async def close(self) -> None:
         await self._reading.close()
 
 
-class NodeFigures(_Figures):
+class NodeMetrics(_MetricsCollector):
     """A node's metrics. `look` returns the node's readiness."""
 
-    def __init__(self, meters: Meters, store: NodeStore, look: Callable[[], Awaitable[Ready]]) -> None:
+    def __init__(
+        self, meters: ProcessMetrics, store: NodeStore, look: Callable[[], Awaitable[ReadinessResult]]
+    ) -> None:
         super().__init__(meters)
         self._store = store
-        self._reading = SingleFlight(self._disk, PATIENCE_S)
+        self._reading = SingleFlight(self._read_disk_metrics, PATIENCE_S)
         self.look = look
 
     async def refresh(self) -> None:
         try:
-            self._metrics = await self._reading.ask()
+            self._metrics = await self._reading.get_result()
         except (CloudError, TimeoutError) as error:
             log.warning("couldn't collect disk metrics: %s", str(error) or "no response")
-            self._metrics = [_single("disk_up", "Whether the disk is responding.", 0)]
+            self._metrics = [_scalar("disk_up", "Whether the disk is responding.", 0)]
 
-    async def _disk(self) -> list[Metric]:
+    async def _read_disk_metrics(self) -> list[Metric]:
         usage = await self._store.usage()
         disk = await self._store.free_space()
         return [
-            _single("disk_up", "Whether the disk is responding.", 1),
-            _single("disk_used_bytes", "Total size of stored chunks, in bytes.", usage.used_bytes),
-            _single(
+            _scalar("disk_up", "Whether the disk is responding.", 1),
+            _scalar("disk_used_bytes", "Total size of stored chunks, in bytes.", usage.used_bytes),
+            _scalar(
                 "disk_capacity_bytes", "Maximum total size of stored chunks, in bytes.", self._store.capacity_bytes
             ),
-            _single("disk_free_bytes", "Free space on the underlying disk, in bytes.", disk.free_bytes),
-            _single("disk_chunks", "Number of stored chunks.", usage.chunk_count),
-            _single("disk_quarantined_chunks", "Number of damaged chunks in quarantine.", disk.quarantined),
-            _single("disk_read_only", "Whether the disk is rejecting new chunks.", usage.read_only),
+            _scalar("disk_free_bytes", "Free space on the underlying disk, in bytes.", disk.free_bytes),
+            _scalar("disk_chunks", "Number of stored chunks.", usage.chunk_count),
+            _scalar("disk_quarantined_chunks", "Number of damaged chunks in quarantine.", disk.quarantined),
+            _scalar("disk_read_only", "Whether the disk is rejecting new chunks.", usage.read_only),
         ]
 
 
-def _of_status(status: Status) -> Iterator[Metric]:
+def _status_metrics(status: ClusterStatus) -> Iterator[Metric]:
     figures = status.figures
     count = status.count
     states = {"whole": count.whole, "missing": count.missing, "lost": count.lost}
     yield _gauge("chunks", "Number of chunks used by files, by state: whole, missing or lost.", states, "state")
-    yield _single(
+    yield _scalar(
         "chunks_unreadable", "Number of missing chunks whose copies are all on offline nodes.", count.unreachable
     )
-    yield _single("copies_missing", "Number of chunk copies that still need to be made.", count.copies_missing)
-    yield _single(
+    yield _scalar("copies_missing", "Number of chunk copies that still need to be made.", count.copies_missing)
+    yield _scalar(
         "copies_missing_bytes",
         "Total size of the chunk copies that still need to be made, in bytes.",
         count.bytes_missing,
     )
-    yield _single("copies_wanted", "Current target number of copies per chunk.", count.copies_wanted)
-    yield _single("copies_promised", "Number of copies per chunk when there are enough nodes.", status.copies_promised)
+    yield _scalar("copies_wanted", "Current target number of copies per chunk.", count.copies_wanted)
+    yield _scalar("copies_promised", "Number of copies per chunk when there are enough nodes.", status.copies_promised)
     disk = {part.removesuffix("_bytes"): size for part, size in status.disk.items()}
     yield _gauge("pool_bytes", "Disk space across all nodes, by type of use.", disk, "part")
-    yield _single("compression_saved_bytes", "Disk space saved by compression across all nodes.", count.saved_bytes)
-    yield _single("unsealed_chunks", "Number of unencrypted chunks.", count.unsealed)
-    yield _single("unsealed_bytes", "Total size of unencrypted chunks, in bytes.", count.bytes_unsealed)
-    yield _single(
+    yield _scalar("compression_saved_bytes", "Disk space saved by compression across all nodes.", count.saved_bytes)
+    yield _scalar("unsealed_chunks", "Number of unencrypted chunks.", count.unsealed)
+    yield _scalar("unsealed_bytes", "Total size of unencrypted chunks, in bytes.", count.bytes_unsealed)
+    yield _scalar(
         "counted_timestamp_seconds", "When chunks, files and payments were last counted.", count.counted_at / 1e6
     )
-    yield _single("can_write", "Whether enough nodes are accepting new chunks.", status.can_write)
-    yield _single(
+    yield _scalar("can_write", "Whether enough nodes are accepting new chunks.", status.can_write)
+    yield _scalar(
         "restored",
         "Whether the database was restored from a backup and hasn't been reconciled yet.",
         status.mode == "restored",
     )
-    yield _single("health_ratio", "Cluster health, from 0 to 1.", status.health)
+    yield _scalar("health_ratio", "Cluster health, from 0 to 1.", status.health)
     warnings = GaugeMetricFamily("cloudgrpc_warnings", "Number of admin warnings.", labels=["code", "gravity"])
-    for code, kind in Concern.entries().items():
-        warnings.add_metric([code, kind.gravity], sum(code in {one.code, one.symptom.code} for one in status.concerns))
+    for code, kind in AdminWarning.entries().items():
+        warnings.add_metric(
+            [code, kind.gravity], sum(code in {item.code, item.symptom.code} for item in status.concerns)
+        )
     yield warnings
-    yield _single("accounts", "Accounts.", figures.users)
-    yield _single("accounts_disabled", "Number of accounts disabled by an admin.", figures.disabled_users)
-    yield _single("sessions", "Number of active sessions.", figures.sessions)
-    yield _single(
+    yield _scalar("accounts", "Accounts.", figures.users)
+    yield _scalar("accounts_disabled", "Number of accounts disabled by an admin.", figures.disabled_users)
+    yield _scalar("sessions", "Number of active sessions.", figures.sessions)
+    yield _scalar(
         "clock_confirmed",
         "Whether the clock is confirmed. While this is 0, expired items aren't deleted.",
         int(figures.clock.is_confirmed),
     )
-    yield _single(
+    yield _scalar(
         "backup_timestamp_seconds",
         "Time up to which all changes are backed up to the nodes.",
         figures.backups.made_at / 1e6,
     )
-    yield _single("backup_failed", "Whether the last backup to the nodes failed.", bool(figures.backups.failure))
-    yield _single("uploads", "Number of uploads in progress.", figures.uploads)
-    yield _single("files", "Number of files, excluding the trash.", count.files)
-    yield _single("used_bytes", "Storage that counts towards quotas, in bytes.", figures.used_bytes)
-    yield _single("allocated_bytes", "Sum of all quotas.", figures.allocated_bytes)
-    yield _single("capacity_bytes", "Total capacity of all nodes, in bytes.", figures.capacity_bytes)
-    yield _single(
+    yield _scalar("backup_failed", "Whether the last backup to the nodes failed.", bool(figures.backups.failure))
+    yield _scalar("uploads", "Number of uploads in progress.", figures.uploads)
+    yield _scalar("files", "Number of files, excluding the trash.", count.files)
+    yield _scalar("used_bytes", "Storage that counts towards quotas, in bytes.", figures.used_bytes)
+    yield _scalar("allocated_bytes", "Sum of all quotas.", figures.allocated_bytes)
+    yield _scalar("capacity_bytes", "Total capacity of all nodes, in bytes.", figures.capacity_bytes)
+    yield _scalar(
         "promised_bytes", "Sum of all quotas, including storage from pending payments.", figures.promised_bytes
     )
-    yield _single(
+    yield _scalar(
         "zone_safe_bytes", "File capacity with each copy in a different zone, in bytes.", status.zone_safe_bytes
     )
-    yield _single("promisable_bytes", "Maximum sum of quotas that the nodes can support.", status.promisable_bytes)
-    payments = {str(state): count.payments.get(state, 0) for state in State}
+    yield _scalar("promisable_bytes", "Maximum sum of quotas that the nodes can support.", status.promisable_bytes)
+    payments = {str(state): count.payments.get(state, 0) for state in PaymentState}
     yield _gauge("payments", "All-time number of payments, by status.", payments, "status")
-    yield _single("payments_attention", "Number of payments that need admin attention.", figures.payments_attention)
+    yield _scalar("payments_attention", "Number of payments that need admin attention.", figures.payments_attention)
     revenue = {status.currency: 0} | count.revenue
     yield _gauge("revenue", "Revenue from completed payments, by currency.", revenue, "currency")
-    yield _single(
+    yield _scalar(
         "revenue_xaf", "Revenue in the server's currency, which isn't necessarily XAF.", revenue[status.currency]
     )
 
 
-def _of_nodes(nodes: list[NodeView]) -> Iterator[Metric]:
+def _node_metrics(nodes: list[NodeView]) -> Iterator[Metric]:
     by_state = {state: sum(node.status == state for node in nodes) for state in NODE_STATES}
     yield _gauge("nodes", "Number of nodes, by state.", by_state, "state")
     yield _per_node("node_health_score", "Node health, from 0 to 1.", nodes, lambda node: node.health.score)
@@ -238,7 +247,7 @@ def _scrub_age_s(node: NodeView) -> float | None:
     return None if scrubbed_at is None else max(0.0, clock.wall_s() - scrubbed_at / 1e6)
 
 
-def _of_lanes(database: Database) -> Iterator[Metric]:
+def _database_metrics(database: Database) -> Iterator[Metric]:
     lanes = database.lanes.items()
     queues = {name: lane.waiting + (0 if name == "write" else database.reads.waiting) for name, lane in lanes}
     yield _gauge("database_queue", "Number of database calls waiting for a thread.", queues, "lane")
@@ -250,13 +259,13 @@ def _of_lanes(database: Database) -> Iterator[Metric]:
     )
 
 
-def _of_turns(pools: Mapping[str, Turns]) -> Iterator[Metric]:
+def _pool_metrics(pools: Mapping[str, FairSemaphore]) -> Iterator[Metric]:
     used = {name: turns.taken / turns.capacity for name, turns in pools.items()}
     yield _gauge("turns_used_ratio", "Fraction of a memory or thread pool that is in use.", used, "resource")
     yield _gauge(
         "turns_waiting",
         "Number of requests waiting for a memory or thread pool.",
-        {name: one.waiting for name, one in pools.items()},
+        {name: pool.waiting for name, pool in pools.items()},
         "resource",
     )
     waits = CounterMetricFamily(
@@ -273,13 +282,15 @@ def _of_turns(pools: Mapping[str, Turns]) -> Iterator[Metric]:
     yield from (waits, seconds)
 
 
-def _per_node(name: str, help_text: str, nodes: list[NodeView], figure: Callable[[NodeView], float | None]) -> Metric:
-    """Return a metric with a value for each node, except nodes for which `figure` returns None."""
-    figures = {node.record.row.node_id: figure(node) for node in nodes}
-    return _gauge(name, help_text, {node_id: value for node_id, value in figures.items() if value is not None}, "node")
+def _per_node(
+    name: str, help_text: str, nodes: list[NodeView], get_value: Callable[[NodeView], float | None]
+) -> Metric:
+    """Return a metric with a value for each node, except nodes for which `get_value` returns None."""
+    values = {node.record.row.node_id: get_value(node) for node in nodes}
+    return _gauge(name, help_text, {node_id: value for node_id, value in values.items() if value is not None}, "node")
 
 
-def _single(name: str, help_text: str, value: float) -> Metric:
+def _scalar(name: str, help_text: str, value: float) -> Metric:
     return GaugeMetricFamily(f"cloudgrpc_{name}", help_text, value=float(value))
 
 

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
     from prometheus_client import CollectorRegistry
     from starlette.requests import Request
 
-    from cloudgrpc.actions.monitoring.readiness import Ready
+    from cloudgrpc.actions.monitoring.readiness import ReadinessResult
 
 
-class Observed(Protocol):
+class MonitoredServer(Protocol):
     """A gateway or node that can be monitored."""
 
     registry: CollectorRegistry
@@ -29,15 +29,15 @@ class Observed(Protocol):
         """Update the metrics in the registry. Never fails."""
 
     @property
-    def look(self) -> Callable[[], Awaitable[Ready]]:
+    def look(self) -> Callable[[], Awaitable[ReadinessResult]]:
         """The function that reports whether the process is ready."""
 
 
-def build_app(observed: Observed) -> Starlette:
+def build_app(observed: MonitoredServer) -> Starlette:
     return Starlette(routes=routes(observed))
 
 
-def routes(observed: Observed) -> list[Route]:
+def routes(observed: MonitoredServer) -> list[Route]:
     async def metrics(_request: Request) -> Response:
         await observed.refresh()
         return Response(generate_latest(observed.registry), media_type=CONTENT_TYPE_LATEST)
@@ -53,7 +53,7 @@ def routes(observed: Observed) -> list[Route]:
     return [Route("/metrics", metrics), Route("/healthz", alive), Route("/readyz", ready)]
 
 
-def yes_or_no(path: str, is_true: Callable[[], Awaitable[bool]]) -> Route:
+def probe_route(path: str, is_true: Callable[[], Awaitable[bool]]) -> Route:
     async def answer(_request: Request) -> Response:
         return Response(status_code=200 if await is_true() else 503)
 

@@ -26,22 +26,22 @@ def is_secure(*, at_public_url: bool) -> bool:
     return other_url.startswith("https:") if other_url else at_public_url
 
 
-class OtherUrls:
+class OtherUrlMiddleware:
     """ASGI middleware that sets `OTHER_URL` from the Host header."""
 
     def __init__(self, app: ASGIApp, other_urls: Sequence[str]) -> None:
         self._app = app
-        self._by_host = {_host(urlsplit(url).netloc): url.rstrip("/") for url in other_urls}
+        self._by_host = {_normalise_host(urlsplit(url).netloc): url.rstrip("/") for url in other_urls}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        host = _host(Headers(scope=scope).get("host", ""))
-        before = OTHER_URL.set(self._by_host.get(host, ""))
+        host = _normalise_host(Headers(scope=scope).get("host", ""))
+        reset_token = OTHER_URL.set(self._by_host.get(host, ""))
         try:
             await self._app(scope, receive, send)
         finally:
-            OTHER_URL.reset(before)
+            OTHER_URL.reset(reset_token)
 
 
-def _host(netloc: str) -> str:
+def _normalise_host(netloc: str) -> str:
     """Normalise a host the way browsers send it: in lower case, without a default port."""
     return netloc.lower().removesuffix(":80").removesuffix(":443")

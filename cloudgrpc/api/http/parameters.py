@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 MAX_NUMBER = (1 << 31) - 1
 
 
-def number(request: Request, name: str) -> int | None:
+def get_number(request: Request, name: str) -> int | None:
     """Return a non-negative integer parameter, or None if it's missing. Raises: InvalidField."""
     text = request.query_params.get(name, "")
-    return to_number(text, name) if text else None
+    return parse_number(text, name) if text else None
 
 
-def to_number(text: str, name: str) -> int:
+def parse_number(text: str, name: str) -> int:
     """Parse a non-negative integer. `name` is the parameter name for the error. Raises: InvalidField."""
     if not (text.isascii() and text.isdigit() and len(text) <= len(str(MAX_NUMBER)) and int(text) <= MAX_NUMBER):
         raise InvalidField(field=name, reason=f"must be a number from 0 to {MAX_NUMBER}")
@@ -34,7 +34,7 @@ def is_set(request: Request, name: str) -> bool:
     return bool(request.scope["query_string"]) and request.query_params.get(name, "") not in {"", "0"}
 
 
-def attributes(values: Mapping[str, str]) -> pb.FileAttributes:
+def parse_attributes(values: Mapping[str, str]) -> pb.FileAttributes:
     """Parse an upload's `modified_ns`, `mode` and `link_target` parameters. Raises: InvalidField."""
     time = values.get("modified_ns", "")
     mode = values.get("mode", "")

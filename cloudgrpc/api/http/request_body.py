@@ -10,7 +10,7 @@ from cloudgrpc.system import clock
 if TYPE_CHECKING:
     from starlette.requests import Request
 
-NOTHING = memoryview(b"")
+EMPTY_BUFFER = memoryview(b"")
 
 
 class RequestBody:
@@ -36,18 +36,18 @@ class RequestBody:
         Raises: InvalidField if the body is too long. The error is raised before the last allowed byte is returned.
         """
         while self._has_more:
-            data = await self._next()
+            data = await self._receive_next()
             if self._left is not None:
                 self._left -= len(data)
                 while self._has_more and not self._left:
-                    self._left -= len(await self._next())
+                    self._left -= len(await self._receive_next())
                 if self._left < 0:
                     raise InvalidField(field="body", reason="exceeds the remaining size of the file")
             if data:
                 return data
-        return NOTHING
+        return EMPTY_BUFFER
 
-    async def read_unbroken(self) -> memoryview:
+    async def read_strict(self) -> memoryview:
         """Return the next piece of a body whose length may be unknown.
 
         Raises: InvalidField if the connection drops.
@@ -57,7 +57,7 @@ class RequestBody:
             raise InvalidField(field="body", reason="is incomplete")
         return data
 
-    async def _next(self) -> memoryview:
+    async def _receive_next(self) -> memoryview:
         self._waits_since = clock.monotonic()
         try:
             message = await self._receive()
@@ -68,7 +68,7 @@ class RequestBody:
         return memoryview(message.get("body", b""))
 
 
-def length_of(request: Request) -> int | None:
+def get_content_length(request: Request) -> int | None:
     """Return the request's Content-Length, or None if the client didn't send a valid one."""
     text = request.headers.get("content-length", "")
     return int(text) if text.isascii() and text.isdigit() else None

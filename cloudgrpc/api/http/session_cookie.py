@@ -12,10 +12,10 @@ if TYPE_CHECKING:
     from starlette.responses import Response
 
 # Marks a persistent cookie, which survives closing the browser. Session tokens never contain a dot.
-STAYS = "stay."
+PERSISTENT_PREFIX = "stay."
 
 # The longest cookie lifetime that browsers allow. The server decides when the session itself expires.
-LONGEST_S = 400 * 86400
+MAX_AGE_S = 400 * 86400
 
 
 class SessionCookie:
@@ -37,20 +37,20 @@ class SessionCookie:
         # All ports on a host share the same cookies, and one machine may run several clusters.
         return "__Host-cloudgrpc" if self.is_secure else f"cloudgrpc-{self._port}"
 
-    def token_in(self, request: Request) -> str:
+    def get_token(self, request: Request) -> str:
         """Return the session token, or "" if there is none. Access keys can't be used for the web app."""
-        token = request.cookies.get(self.name, "").removeprefix(STAYS)
+        token = request.cookies.get(self.name, "").removeprefix(PERSISTENT_PREFIX)
         return "" if is_access_key(token) else token
 
     def set(self, response: Response, token: str, *, stays: bool) -> None:
         """Set the session cookie. If `stays` is True, the cookie survives closing the browser."""
-        self._set(response, f"{STAYS}{token}" if stays else token, LONGEST_S if stays else None)
+        self._set(response, f"{PERSISTENT_PREFIX}{token}" if stays else token, MAX_AGE_S if stays else None)
 
-    def prolong(self, request: Request, response: Response) -> None:
+    def renew(self, request: Request, response: Response) -> None:
         """Reset the expiry date of a persistent cookie."""
         value = request.cookies.get(self.name, "")
-        if value.startswith(STAYS):
-            self._set(response, value, LONGEST_S)
+        if value.startswith(PERSISTENT_PREFIX):
+            self._set(response, value, MAX_AGE_S)
 
     def clear(self, response: Response) -> None:
         self._set(response, "", 0)

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Write:
+class BodyWriter:
     """A callable that sends a piece of a response body.
 
     `delivered_bytes` increases as the client receives data, even partway through a piece.
@@ -36,7 +36,7 @@ class StreamedResponse(Response):
     """
 
     def __init__(
-        self, write_body: Callable[[Write], Awaitable[None]], headers: Mapping[str, str], status_code: int = 200
+        self, write_body: Callable[[BodyWriter], Awaitable[None]], headers: Mapping[str, str], status_code: int = 200
     ) -> None:
         # Skip Response.__init__, which would add a Content-Length of 0.
         self.status_code = status_code
@@ -54,5 +54,5 @@ class StreamedResponse(Response):
 
         await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
         if scope["method"] != "HEAD":
-            await self._write_body(Write(write, scope["cloudgrpc.delivered_bytes"]))
+            await self._write_body(BodyWriter(write, scope["cloudgrpc.delivered_bytes"]))
         await send({"type": "http.response.body", "body": b"", "more_body": False})

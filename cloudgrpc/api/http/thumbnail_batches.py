@@ -25,43 +25,43 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.photos.previews import Previews, Reading
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.actions.photos.previews import PreviewProvider, PreviewReader
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.streamed_response import BodyWriter
 
 # More than fit on a phone screen. With SQLite, looking up this many thumbnails blocks the gateway for about 2 ms.
 MAX_THUMBNAILS = 32
 
 
-def routes(calls: HttpCalls, previews: Previews) -> list[Route]:
+def routes(calls: HttpRequestRunner, previews: PreviewProvider) -> list[Route]:
     async def send(request: Request) -> Response:
-        caller = await calls.caller_of(request)
-        wanted = _wanted_in(request)
-        readings = await previews.read_each(caller, list(wanted.values()), "thumbnail")
-        names_versions = all(one.version for one in wanted.values())
-        caching = conditional.KEPT if names_versions else conditional.CHECKED
+        caller = await calls.authenticate(request)
+        requested = _parse_requested_versions(request)
+        readings = await previews.read_many(caller, list(requested.values()), "thumbnail")
+        is_versioned = all(item.version for item in requested.values())
+        caching = conditional.CACHE_IMMUTABLE if is_versioned else conditional.CACHE_REVALIDATE
         headers = {**content_headers("thumbnails", UNKNOWN_TYPE), **caching}
-        write_body = partial(_write_records, dict(zip(wanted, readings, strict=True)))
+        write_body = partial(_write_records, dict(zip(requested, readings, strict=True)))
         return conditional.generated(request, StreamedResponse(write_body, headers))
 
     return [calls.route("/thumbnails", send, "FileService/DownloadFile")]
 
 
-def _wanted_in(request: Request) -> dict[str, RequestedVersion]:
+def _parse_requested_versions(request: Request) -> dict[str, RequestedVersion]:
     """Return the requested file versions, keyed by their `id` parameter. Raises: InvalidField."""
     names = request.query_params.getlist("id")
     if not 1 <= len(names) <= MAX_THUMBNAILS:
         raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_THUMBNAILS} times")
-    wanted = {}
+    requested = {}
     for name in names:
         file_id, _, version = name.partition(".")
-        wanted[name] = RequestedVersion(file_id, parameters.to_number(version or "0", "version"))
-    return wanted
+        requested[name] = RequestedVersion(file_id, parameters.parse_number(version or "0", "version"))
+    return requested
 
 
-async def _write_records(readings: Mapping[str, Reading], write: Write) -> None:
+async def _write_records(readings: Mapping[str, PreviewReader], write: BodyWriter) -> None:
     """Read all thumbnails concurrently, and send those that finish together in a single write."""
-    tasks = [asyncio.create_task(_record(name, reading)) for name, reading in readings.items()]
+    tasks = [asyncio.create_task(_read_record(name, reading)) for name, reading in readings.items()]
     pending = set(tasks)
     try:
         while pending:
@@ -72,13 +72,13 @@ async def _write_records(readings: Mapping[str, Reading], write: Write) -> None:
             task.cancel()
 
 
-async def _record(name: str, reading: Reading) -> bytes:
+async def _read_record(name: str, reading: PreviewReader) -> bytes:
     try:
         picture = await reading()
     except CloudError as error:
-        return _line(id=name, length=0, error=error.code)
-    return _line(id=name, length=len(picture.content), final=bool(picture.tag)) + picture.content
+        return _json_line(id=name, length=0, error=error.code)
+    return _json_line(id=name, length=len(picture.content), final=bool(picture.tag)) + picture.content
 
 
-def _line(**fields: object) -> bytes:
+def _json_line(**fields: object) -> bytes:
     return json.dumps(fields).encode() + b"\n"

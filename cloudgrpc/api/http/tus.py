@@ -24,10 +24,10 @@ from starlette.responses import Response
 from starlette.routing import Route
 
 from cloudgrpc.api.grpc.services import upload_stream
-from cloudgrpc.api.grpc.services.upload import valid_fingerprint, valid_upload_id
+from cloudgrpc.api.grpc.services.upload import parse_fingerprint, parse_upload_id
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.http_calls import error_response
-from cloudgrpc.api.http.request_body import RequestBody, length_of
+from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import InvalidField, UploadEnded, UploadInUse, UploadMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -37,43 +37,45 @@ if TYPE_CHECKING:
     from starlette.types import Message, Receive, Scope, Send
 
     from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.upload_tails import Progress
+    from cloudgrpc.meta.transfers.upload_tails import OrderedUploadProgress
 
     # A handler for a request about an existing upload. Takes the request, the caller and the upload ID.
-    Step: TypeAlias = Callable[[Request, Person, str], Awaitable[Response]]
+    UploadHandler: TypeAlias = Callable[[Request, Principal, str], Awaitable[Response]]
 
 PATH = "/uploads"
 BEGIN_RPC = "UploadService/BeginUpload"
 VERSION = "1.0.0"
 EXTENSIONS = "creation,creation-with-upload,expiration,termination"
-CONTENT = "application/offset+octet-stream"
+CONTENT_TYPE = "application/offset+octet-stream"
 # When a phone switches networks, it resumes on a new connection while the old one still appears to be open. So a new
 # connection can take over an upload once the old one has been idle for this long.
-SILENCE_S = 3.0
+IDLE_TIMEOUT_S = 3.0
 
 # The maximum length of the upload metadata that is stored for HEAD responses.
-METADATA_LETTERS = 2048
+MAX_METADATA_CHARS = 2048
 
 
-def routes(calls: HttpCalls, ordered: OrderedUploads) -> list[Route]:
+def routes(calls: HttpRequestRunner, ordered: OrderedUploads) -> list[Route]:
     uploads = TusUploads(ordered)
 
     async def begin_own(request: Request) -> Response:
-        return await uploads.begin(request, await calls.caller_of(request))
+        return await uploads.begin(request, await calls.authenticate(request))
 
-    async def continue_own(step: Step, request: Request) -> Response:
-        return await step(request, await calls.caller_of(request), request.path_params["upload_id"])
+    async def continue_own(step: UploadHandler, request: Request) -> Response:
+        return await step(request, await calls.authenticate(request), request.path_params["upload_id"])
 
-    begin = _Endpoint(calls, {"POST": (BEGIN_RPC, begin_own)})
-    one = _Endpoint(calls, {verb: (rpc, partial(continue_own, step)) for verb, (rpc, step) in uploads.steps().items()})
+    create_endpoint = _Endpoint(calls, {"POST": (BEGIN_RPC, begin_own)})
+    upload_endpoint = _Endpoint(
+        calls, {verb: (rpc, partial(continue_own, handler)) for verb, (rpc, handler) in uploads.steps().items()}
+    )
     return [
-        Route(PATH, begin, methods=["POST", "OPTIONS"]),
-        Route(f"{PATH}/{{upload_id}}", one, methods=["HEAD", "PATCH", "DELETE", "POST", "OPTIONS"]),
+        Route(PATH, create_endpoint, methods=["POST", "OPTIONS"]),
+        Route(f"{PATH}/{{upload_id}}", upload_endpoint, methods=["HEAD", "PATCH", "DELETE", "POST", "OPTIONS"]),
     ]
 
 
@@ -81,7 +83,7 @@ class _Endpoint:
     """An ASGI app for one URL. `verbs` maps each HTTP method to its equivalent RPC and its handler."""
 
     def __init__(
-        self, calls: HttpCalls, verbs: Mapping[str, tuple[str, Callable[[Request], Awaitable[Response]]]]
+        self, calls: HttpRequestRunner, verbs: Mapping[str, tuple[str, Callable[[Request], Awaitable[Response]]]]
     ) -> None:
         self._calls = calls
         self._verbs = verbs
@@ -111,16 +113,16 @@ class _Endpoint:
             response.headers["Tus-Version"] = VERSION
             await response(scope, receive, marked)
         else:
-            method, answer = self._verbs[verb]
-            await self._calls.run(request, method, answer, marked, _report)
+            method, handler = self._verbs[verb]
+            await self._calls.run(request, method, handler, marked, _tus_error_response)
 
 
 @dataclass(frozen=True)
-class _Sender:
+class _TusConnection:
     """The connection that is currently sending an upload."""
 
     body: RequestBody
-    work: asyncio.Task[Progress]
+    work: asyncio.Task[OrderedUploadProgress]
 
 
 class TusUploads:
@@ -128,9 +130,9 @@ class TusUploads:
         self._uploads = uploads
         self._sessions = uploads.sessions
         # Keyed by upload ID.
-        self._senders: dict[str, _Sender] = {}
+        self._senders: dict[str, _TusConnection] = {}
 
-    def steps(self) -> dict[str, tuple[str, Step]]:
+    def steps(self) -> dict[str, tuple[str, UploadHandler]]:
         """Map each HTTP method for an existing upload to its equivalent RPC and its handler."""
         return {
             "HEAD": ("UploadService/GetUpload", self.report),
@@ -143,64 +145,68 @@ class TusUploads:
 
         An empty file is finished immediately, because no PATCH will follow.
         """
-        about = metadata_in(request.headers.get("upload-metadata", ""))
-        expected = about.get("expected_version", "")
-        expected_version = parameters.to_number(expected, "expected_version") if expected else None
+        fields = parse_metadata(request.headers.get("upload-metadata", ""))
+        expected = fields.get("expected_version", "")
+        expected_version = parameters.parse_number(expected, "expected_version") if expected else None
         metadata = pb.FileMetadata(
-            filename=about.get("filename", ""),
-            parent_folder_id=about.get("parent", ""),
-            file_size=bytes_in(request, "Upload-Length"),
+            filename=fields.get("filename", ""),
+            parent_folder_id=fields.get("parent", ""),
+            file_size=parse_size_header(request, "Upload-Length"),
             # Most clients call the MIME type "filetype".
-            mime_type=about.get("mime") or about.get("filetype", ""),
+            mime_type=fields.get("mime") or fields.get("filetype", ""),
             expected_version=expected_version,
-            attributes=parameters.attributes(about),
-            only_if_changed=about.get("only_if_changed") == "1",
+            attributes=parameters.parse_attributes(fields),
+            only_if_changed=fields.get("only_if_changed") == "1",
         )
-        fingerprint = valid_fingerprint(about.get("fingerprint", ""))
-        session = await self._sessions.begin(upload_stream.request_of(caller, metadata), fingerprint, is_resumed=True)
+        fingerprint = parse_fingerprint(fields.get("fingerprint", ""))
+        session = await self._sessions.begin(
+            upload_stream.parse_request(caller, metadata), fingerprint, is_resumed=True
+        )
         # tus requires the metadata to be returned in HEAD responses.
-        await self._uploads.describe(session.upload_id, _kept(request.headers.get("upload-metadata", "")))
+        await self._uploads.set_metadata(
+            session.upload_id, _truncate_metadata(request.headers.get("upload-metadata", ""))
+        )
         if not session.size_bytes:
             await self._sessions.finish(caller, session.upload_id, "")
         progress = await self._uploads.find(caller, session.upload_id)
         # When resuming, a body that starts at offset 0 is only useful if it contains the whole file.
-        is_of_use = not progress.offset or length_of(request) == session.size_bytes
-        if request.headers.get("content-type") == CONTENT and session.size_bytes and is_of_use:
+        is_body_useful = not progress.offset or get_content_length(request) == session.size_bytes
+        if request.headers.get("content-type") == CONTENT_TYPE and session.size_bytes and is_body_useful:
             progress = await self._receive(request, caller, progress.session, 0, expected_version)
         # A resumed upload may have started with a different expected version, so put the new one in the URL.
         query = f"?expected_version={expected}" if expected else ""
-        return response_with(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
+        return progress_response(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
 
-    async def report(self, request: Request, caller: Person, upload_id: str) -> Response:
+    async def report(self, request: Request, caller: Principal, upload_id: str) -> Response:
         progress = await self._find(caller, upload_id)
         metadata = {"Upload-Metadata": progress.metadata} if progress.metadata else {}
-        return response_with(200, progress, **{"Upload-Length": str(progress.session.size_bytes)}, **metadata)
+        return progress_response(200, progress, **{"Upload-Length": str(progress.session.size_bytes)}, **metadata)
 
-    async def receive(self, request: Request, caller: Person, upload_id: str) -> Response:
-        if request.headers.get("content-type") != CONTENT:
-            error = error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT}"))
+    async def receive(self, request: Request, caller: Principal, upload_id: str) -> Response:
+        if request.headers.get("content-type") != CONTENT_TYPE:
+            error = error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT_TYPE}"))
             error.status_code = 415
             return error
         progress = await self._find(caller, upload_id)
-        offset = bytes_in(request, "Upload-Offset")
+        offset = parse_size_header(request, "Upload-Offset")
         if offset != progress.offset:
             raise UploadMoved(offset=progress.offset, sent=offset)
         if not progress.session.answer:
-            expected_version = parameters.number(request, "expected_version")
+            expected_version = parameters.get_number(request, "expected_version")
             progress = await self._receive(request, caller, progress.session, offset, expected_version)
-        return response_with(204, progress)
+        return progress_response(204, progress)
 
-    async def cancel(self, _request: Request, caller: Person, upload_id: str) -> Response:
-        await self._sessions.cancel(caller, valid_upload_id(upload_id))
+    async def cancel(self, _request: Request, caller: Principal, upload_id: str) -> Response:
+        await self._sessions.cancel(caller, parse_upload_id(upload_id))
         return Response(status_code=204)
 
-    async def _find(self, caller: Person, upload_id: str) -> Progress:
+    async def _find(self, caller: Principal, upload_id: str) -> OrderedUploadProgress:
         """Return an upload's progress, first aborting the connection that is sending it if that has stalled."""
-        upload_id = valid_upload_id(upload_id)
+        upload_id = parse_upload_id(upload_id)
         # Look up the upload first, so that only its owner can abort a connection.
         progress = await self._uploads.find(caller, upload_id)
         sender = self._senders.get(upload_id)
-        if sender is None or sender.body.silence_s <= SILENCE_S:
+        if sender is None or sender.body.silence_s <= IDLE_TIMEOUT_S:
             return progress
         del self._senders[upload_id]
         sender.work.cancel()
@@ -209,28 +215,30 @@ class TusUploads:
         return await self._uploads.find(caller, upload_id)
 
     async def _receive(
-        self, request: Request, caller: Person, session: Session, offset: int, expected_version: int | None
-    ) -> Progress:
+        self, request: Request, caller: Principal, session: Session, offset: int, expected_version: int | None
+    ) -> OrderedUploadProgress:
         """Store the request body, and finish the upload if the file is now complete.
 
         Raises: UploadInUse, InvalidField, and the errors of `OrderedUploads.put` and `UploadSessions.finish`.
         """
-        left = session.size_bytes - offset
-        length = length_of(request)
-        if (length or 0) > left:
-            raise InvalidField(field="Content-Length", reason=f"must be at most {left}, the remaining size of the file")
+        remaining_bytes = session.size_bytes - offset
+        length = get_content_length(request)
+        if (length or 0) > remaining_bytes:
+            raise InvalidField(
+                field="Content-Length", reason=f"must be at most {remaining_bytes}, the remaining size of the file"
+            )
         if session.upload_id in self._senders:
             raise UploadInUse
-        body = RequestBody(request, left)
+        body = RequestBody(request, remaining_bytes)
 
-        async def work() -> Progress:
-            progress = await self._uploads.put(caller, session, offset, length, body.read_unbroken)
+        async def work() -> OrderedUploadProgress:
+            progress = await self._uploads.put(caller, session, offset, length, body.read_strict)
             if progress.session.stored_bytes < session.size_bytes:
                 return progress
             await self._sessions.finish(caller, session.upload_id, "", expected_version)
             return await self._uploads.find(caller, session.upload_id)
 
-        sender = _Sender(body, asyncio.create_task(work()))
+        sender = _TusConnection(body, asyncio.create_task(work()))
         self._senders[session.upload_id] = sender
         try:
             progress = await sender.work
@@ -245,7 +253,7 @@ class TusUploads:
         return progress
 
 
-def _report(error: CloudError) -> Response:
+def _tus_error_response(error: CloudError) -> Response:
     response = error_response(error)
     if isinstance(error, UploadEnded):
         # This status makes clients restart the upload.
@@ -253,37 +261,39 @@ def _report(error: CloudError) -> Response:
     return response
 
 
-def response_with(status: int, progress: Progress, **headers: str) -> Response:
+def progress_response(status: int, progress: OrderedUploadProgress, **headers: str) -> Response:
     """Return a response whose headers report the upload's progress."""
     session = progress.session
-    state = {"Upload-Offset": str(progress.offset), "Upload-Expires": _date(session.ends_at)}
-    if answer := session.answer:
+    state = {"Upload-Offset": str(progress.offset), "Upload-Expires": _format_http_date(session.ends_at)}
+    if result := session.answer:
         state = {
             "Upload-Offset": str(session.size_bytes),
-            "Cloudgrpc-File-Id": answer.file_id,
-            "Cloudgrpc-Version": str(answer.version),
-            "Cloudgrpc-Checksum": answer.digest,
+            "Cloudgrpc-File-Id": result.file_id,
+            "Cloudgrpc-Version": str(result.version),
+            "Cloudgrpc-Checksum": result.digest,
         }
     return Response(status_code=status, headers={"Cache-Control": "no-store", **state, **headers})
 
 
-def _date(moment_us: int) -> str:
-    return formatdate(moment_us // 1_000_000, usegmt=True)
+def _format_http_date(timestamp_us: int) -> str:
+    return formatdate(timestamp_us // 1_000_000, usegmt=True)
 
 
-def bytes_in(request: Request, header: str) -> int:
+def parse_size_header(request: Request, header: str) -> int:
     text = request.headers.get(header, "")
     if not (text.isascii() and text.isdigit() and len(text) < 19):
         raise InvalidField(field=header, reason="must be a number of bytes")
     return int(text)
 
 
-def _kept(metadata: str) -> str:
-    """Truncate the metadata to `METADATA_LETTERS` characters, keeping only whole key-value pairs."""
-    return metadata if len(metadata) <= METADATA_LETTERS else metadata[:METADATA_LETTERS].rpartition(",")[0].rstrip()
+def _truncate_metadata(metadata: str) -> str:
+    """Truncate the metadata to `MAX_METADATA_CHARS` characters, keeping only whole key-value pairs."""
+    return (
+        metadata if len(metadata) <= MAX_METADATA_CHARS else metadata[:MAX_METADATA_CHARS].rpartition(",")[0].rstrip()
+    )
 
 
-def metadata_in(header: str) -> dict[str, str]:
+def parse_metadata(header: str) -> dict[str, str]:
     """Parse the Upload-Metadata header, a list of keys with Base64-encoded values. Raises: InvalidField."""
     try:
         pairs = [part.strip().partition(" ") for part in header.split(",") if part.strip()]

@@ -12,8 +12,8 @@ from starlette.responses import JSONResponse
 
 from cloudgrpc.api.grpc.services import upload_stream
 from cloudgrpc.api.http import parameters
-from cloudgrpc.api.http.request_body import RequestBody, length_of
-from cloudgrpc.api.http.stated_checksums import stated_checksums
+from cloudgrpc.api.http.checksum_headers import stated_checksums
+from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.errors import BodyTooLarge, InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -23,23 +23,23 @@ if TYPE_CHECKING:
     from starlette.routing import Route
 
     from cloudgrpc.actions.transfers.uploads import Uploads
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
 MAX_BYTES = 8 << 20
 
 
-def routes(calls: HttpCalls, uploads: Uploads) -> list[Route]:
-    return [calls.route("/files", FileUpload(calls, uploads).respond, "FileService/UploadFile", ["PUT"])]
+def routes(calls: HttpRequestRunner, uploads: Uploads) -> list[Route]:
+    return [calls.route("/files", FileUploadRoute(calls, uploads).respond, "FileService/UploadFile", ["PUT"])]
 
 
-class FileUpload:
-    def __init__(self, calls: HttpCalls, uploads: Uploads) -> None:
+class FileUploadRoute:
+    def __init__(self, calls: HttpRequestRunner, uploads: Uploads) -> None:
         self._calls = calls
         self._uploads = uploads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.caller_of(request)
-        size = length_of(request)
+        caller = await self._calls.authenticate(request)
+        size = get_content_length(request)
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         if size > MAX_BYTES:
@@ -50,13 +50,13 @@ class FileUpload:
             file_size=size,
             mime_type=request.headers.get("content-type", ""),
             request_id=request.query_params.get("request_id", ""),
-            expected_version=parameters.number(request, "expected_version"),
-            attributes=parameters.attributes(request.query_params),
+            expected_version=parameters.get_number(request, "expected_version"),
+            attributes=parameters.parse_attributes(request.query_params),
             only_if_changed=request.query_params.get("only_if_changed") == "1",
         )
-        upload = replace(upload_stream.request_of(caller, metadata), stated_checksums=stated_checksums(request))
-        answer = await self._uploads.upload(upload, RequestBody(request).read)
+        upload = replace(upload_stream.parse_request(caller, metadata), stated_checksums=stated_checksums(request))
+        result = await self._uploads.upload(upload, RequestBody(request).read)
         return JSONResponse(
-            {"fileId": answer.file_id, "version": answer.version, "checksum": answer.digest},
+            {"fileId": result.file_id, "version": result.version, "checksum": result.digest},
             headers={"Cache-Control": "no-store"},
         )

@@ -16,11 +16,11 @@ from cloudgrpc.api.http import branding, json_calls, origins
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.config.settings import is_home_url
-from cloudgrpc.core.accounts.mail_topics import UNSUBSCRIBE_PATH
-from cloudgrpc.core.files import link_addresses
+from cloudgrpc.core.accounts.email_topics import UNSUBSCRIBE_PATH
+from cloudgrpc.core.files import link_urls
 from cloudgrpc.core.payments.incoming import forwarder
 from cloudgrpc.errors import CrossSite
-from cloudgrpc.integrations.webauthn import host_of
+from cloudgrpc.integrations.webauthn import get_passkey_host
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.api.calls import GuardedRpc
     from cloudgrpc.api.http.device_cookie import DeviceCookie
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
 
 # Firefox before 132 loads the icons under default-src. Safari applies a page's object-src to a PDF in its frame.
 PAGE_POLICY = (
@@ -58,14 +58,14 @@ LINK_HEADERS = {
 }
 
 # Gallery images are an exception: they're cached briefly so that navigating back doesn't use any data.
-KEPT_BRIEFLY = "private, max-age=600"
+CACHE_BRIEFLY = "private, max-age=600"
 
 HSTS = "max-age=31536000"
 ROOT_FILES = ("favicon.ico", "robots.txt")
 
 
 def build_app(
-    calls: HttpCalls,
+    calls: HttpRequestRunner,
     rpcs: Sequence[GuardedRpc],
     *,
     site: SiteAdmin,
@@ -78,8 +78,8 @@ def build_app(
     """Build the ASGI app that serves the web app.
 
     `rpcs` are the RPCs that the web app can call. `public_url` is the [web] setting. `has_tls` is True if browsers only
-    reach this gateway over HTTPS. `routes` are extra routes, created with `HttpCalls.route`. `app_color` is "" if apps
-    are disabled.
+    reach this gateway over HTTPS. `routes` are extra routes, created with `HttpRequestRunner.route`. `app_color` is ""
+    if apps are disabled.
     """
     files = StaticFiles()
 
@@ -96,19 +96,19 @@ def build_app(
         return files.respond(request, request.url.path.removeprefix("/"))
 
     async def index(request: Request) -> Response:
-        facts = {
-            "isSignedIn": bool(calls.cookie.token_in(request)),
+        initial_data = {
+            "isSignedIn": bool(calls.cookie.get_token(request)),
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
-            "passkeyHost": host_of(public_url),
+            "passkeyHost": get_passkey_host(public_url),
             "hasNoCodes": not site.gives_codes,
             "isAtHome": is_home_url(public_url),
             "appColor": app_color,
             "termsVersion": (await site.terms()).version,
-            "site": branding.public_facts(await site.for_pages()),
+            "site": branding.public_settings(await site.get_cached()),
         }
-        response = files.index(request, facts)
-        calls.cookie.prolong(request, response)
+        response = files.index(request, initial_data)
+        calls.cookie.renew(request, response)
         return response
 
     app = Starlette(
@@ -120,16 +120,16 @@ def build_app(
             Route("/static/{name}", static),
             *(Route(f"/{name}", root_file) for name in ROOT_FILES),
             Route(f"/{SERVICE_WORKER}", service_worker),
-            Route("/share", _missed_share, methods=["POST"]),
+            Route("/share", _handle_missed_share, methods=["POST"]),
             Route("/clear-cache", _clear_cache, methods=["POST"]),
             Route("/{address:path}", index),
         ]
     )
     app.router.redirect_slashes = False
-    return Guard(app, calls.devices, urlsplit(public_url).netloc, has_tls=has_tls)
+    return SecurityMiddleware(app, calls.devices, urlsplit(public_url).netloc, has_tls=has_tls)
 
 
-async def _missed_share(_request: Request) -> Response:
+async def _handle_missed_share(_request: Request) -> Response:
     """Handle a share target request that no service worker intercepted, for example after signing out."""
     return RedirectResponse("/backup?missed", 303)
 
@@ -138,7 +138,7 @@ async def _clear_cache(_request: Request) -> Response:
     return Response(status_code=204, headers={"Clear-Site-Data": '"cache"'})
 
 
-class Guard:
+class SecurityMiddleware:
     """Middleware that rejects cross-site write requests and adds the headers that every response or page needs."""
 
     def __init__(self, app: ASGIApp, devices: DeviceCookie, public_host: str, *, has_tls: bool) -> None:
@@ -148,7 +148,7 @@ class Guard:
         self._has_tls = has_tls
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        is_link = scope["path"].startswith(link_addresses.PATH)
+        is_link = scope["path"].startswith(link_urls.PATH)
 
         async def guarded(message: Message) -> None:
             if message["type"] == "http.response.start":
@@ -163,19 +163,19 @@ class Guard:
                 is_page = headers.get("content-type", "").startswith("text/html")
                 # Set the device cookie on a browser's first page load, so that rate limits can distinguish devices that
                 # share an IP address.
-                cookie = self._devices.first_header(HTTPConnection(scope)) if is_page else None
+                cookie = self._devices.header_if_missing(HTTPConnection(scope)) if is_page else None
                 if cookie:
                     headers.append("Set-Cookie", cookie)
             await send(message)
 
         # These routes don't use a session that another site could exploit, and their requests don't include an origin.
         is_sessionless = is_link or scope["path"] == UNSUBSCRIBE_PATH or scope["path"].startswith(forwarder.PATH)
-        if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_own(Headers(scope=scope)):
+        if is_sessionless or scope["method"] in {"GET", "HEAD"} or self._is_same_origin(Headers(scope=scope)):
             await self._app(scope, receive, guarded)
         else:
             await error_response(CrossSite())(scope, receive, guarded)
 
-    def _is_own(self, headers: Headers) -> bool:
+    def _is_same_origin(self, headers: Headers) -> bool:
         """Return whether the browser's headers show that the request came from one of our own pages."""
         site = headers.get("sec-fetch-site")
         if site is not None:

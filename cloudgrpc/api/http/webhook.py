@@ -19,8 +19,8 @@ from starlette.requests import ClientDisconnect
 from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, take_turn
-from cloudgrpc.core.nodes.peers import visitor_of
+from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds, try_acquire
+from cloudgrpc.core.nodes.peers import identify_visitor
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay.webhook import is_signed
 from cloudgrpc.system import clock
@@ -35,7 +35,7 @@ log = logging.getLogger(__name__)
 PATH = "/webhooks/campay"
 
 # `doctor` recognises the webhook by this response text.
-UNSIGNED = "the signature is wrong"
+BAD_SIGNATURE_MESSAGE = "the signature is wrong"
 
 MAX_BYTES = 16 << 10
 MAX_FIELDS = 100
@@ -43,13 +43,13 @@ MAX_FIELDS = 100
 # The timeout for receiving the request body.
 PATIENCE_S = 10.0
 
-ID_LETTERS = 64
+MAX_ID_CHARS = 64
 FIELD_NAME = re.compile(r"[A-Za-z_]{1,32}")
 MAX_PEERS = 10_000
 MINUTE_US = 60_000_000
 
 
-class Payments(Protocol):
+class WebhookHandler(Protocol):
     async def handle_webhook(self, external_reference: str, reference: str) -> None:
         """Fetch this payment's record from Campay in the background. Unknown payments are ignored.
 
@@ -63,7 +63,7 @@ class Payments(Protocol):
 
 
 def build_app(
-    payments: Payments,
+    payments: WebhookHandler,
     webhook_key: str,
     per_minute: int,
     *,
@@ -75,31 +75,31 @@ def build_app(
     `per_minute` is the webhook rate limit for each IP address. `behind_proxy` is the [gateway] setting. `watched`
     contains the routes from `monitoring.routes`.
     """
-    webhook = Webhook(payments, webhook_key, per_minute, behind_proxy=behind_proxy)
+    webhook = CampayWebhook(payments, webhook_key, per_minute, behind_proxy=behind_proxy)
     app = Starlette(routes=[Route(PATH, webhook.answer, methods=["GET", "POST"]), *watched])
     # Don't redirect paths that have a trailing slash.
     app.router.redirect_slashes = False
     return app
 
 
-class Webhook:
-    def __init__(self, payments: Payments, key: str, per_minute: int, *, behind_proxy: bool) -> None:
+class CampayWebhook:
+    def __init__(self, payments: WebhookHandler, key: str, per_minute: int, *, behind_proxy: bool) -> None:
         self._payments = payments
         self._key = key
-        self._limiter = PerMinute(per_minute)
+        self._limiter = PerMinuteLimiter(per_minute)
         self._behind_proxy = behind_proxy
 
     async def answer(self, request: Request) -> Response:
-        wait_s = self._limiter.take(self._peer(request))
+        wait_s = self._limiter.take(self._get_client_ip(request))
         if wait_s:
             return _response(429, "too many requests", {"Retry-After": str(wait_s)})
         try:
-            body = await _body(request)
+            body = await _read_body(request)
         except (TimeoutError, ClientDisconnect):
             return _response(408, "timed out waiting for the request body")
         if body is None:
             return _response(413, f"request body exceeds {MAX_BYTES} bytes", {"Connection": "close"})
-        parameters = _parameters(request, body)
+        parameters = _parse_parameters(request, body)
         response = await self._process(parameters)
         if response.status_code in (200, 403):
             # Record the request after responding, so that the response time doesn't reveal whether the payment exists.
@@ -112,8 +112,8 @@ class Webhook:
 
         `doctor --trial` uses them to report the format of Campay's requests.
         """
-        payment_id = _id(parameters.get("external_reference", ""))
-        reference = _id(parameters.get("reference", ""))
+        payment_id = _sanitise_id(parameters.get("external_reference", ""))
+        reference = _sanitise_id(parameters.get("reference", ""))
         if not (payment_id or reference):
             return
         names = sorted(filter(FIELD_NAME.fullmatch, parameters))[:MAX_FIELDS]
@@ -129,9 +129,9 @@ class Webhook:
             return _response(503, "can't verify the request right now")
         if not is_signed(parameters.get("signature", ""), self._key):
             log.warning("rejected webhook request without a valid signature")
-            return _response(403, UNSIGNED)
-        payment_id = _id(parameters.get("external_reference", ""))
-        reference = _id(parameters.get("reference", ""))
+            return _response(403, BAD_SIGNATURE_MESSAGE)
+        payment_id = _sanitise_id(parameters.get("external_reference", ""))
+        reference = _sanitise_id(parameters.get("reference", ""))
         try:
             await self._payments.handle_webhook(payment_id, reference)
         except CloudError as error:
@@ -139,13 +139,13 @@ class Webhook:
             return _response(503, "can't verify the request right now")
         return _response(200, "ok")
 
-    def _peer(self, request: Request) -> str:
+    def _get_client_ip(self, request: Request) -> str:
         host = request.client.host if request.client else ""
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
-        return visitor_of(f"ipv4:{host}:0", forwarded, "", behind_proxy=self._behind_proxy).host
+        return identify_visitor(f"ipv4:{host}:0", forwarded, "", behind_proxy=self._behind_proxy).host
 
 
-class PerMinute:
+class PerMinuteLimiter:
     """An in-process rate limiter that allows each caller a fixed number of requests per minute."""
 
     def __init__(self, count: int) -> None:
@@ -154,14 +154,14 @@ class PerMinute:
 
     def take(self, name: str) -> int:
         """Return 0 if the request is allowed, or else the number of seconds to wait."""
-        moment = clock.monotonic_us()
-        self._due[name], wait_us = take_turn(self._rule, self._due.get(name, 0), moment)
+        now_us = clock.monotonic_us()
+        self._due[name], wait_us = try_acquire(self._rule, self._due.get(name, 0), now_us)
         if len(self._due) > MAX_PEERS:
-            self._due = {name: due for name, due in self._due.items() if due > moment}
-        return in_seconds(wait_us)
+            self._due = {name: due for name, due in self._due.items() if due > now_us}
+        return ceil_seconds(wait_us)
 
 
-async def _body(request: Request) -> bytes | None:
+async def _read_body(request: Request) -> bytes | None:
     """Return the request body, or stop reading and return None if it exceeds `MAX_BYTES`.
 
     Raises: TimeoutError.
@@ -175,7 +175,7 @@ async def _body(request: Request) -> bytes | None:
     return body
 
 
-def _parameters(request: Request, body: bytes) -> dict[str, str]:
+def _parse_parameters(request: Request, body: bytes) -> dict[str, str]:
     """Return the request's parameters, skipping any that can't be parsed.
 
     They come from the query string and the body, which can be a form or JSON. The body takes precedence.
@@ -196,9 +196,9 @@ def _parameters(request: Request, body: bytes) -> dict[str, str]:
     return parameters
 
 
-def _id(text: str) -> str:
+def _sanitise_id(text: str) -> str:
     """Make a payment ID or Campay reference safe to log."""
-    return "".join(letter for letter in text[:ID_LETTERS] if letter.isprintable())
+    return "".join(char for char in text[:MAX_ID_CHARS] if char.isprintable())
 
 
 def _response(status: int, message: str, headers: dict[str, str] | None = None) -> Response:

@@ -14,14 +14,14 @@ from urllib.parse import parse_qs
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import content_headers
-from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.api.http.http_calls import read_body
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.accounts.locales import Locale
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.core.files.zip_format import UNIX, WINDOWS, ZipEntry, ZipWriter
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.languages import Message
+from cloudgrpc.languages import TranslatableText
 from cloudgrpc.meta.files.descriptions import File
 
 if TYPE_CHECKING:
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.transfers.archiving import Archiving
+    from cloudgrpc.actions.transfers.archiving import ArchiveSource
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.streamed_response import BodyWriter
     from cloudgrpc.meta.files.descriptions import Folder
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
-FORM_BYTES = 1 << 20
+MAX_FORM_BYTES = 1 << 20
 
 # Extra allowance for the other form fields and for percent-escapes in the name.
 FORM_SLACK = 1000
@@ -49,13 +49,13 @@ PATIENCE_S = 30.0
 MAX_SELECTED = 10_000
 
 # The default name for an archive of several items.
-ALL = "files"
+DEFAULT_ARCHIVE_NAME = "files"
 
-ENDING = ".zip"
-LEFT_OUT = Message("This file wasn't included because its location data can't be removed.")
+EXTENSION = ".zip"
+OMITTED_FILE_MESSAGE = TranslatableText("This file wasn't included because its location data can't be removed.")
 
 # Output is buffered until it reaches this size.
-PACKET_BYTES = 64 << 10
+BUFFER_BYTES = 64 << 10
 
 # Default modes for entries that don't have one stored.
 FILE_MODE = 0o644
@@ -64,73 +64,79 @@ WINDOWS_FILE = 0x20
 WINDOWS_FOLDER = 0x10
 
 
-def routes(calls: HttpCalls, archiving: Archiving, downloads: Downloads) -> list[Route]:
-    endpoint = ZipDownload(calls, archiving, downloads).respond
+def routes(calls: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> list[Route]:
+    endpoint = ZipDownloadRoute(calls, archiving, downloads).respond
     return [calls.route("/zip", endpoint, "FileService/DownloadFile", ["GET", "POST"])]
 
 
-class ZipDownload:
-    def __init__(self, calls: HttpCalls, archiving: Archiving, downloads: Downloads) -> None:
+class ZipDownloadRoute:
+    def __init__(self, calls: HttpRequestRunner, archiving: ArchiveSource, downloads: Downloads) -> None:
         self._calls = calls
         self._archiving = archiving
         self._downloads = downloads
 
     async def respond(self, request: Request) -> Response:
-        caller = await self._calls.caller_of(request)
-        form = await _form(request)
+        caller = await self._calls.authenticate(request)
+        form = await _read_form(request)
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= MAX_SELECTED:
             raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
-        selected = [serializers.folder_id(one) for one in entry_ids]
+        selected = [serializers.folder_id(entry_id) for entry_id in entry_ids]
         name = form.get("name", [""])[0]
         return conditional.generated(request, await self.archive(caller, selected, name))
 
-    async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "", language: str = "") -> Response:
+    async def archive(
+        self, caller: Principal, entry_ids: Sequence[str], name: str = "", language: str = ""
+    ) -> Response:
         """Return a response that streams these files and folders as one archive.
 
         Raises: Missing, ArchiveTooLarge, InvalidField, and the errors of `Gate`.
         """
         selected = await self._archiving.select(caller, entry_ids)
         await self._downloads.gate.check_archive(caller, entry_ids)
-        name = name or (len(selected) == 1 and selected[0].name) or ALL
-        name = paths.check_name(name.removesuffix(ENDING), "name")
+        name = name or (len(selected) == 1 and selected[0].name) or DEFAULT_ARCHIVE_NAME
+        name = paths.check_name(name.removesuffix(EXTENSION), "name")
 
-        async def write_body(write: Write) -> None:
+        async def write_body(write: BodyWriter) -> None:
             await self._send(caller, selected, write, Locale(language))
 
-        headers = content_headers(f"{name}{ENDING}", "application/zip", download=True)
+        headers = content_headers(f"{name}{EXTENSION}", "application/zip", download=True)
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
-    async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write, locale: Locale) -> None:
+    async def _send(
+        self, caller: Principal, selected: Sequence[File | Folder], write: BodyWriter, locale: Locale
+    ) -> None:
         """Write the archive one entry at a time.
 
         Folders and small files arrive as bytes, and larger files are streamed. `content` is None for a file whose GPS
         location can't be removed; that file is replaced by a text file explaining why it's missing.
         """
         archive = ZipWriter(await self._archiving.utc_offset_s())
-        output = _Output(write)
-        async with aclosing(self._archiving.contents(caller, selected, self._downloads)) as members:
+        output = _ZipOutputBuffer(write)
+        async with aclosing(self._archiving.iter_contents(caller, selected, self._downloads)) as members:
             async for member, content in members:
                 if content is None:
-                    note = f"{locale.tr(LEFT_OUT)}\n"
-                    await output.add(archive.add_entry(_entry(f"{member.path}.txt", member.entry), note.encode()))
+                    note = f"{locale.tr(OMITTED_FILE_MESSAGE)}\n"
+                    await output.add(
+                        archive.add_entry(_to_zip_entry(f"{member.path}.txt", member.entry), note.encode())
+                    )
                 elif isinstance(content, bytes):
-                    await output.add(archive.add_entry(_entry(member.path, member.entry), content))
+                    await output.add(archive.add_entry(_to_zip_entry(member.path, member.entry), content))
                 else:
-                    await output.add(archive.begin(_entry(member.path, member.entry), content.length))
+                    await output.add(archive.begin(_to_zip_entry(member.path, member.entry), content.length))
                     await self._downloads.send(
                         content, lambda piece: output.add(archive.add(piece)), write.delivered_bytes
                     )
                     await output.add(archive.end())
-        for piece in archive.finish(PACKET_BYTES):
+        for piece in archive.finish(BUFFER_BYTES):
             await output.add(piece)
         await output.flush()
 
 
-class _Output:
+class _ZipOutputBuffer:
     """A write buffer that combines small pieces into larger writes."""
 
-    def __init__(self, write: Write) -> None:
+    def __init__(self, write: BodyWriter) -> None:
         self._write = write
         self._waiting: list[bytes] = []
         self._waiting_bytes = 0
@@ -138,7 +144,7 @@ class _Output:
     async def add(self, data: bytes) -> None:
         self._waiting.append(data)
         self._waiting_bytes += len(data)
-        if self._waiting_bytes >= PACKET_BYTES:
+        if self._waiting_bytes >= BUFFER_BYTES:
             await self.flush()
 
     async def flush(self) -> None:
@@ -149,18 +155,18 @@ class _Output:
             await self._write(data)
 
 
-async def _form(request: Request) -> dict[str, list[str]]:
+async def _read_form(request: Request) -> dict[str, list[str]]:
     """Return the parameters from both the query string and the form body."""
     text = request.url.query
     if request.method == "POST":
-        text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
+        text += "&" + (await read_body(request, MAX_FORM_BYTES, PATIENCE_S)).decode(errors="replace")
     # Limit the number of these characters before parsing, because each one adds work for the parser.
     if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:
         raise InvalidField(field="id", reason=f"must be specified between 1 and {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
 
 
-def _entry(path: str, entry: File | Folder) -> ZipEntry:
+def _to_zip_entry(path: str, entry: File | Folder) -> ZipEntry:
     modified_ns = entry.attributes.modified_ns
     is_file = isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
@@ -168,10 +174,10 @@ def _entry(path: str, entry: File | Folder) -> ZipEntry:
     if entry.attributes.is_foreign:
         # Someone else chose this entry's mode or symlink target, so leave both out.
         return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
-    return ZipEntry(path, seconds, UNIX, _mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
+    return ZipEntry(path, seconds, UNIX, _get_unix_mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 
 
-def _mode(path: str, entry: File | Folder) -> int:
+def _get_unix_mode(path: str, entry: File | Folder) -> int:
     """Return an entry's Unix file type and permission bits.
 
     A symlink that points outside its top-level folder becomes a regular text file.
@@ -180,5 +186,5 @@ def _mode(path: str, entry: File | Folder) -> int:
     target = entry.attributes.link_target
     if target:
         return stat.S_IFLNK | 0o777 if stays_inside(target, max(0, path.count("/") - 1)) else stat.S_IFREG | FILE_MODE
-    kind, usual = (stat.S_IFREG, FILE_MODE) if isinstance(entry, File) else (stat.S_IFDIR, FOLDER_MODE)
-    return kind | (usual if mode is None else mode)
+    file_type, default_mode = (stat.S_IFREG, FILE_MODE) if isinstance(entry, File) else (stat.S_IFDIR, FOLDER_MODE)
+    return file_type | (default_mode if mode is None else mode)

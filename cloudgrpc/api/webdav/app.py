@@ -6,9 +6,9 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.webdav import headers, replies
-from cloudgrpc.api.webdav.key_calls import KeyCall
-from cloudgrpc.api.webdav.methods import capabilities
-from cloudgrpc.api.webdav.mounts import check_user, mount_of
+from cloudgrpc.api.webdav.key_calls import AccessKeyEndpoint
+from cloudgrpc.api.webdav.methods import options_response
+from cloudgrpc.api.webdav.mounts import check_user, find_mount
 from cloudgrpc.errors import NotOffered
 
 if TYPE_CHECKING:
@@ -18,10 +18,10 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.types import ASGIApp, Receive, Scope, Send
 
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
-    from cloudgrpc.api.webdav.methods import Methods
+    from cloudgrpc.api.webdav.key_calls import AccessKeyRequestRunner
+    from cloudgrpc.api.webdav.methods import DavMethods
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.webdav.places import DavRequest
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
 
     Method = Callable[[Request, DavRequest], Awaitable[Response]]
 
@@ -34,7 +34,14 @@ class DavApp:
     """
 
     def __init__(
-        self, others: ASGIApp, keys: KeyCalls, methods: Methods, *, put: Method, report: Method, has_apps: bool
+        self,
+        others: ASGIApp,
+        keys: AccessKeyRequestRunner,
+        methods: DavMethods,
+        *,
+        put: Method,
+        report: Method,
+        has_apps: bool,
     ) -> None:
         self._others = others
         self._has_apps = has_apps
@@ -54,25 +61,25 @@ class DavApp:
             "UNLOCK": (methods.unlock, "SetAttributes"),
         }
         self._calls = {
-            verb: KeyCall(keys, partial(_respond, method), f"FileService/{rpc}")
+            verb: AccessKeyEndpoint(keys, partial(_respond, method), f"FileService/{rpc}")
             for verb, (method, rpc) in table.items()
         }
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         verb = scope["method"]
-        mount = mount_of(scope)
+        mount = find_mount(scope)
         # Windows sends OPTIONS to the server's root before connecting.
         if (verb, scope["path"]) == ("OPTIONS", "/"):
-            await capabilities()(scope, receive, send)
+            await options_response()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):
             await self._others(scope, receive, send)
         elif verb not in self._calls or (verb == "REPORT" and not mount.is_for_apps):
-            await replies.failure(NotOffered(method=verb[:100]))(scope, receive, send)
+            await replies.error_response(NotOffered(method=verb[:100]))(scope, receive, send)
         else:
             await self._calls[verb](scope, receive, send)
 
 
 async def _respond(method: Method, request: Request, caller: Caller) -> Response:
-    mount, names = headers.path_of(request)
+    mount, names = headers.parse_path(request)
     check_user(mount.user, caller)
-    return await method(request, headers.dav_request(request, caller, names, mount))
+    return await method(request, headers.build_dav_request(request, caller, names, mount))

@@ -13,15 +13,15 @@ from wsgiref.handlers import format_date_time
 from cloudgrpc.api.webdav import bodies, replies
 from cloudgrpc.api.webdav.replies import NC, OC
 from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.checks import etags, modified_s
+from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.webdav.places import DavRequest
-    from cloudgrpc.meta.webdav.reading import Resource
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.meta.webdav.read_operations import DavResource
 
 FAVOURITE = f"{OC}favorite"
 SHARE_TYPES = f"{OC}share-types"
@@ -41,7 +41,7 @@ _LINK_SHAREE = (
 )
 
 
-def id_of(number: int, names: Names = (), *, is_own: bool = True) -> str:
+def format_id(number: int, names: Names = (), *, is_own: bool = True) -> str:
     """Return the value of `oc:id`.
 
     If one share is inside another, an entry can appear in both, and the apps need a different ID for each path.
@@ -54,7 +54,7 @@ def has_preview(entry: object) -> bool:
     return isinstance(entry, File) and entry.media is not None and entry.media.state in {"waiting", "ready"}
 
 
-def _permissions(resource: Resource, dav: DavRequest) -> str:
+def _get_permissions(resource: DavResource, dav: DavRequest) -> str:
     """Return the caller's permissions on a resource as Nextcloud permission letters.
 
     S = shared with me, G = read, R = share, D = delete, N = rename, V = move, W = write a file, CK = create files and
@@ -78,53 +78,59 @@ def _permissions(resource: Resource, dav: DavRequest) -> str:
     return letters
 
 
-def _etag(one: Resource, dav: DavRequest) -> str:
-    return etags(one.entry, dav)[0] if isinstance(one.entry, File) else f'"{one.stamp}"'
+def _get_etag(resource: DavResource, dav: DavRequest) -> str:
+    return get_etags(resource.entry, dav)[0] if isinstance(resource.entry, File) else f'"{resource.stamp}"'
 
 
-def _modified(one: Resource, dav: DavRequest) -> str:
-    return format_date_time(modified_s(one.entry, dav) if one.entry else dav.person.created_at // 10**6)
+def _get_last_modified(resource: DavResource, dav: DavRequest) -> str:
+    return format_date_time(get_modified_s(resource.entry, dav) if resource.entry else dav.person.created_at // 10**6)
 
 
-def _owner(one: Resource, own: str) -> str:
-    """Return `own` for the caller's own resources, or the owner's email address for shared ones."""
-    return replies.text(own if one.permission == "own" or len(one.names) == 1 else one.names[1])
+def _get_owner(resource: DavResource, own_value: str) -> str:
+    """Return `own_value` for the caller's own resources, or the owner's email address for shared ones."""
+    return replies.text(own_value if resource.permission == "own" or len(resource.names) == 1 else resource.names[1])
 
 
-def _live_photo(one: Resource, _dav: DavRequest) -> str | None:
+def _get_live_photo(resource: DavResource, _dav: DavRequest) -> str | None:
     """Return the reference that iOS stored to the other half of a Live Photo.
 
     The stored element can't be returned as is, because iOS wouldn't recognise its namespace prefix.
     """
     return (
-        replies.text(bodies.parse(one.dead[LIVE_PHOTO].encode(), LIVE_PHOTO).text or "")
-        if LIVE_PHOTO in one.dead
+        replies.text(bodies.parse(resource.dead[LIVE_PHOTO].encode(), LIVE_PHOTO).text or "")
+        if LIVE_PHOTO in resource.dead
         else None
     )
 
 
-def _of_media(value: Callable[[MediaInfo], object]) -> Callable[[Resource, DavRequest], object]:
-    return lambda one, _: value(one.entry.media) if isinstance(one.entry, File) and one.entry.media else None
+def _media_property(value: Callable[[MediaInfo], object]) -> Callable[[DavResource, DavRequest], object]:
+    return lambda resource, _: (
+        value(resource.entry.media) if isinstance(resource.entry, File) and resource.entry.media else None
+    )
 
 
 # Same format as `properties._LIVE`. Android fails on an empty numeric property, so unknown numbers must be None.
-LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
-    "{DAV:}getetag": _etag,
-    "{DAV:}getlastmodified": _modified,
-    f"{OC}id": lambda one, _: id_of(one.number, one.names, is_own=one.permission == "own"),
-    f"{OC}fileid": lambda one, _: one.number,
-    f"{OC}permissions": _permissions,
-    f"{OC}size": lambda one, _: one.size_bytes,
-    f"{OC}data-fingerprint": lambda one, _: one.fingerprint or None,
-    f"{OC}owner-id": lambda one, dav: _owner(one, dav.person.account_id),
-    f"{OC}owner-display-name": lambda one, dav: _owner(one, dav.person.full_name),
-    FAVOURITE: lambda one, _: int(one.is_favourite),
-    SHARE_TYPES: lambda one, _: f"<oc:share-type>{LINK_SHARE}</oc:share-type>" if one.has_link else "",
-    SHAREES: lambda one, _: _LINK_SHAREE if one.has_link else "",
-    LIVE_PHOTO: _live_photo,
-    f"{NC}creation_time": lambda one, _: one.entry and one.entry.attributes.creation_s,
-    f"{NC}upload_time": lambda one, _: one.entry.modified_at // 10**6 if isinstance(one.entry, File) else None,
-    f"{NC}has-preview": lambda one, _: "true" if has_preview(one.entry) else "false",
-    DIMENSIONS: _of_media(lambda it: f"<width>{it.width}</width><height>{it.height}</height>" if it.width else None),
-    f"{NC}metadata-photos-original_date_time": _of_media(lambda it: it.taken_at // 10**6),
+LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
+    "{DAV:}getetag": _get_etag,
+    "{DAV:}getlastmodified": _get_last_modified,
+    f"{OC}id": lambda resource, _: format_id(resource.number, resource.names, is_own=resource.permission == "own"),
+    f"{OC}fileid": lambda resource, _: resource.number,
+    f"{OC}permissions": _get_permissions,
+    f"{OC}size": lambda resource, _: resource.size_bytes,
+    f"{OC}data-fingerprint": lambda resource, _: resource.fingerprint or None,
+    f"{OC}owner-id": lambda resource, dav: _get_owner(resource, dav.person.account_id),
+    f"{OC}owner-display-name": lambda resource, dav: _get_owner(resource, dav.person.full_name),
+    FAVOURITE: lambda resource, _: int(resource.is_favourite),
+    SHARE_TYPES: lambda resource, _: f"<oc:share-type>{LINK_SHARE}</oc:share-type>" if resource.has_link else "",
+    SHAREES: lambda resource, _: _LINK_SHAREE if resource.has_link else "",
+    LIVE_PHOTO: _get_live_photo,
+    f"{NC}creation_time": lambda resource, _: resource.entry and resource.entry.attributes.creation_s,
+    f"{NC}upload_time": lambda resource, _: (
+        resource.entry.modified_at // 10**6 if isinstance(resource.entry, File) else None
+    ),
+    f"{NC}has-preview": lambda resource, _: "true" if has_preview(resource.entry) else "false",
+    DIMENSIONS: _media_property(
+        lambda it: f"<width>{it.width}</width><height>{it.height}</height>" if it.width else None
+    ),
+    f"{NC}metadata-photos-original_date_time": _media_property(lambda it: it.taken_at // 10**6),
 }

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NoReturn
 from xml.etree.ElementTree import Element, TreeBuilder, tostring
 from xml.parsers import expat
 
-from cloudgrpc.core.webdav.locks import LockTerms
+from cloudgrpc.core.webdav.locks import LockOptions
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
@@ -24,14 +24,14 @@ MAX_LEVELS = 32
 MAX_ELEMENTS = 2500
 
 # These need limits because a listing repeats the requested property names and the lock owners for every entry.
-NAME_LETTERS = 512
-ALL_NAMES_LETTERS = 16 << 10
-OWNER_LETTERS = 1024
-LANGUAGE = "{http://www.w3.org/XML/1998/namespace}lang"
+MAX_NAME_CHARS = 512
+MAX_TOTAL_NAME_CHARS = 16 << 10
+MAX_OWNER_CHARS = 1024
+XML_LANG = "{http://www.w3.org/XML/1998/namespace}lang"
 
 
 @dataclass(frozen=True)
-class Wanted:
+class RequestedProperties:
     """The properties requested by a PROPFIND."""
 
     names: tuple[str, ...] = ()
@@ -42,61 +42,61 @@ class Wanted:
 
 # Cached because a client sends the same body every time.
 @lru_cache(maxsize=32)
-def wanted_in(body: bytes) -> Wanted:
+def parse_propfind(body: bytes) -> RequestedProperties:
     """Return the properties that a PROPFIND body requests. An empty body means all of them (RFC 4918)."""
     if not body.strip():
-        return Wanted(is_all=True)
+        return RequestedProperties(is_all=True)
     root = parse(body, "{DAV:}propfind")
     if root.find("{DAV:}propname") is not None:
-        return Wanted(is_all=True, has_values=False)
+        return RequestedProperties(is_all=True, has_values=False)
     is_all = root.find("{DAV:}allprop") is not None
     if not is_all and root.find("{DAV:}prop") is None:
-        _refuse("must contain prop, allprop or propname")
-    return wanted_by(root.iterfind("{DAV:}include/*" if is_all else "{DAV:}prop/*"), is_all=is_all)
+        _reject("must contain prop, allprop or propname")
+    return parse_property_names(root.iterfind("{DAV:}include/*" if is_all else "{DAV:}prop/*"), is_all=is_all)
 
 
-def wanted_by(elements: Iterable[Element], *, is_all: bool = False) -> Wanted:
-    names = tuple(dict.fromkeys(one.tag for one in elements))
-    if sum(map(len, names)) > ALL_NAMES_LETTERS:
-        _refuse("requests too many properties")
-    return Wanted(names, is_all)
+def parse_property_names(elements: Iterable[Element], *, is_all: bool = False) -> RequestedProperties:
+    names = tuple(dict.fromkeys(element.tag for element in elements))
+    if sum(map(len, names)) > MAX_TOTAL_NAME_CHARS:
+        _reject("requests too many properties")
+    return RequestedProperties(names, is_all)
 
 
-def changes_in(body: bytes) -> dict[str, Element | None]:
+def parse_proppatch(body: bytes) -> dict[str, Element | None]:
     """Return each property's new value from a PROPPATCH body, or None if the property is being removed.
 
     If a property appears more than once, the last instruction wins.
     """
     root = parse(body, "{DAV:}propertyupdate")
     changes = {
-        one.tag: one if step.tag == "{DAV:}set" else None
-        for step in root
-        if step.tag in {"{DAV:}set", "{DAV:}remove"}
-        for one in step.iterfind("{DAV:}prop/*")
+        element.tag: element if instruction.tag == "{DAV:}set" else None
+        for instruction in root
+        if instruction.tag in {"{DAV:}set", "{DAV:}remove"}
+        for element in instruction.iterfind("{DAV:}prop/*")
     }
     if not changes:
-        _refuse("must set or remove a property")
+        _reject("must set or remove a property")
     # A value inherits xml:lang from its ancestors.
     for parent in (root, *root, *root.iterfind("*/*")):
-        for child in parent if LANGUAGE in parent.attrib else ():
-            child.attrib.setdefault(LANGUAGE, parent.attrib[LANGUAGE][:NAME_LETTERS])
+        for child in parent if XML_LANG in parent.attrib else ():
+            child.attrib.setdefault(XML_LANG, parent.attrib[XML_LANG][:MAX_NAME_CHARS])
     return changes
 
 
-def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
+def parse_lock(body: bytes, seconds: int, *, is_deep: bool) -> LockOptions:
     """Return the lock that a LOCK body requests. If `is_deep`, it also covers everything inside a folder."""
     root = parse(body, "{DAV:}lockinfo")
-    scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
+    scopes = [element.tag for element in root.iterfind("{DAV:}lockscope/*")]
     if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:
-        _refuse("must request an exclusive or shared write lock")
+        _reject("must request an exclusive or shared write lock")
     owner = root.find("{DAV:}owner")
-    owner_xml = "" if owner is None else serialized(owner)
-    if len(owner_xml) > OWNER_LETTERS:
-        _refuse(f"must have an owner element of at most {OWNER_LETTERS} characters")
-    return LockTerms(scopes == ["{DAV:}exclusive"], is_deep, owner_xml, seconds)
+    owner_xml = "" if owner is None else serialize(owner)
+    if len(owner_xml) > MAX_OWNER_CHARS:
+        _reject(f"must have an owner element of at most {MAX_OWNER_CHARS} characters")
+    return LockOptions(scopes == ["{DAV:}exclusive"], is_deep, owner_xml, seconds)
 
 
-def serialized(element: Element) -> str:
+def serialize(element: Element) -> str:
     """Serialise an element as XML, including its own namespace declarations."""
     element.tail = None
     return tostring(element, encoding="unicode").replace("\r", "&#13;")
@@ -115,14 +115,14 @@ def parse(body: bytes, root_name: str) -> Element:
         nonlocal elements
         elements += 1 + len(attributes)
         if elements > MAX_ELEMENTS:
-            _refuse(f"must not have more than {MAX_ELEMENTS} elements")
-        open_names.append(_qualified(name))
+            _reject(f"must not have more than {MAX_ELEMENTS} elements")
+        open_names.append(_qualify_name(name))
         if len(open_names) > MAX_LEVELS:
-            _refuse(f"must not be nested more than {MAX_LEVELS} levels deep")
-        builder.start(open_names[-1], {_qualified(key): value for key, value in attributes.items()})
+            _reject(f"must not be nested more than {MAX_LEVELS} levels deep")
+        builder.start(open_names[-1], {_qualify_name(key): value for key, value in attributes.items()})
 
     parser = expat.ParserCreate(namespace_separator="}")
-    parser.StartDoctypeDeclHandler = lambda *_: _refuse("must not contain a document type declaration")
+    parser.StartDoctypeDeclHandler = lambda *_: _reject("must not contain a document type declaration")
     parser.StartElementHandler = start
     parser.EndElementHandler = lambda _: builder.end(open_names.pop())
     parser.CharacterDataHandler = builder.data
@@ -133,15 +133,15 @@ def parse(body: bytes, root_name: str) -> Element:
         raise InvalidField(field="body", reason=f"isn't valid XML ({error})") from error
     root = builder.close()
     if root.tag != root_name:
-        _refuse(f"must be a {root_name.rpartition('}')[2]} element")
+        _reject(f"must be a {root_name.rpartition('}')[2]} element")
     return root
 
 
-def _qualified(name: str) -> str:
-    if len(name) > NAME_LETTERS:
-        _refuse(f"must not contain names longer than {NAME_LETTERS} characters")
+def _qualify_name(name: str) -> str:
+    if len(name) > MAX_NAME_CHARS:
+        _reject(f"must not contain names longer than {MAX_NAME_CHARS} characters")
     return f"{{{name}" if "}" in name else name
 
 
-def _refuse(reason: str) -> NoReturn:
+def _reject(reason: str) -> NoReturn:
     raise InvalidField(field="body", reason=reason)

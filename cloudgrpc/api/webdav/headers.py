@@ -9,18 +9,18 @@ from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
-from cloudgrpc.api.http.conditional import READS, date_s, preconditions_of
-from cloudgrpc.api.http.request_body import length_of
+from cloudgrpc.api.http.conditional import READ_METHODS, parse_date_s, parse_preconditions
+from cloudgrpc.api.http.request_body import get_content_length
 from cloudgrpc.api.webdav import mounts
 from cloudgrpc.core.files import paths
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, FileAttributes
 from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.core.webdav import phones
-from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, Conditions, parse_if
-from cloudgrpc.core.webdav.locks import LONGEST_S
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, DavRequestConditions, parse_if_header
+from cloudgrpc.core.webdav.locks import MAX_TIMEOUT_S
 from cloudgrpc.errors import AlbumsReadOnly, DavRefused, InvalidField
-from cloudgrpc.meta.webdav.places import DavRequest
-from cloudgrpc.meta.webdav.writing import Destination
+from cloudgrpc.meta.webdav.path_lookup import DavRequest
+from cloudgrpc.meta.webdav.write_operations import DavDestination
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 INFINITY = "infinity"
 
 # The maximum number of digits in a size, so that it fits in a database integer.
-SIZE_DIGITS = 18
+MAX_SIZE_DIGITS = 18
 
-_ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
+_URL = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
 _SYNC_APP = re.compile(r"mirall/|(?:Next|own)cloud-(?:android|iOS|macOS)", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
 
 
-def key_of(request: Request) -> str:
+def get_access_key(request: Request) -> str:
     """Return the request's access key, or "" if there is none.
 
     The key is either a bearer token or a Basic authentication password, with any username.
@@ -52,15 +52,15 @@ def key_of(request: Request) -> str:
     return ""
 
 
-def path_of(request: Request) -> tuple[mounts.Mount, Names]:
+def parse_path(request: Request) -> tuple[mounts.DavMount, Names]:
     path = request.scope["raw_path"].decode("latin-1")
-    found = None if "#" in path else mounts.split(path)
-    if found is None:
+    mount_and_path = None if "#" in path else mounts.split(path)
+    if mount_and_path is None:
         raise InvalidField(field="path", reason="isn't encoded correctly")
-    return found[0], _decoded(found[1])
+    return mount_and_path[0], _decode_path(mount_and_path[1])
 
 
-def dav_request(request: Request, caller: Caller, names: Names, mount: mounts.Mount) -> DavRequest:
+def build_dav_request(request: Request, caller: Caller, names: Names, mount: mounts.DavMount) -> DavRequest:
     """Build the `DavRequest` for this caller and path.
 
     Sync apps are detected by User-Agent, because other clients use the same URL prefixes.
@@ -70,113 +70,113 @@ def dav_request(request: Request, caller: Caller, names: Names, mount: mounts.Mo
         # The apps delete and overwrite files unconditionally, so they need the trash and previous versions.
         raise DavRefused(path=mount.root, reason="sync apps can't use an access key meant for backups")
     makes_parents = request.headers.get("x-nc-webdav-auto-mkcol") == "1"
-    conditions = conditions_of(request, names)
+    conditions = parse_conditions(request, names)
     return DavRequest(
         caller, names, conditions, mount.root, is_by_app, makes_parents, mount.is_for_apps, is_android(request)
     )
 
 
 def is_android(request: Request) -> bool:
-    return phones.phone_of(request.headers.get("user-agent", "")) == phones.ANDROID
+    return phones.detect_phone(request.headers.get("user-agent", "")) == phones.ANDROID
 
 
-def conditions_of(request: Request, names: Names) -> Conditions:
+def parse_conditions(request: Request, names: Names) -> DavRequestConditions:
     if not any(name.startswith(b"if") for name, _ in request.scope["headers"]):
         return NO_CONDITIONS
-    clauses = parse_if(request.headers.get("if", ""), names, _names_in)
+    clauses = parse_if_header(request.headers.get("if", ""), names, _parse_dav_url)
     # Downloads check the HTTP preconditions themselves, because they may need to return 304.
-    if request.method in READS:
-        return Conditions(clauses) if clauses else NO_CONDITIONS
-    return Conditions(clauses, preconditions_of(request))
+    if request.method in READ_METHODS:
+        return DavRequestConditions(clauses) if clauses else NO_CONDITIONS
+    return DavRequestConditions(clauses, parse_preconditions(request))
 
 
-def depth_of(request: Request, *allowed: str) -> str:
+def parse_depth(request: Request, *allowed: str) -> str:
     depth = request.headers.get("depth", INFINITY).lower()
     if depth not in allowed:
         raise InvalidField(field="Depth", reason=f"must be {' or '.join(allowed)}")
     return depth
 
 
-def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -> Destination:
+def parse_destination(request: Request, public_url: str, *, is_deep: bool = True) -> DavDestination:
     """Return the destination of a COPY or MOVE.
 
     Raises: DavRefused if the destination is outside this drive, AlbumsReadOnly.
     """
-    address = request.headers.get("destination", "")
+    url = request.headers.get("destination", "")
     overwrite = request.headers.get("overwrite", "T").upper()
-    if not _ADDRESS.fullmatch(address):
+    if not _URL.fullmatch(url):
         raise InvalidField(field="Destination", reason="must be a URL")
     if overwrite not in {"T", "F"}:
         raise InvalidField(field="Overwrite", reason="must be T or F")
-    names = _names_in(address)
-    if names is None and f"{mounts.PHOTOS}/" in address:
+    names = _parse_dav_url(url)
+    if names is None and f"{mounts.PHOTOS}/" in url:
         raise AlbumsReadOnly
-    own_hosts = {"", _host(f"http://{request.headers.get('host', '')}/"), _host(f"{public_url}/")}
-    if names is None or _host(address) not in own_hosts:
-        raise DavRefused(path=address, reason="it's outside your drive")
-    return Destination(names, overwrite == "T", type_by_name(names[-1] if names else ""), is_deep)
+    own_hosts = {"", _get_host(f"http://{request.headers.get('host', '')}/"), _get_host(f"{public_url}/")}
+    if names is None or _get_host(url) not in own_hosts:
+        raise DavRefused(path=url, reason="it's outside your drive")
+    return DavDestination(names, overwrite == "T", type_by_name(names[-1] if names else ""), is_deep)
 
 
-def timeout_of(request: Request) -> int:
+def parse_lock_timeout(request: Request) -> int:
     """Return the lock's timeout in seconds."""
-    found = re.match(r"second-([0-9]{1,10})\b", request.headers.get("timeout", "").lower())
-    return max(1, min(int(found[1]), LONGEST_S)) if found else LONGEST_S
+    match = re.match(r"second-([0-9]{1,10})\b", request.headers.get("timeout", "").lower())
+    return max(1, min(int(match[1]), MAX_TIMEOUT_S)) if match else MAX_TIMEOUT_S
 
 
-def size_of(request: Request) -> int | None:
+def get_upload_size(request: Request) -> int | None:
     """Return the upload's size, or None if it's unknown. Finder sends the size in a custom header."""
     size = request.headers.get("x-expected-entity-length")
     if "transfer-encoding" not in request.headers:
         # Some proxies drop Finder's request body. Using the declared size stops an empty file from replacing the real
         # one.
-        size = str(length_of(request) or size or 0)
-    return size_in(size)
+        size = str(get_content_length(request) or size or 0)
+    return parse_size(size)
 
 
-def size_in(size: str | None) -> int | None:
-    if size is not None and not (size.isascii() and size.isdigit() and len(size) <= SIZE_DIGITS):
-        raise InvalidField(field="length", reason=f"must be a number with at most {SIZE_DIGITS} digits")
+def parse_size(size: str | None) -> int | None:
+    if size is not None and not (size.isascii() and size.isdigit() and len(size) <= MAX_SIZE_DIGITS):
+        raise InvalidField(field="length", reason=f"must be a number with at most {MAX_SIZE_DIGITS} digits")
     return None if size is None else int(size)
 
 
-def attributes_of(request: Request) -> Attributes:
+def parse_attributes(request: Request) -> FileAttributes:
     text = request.headers.get("x-oc-mtime")
     if text is None:
         return NO_ATTRIBUTES
-    if (moment := time_ns(text)) is None:
+    if (modified_ns := time_ns(text)) is None:
         raise InvalidField(field="X-OC-Mtime", reason="must be a Unix timestamp in seconds, before the year 2262")
     # Ignore an invalid creation time: it isn't important enough to reject the file.
     created_ns = time_ns(request.headers.get("x-oc-ctime", ""))
-    return Attributes(moment, creation_s=None if created_ns is None else created_ns // 10**9)
+    return FileAttributes(modified_ns, creation_s=None if created_ns is None else created_ns // 10**9)
 
 
 def time_ns(text: str) -> int | None:
     """Parse Unix seconds or an HTTP date into nanoseconds. Return None if it's invalid or out of range."""
-    if found := _SECONDS.fullmatch(text.strip()):
-        moment = int(found[1] + (found[2] or "").ljust(9, "0"))
-    elif (seconds := date_s(text)) is not None:
-        moment = seconds * 10**9
+    if match := _SECONDS.fullmatch(text.strip()):
+        timestamp_ns = int(match[1] + (match[2] or "").ljust(9, "0"))
+    elif (seconds := parse_date_s(text)) is not None:
+        timestamp_ns = seconds * 10**9
     else:
         return None
-    return moment if moment in TIME_RANGE_NS else None
+    return timestamp_ns if timestamp_ns in TIME_RANGE_NS else None
 
 
-def _host(address: str) -> str:
+def _get_host(address: str) -> str:
     """Return a URL's host, without the scheme and port, which a proxy can change."""
-    found = _ADDRESS.fullmatch(address)
-    return (found["host"] or "").lower() if found else ""
+    match = _URL.fullmatch(address)
+    return (match["host"] or "").lower() if match else ""
 
 
-def _names_in(address: str) -> Names | None:
+def _parse_dav_url(address: str) -> Names | None:
     """Return a URL's path segments after its WebDAV prefix, or None if it isn't a WebDAV URL."""
-    found = _ADDRESS.fullmatch(address)
-    below = found and mounts.split(found["path"])
-    return _decoded(below[1]) if below else None
+    match = _URL.fullmatch(address)
+    mount_and_path = match and mounts.split(match["path"])
+    return _decode_path(mount_and_path[1]) if mount_and_path else None
 
 
 # Cached because an upload makes several requests for the same paths.
 @lru_cache(64)
-def _decoded(path: str) -> Names:
+def _decode_path(path: str) -> Names:
     """Return a path's decoded segments. Split before decoding, so that %2F isn't treated as a separator."""
     parts = filter(None, path.encode("latin-1").split(b"/"))
     return tuple(paths.check_name(unquote_to_bytes(part).decode(errors="surrogateescape"), "path") for part in parts)

@@ -14,11 +14,11 @@ from urllib.parse import unquote
 from starlette.requests import Request
 from starlette.routing import Route
 
-from cloudgrpc.api.calls import is_change
+from cloudgrpc.api.calls import is_write
 from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.mounts import check_user
 from cloudgrpc.errors import AccessKeyReadOnly, BodyTooLarge, Missing, PeerSilent, QuotaExceeded
-from cloudgrpc.meta.accounts.devices import REFUSALS
+from cloudgrpc.meta.accounts.devices import REJECTION_ERRORS
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -28,16 +28,16 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.accounts import Accounts
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.accounts.accounts import Caller
 
     KeyEndpoint = Callable[[Request, Caller], Awaitable[Response]]
-    Report = Callable[[Request, CloudError], Response]
+    ErrorRenderer = Callable[[Request, CloudError], Response]
 
 
-def report_xml(_request: Request, error: CloudError) -> Response:
-    response = replies.failure(error)
+def xml_error_response(_request: Request, error: CloudError) -> Response:
+    response = replies.error_response(error)
     if isinstance(error, BodyTooLarge | PeerSilent):
         # The rest of the body hasn't been read, so the connection can't be reused.
         response.headers["Connection"] = "close"
@@ -45,29 +45,31 @@ def report_xml(_request: Request, error: CloudError) -> Response:
 
 
 @dataclass(frozen=True)
-class KeyCalls:
-    calls: HttpCalls
+class AccessKeyRequestRunner:
+    calls: HttpRequestRunner
     accounts: Accounts
     access_keys: AccessKeys
 
-    def route(self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: Report = report_xml) -> Route:
+    def route(
+        self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: ErrorRenderer = xml_error_response
+    ) -> Route:
         """Return a route that requires an access key.
 
         If the path has a `{user}` parameter, it must match the key's account. `rpc`, such as FileService/ListFiles,
         determines whether the request is allowed with a read-only key or on a read-only server, and is the name used in
         metrics.
         """
-        return Route(path, KeyCall(self, endpoint, rpc, report), methods=[verb])
+        return Route(path, AccessKeyEndpoint(self, endpoint, rpc, report), methods=[verb])
 
 
 @dataclass(frozen=True)
-class KeyCall:
+class AccessKeyEndpoint:
     """An ASGI app that checks the access key and runs a single endpoint."""
 
-    keys: KeyCalls
+    keys: AccessKeyRequestRunner
     endpoint: KeyEndpoint
     rpc: str
-    report: Report = report_xml
+    report: ErrorRenderer = xml_error_response
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
@@ -79,17 +81,17 @@ class KeyCall:
         If a device's upload is rejected with a non-transient error, record the file as missing from that device's
         backup.
         """
-        caller = await self.keys.accounts.key_holder(headers.key_of(request))
-        if caller.key and caller.key.is_read_only and is_change(self.rpc):
+        caller = await self.keys.accounts.authenticate_key(headers.get_access_key(request))
+        if caller.key and caller.key.is_read_only and is_write(self.rpc):
             raise AccessKeyReadOnly
         check_user(request.path_params.get("user", ""), caller)
         try:
             return await self.endpoint(request, caller)
-        except REFUSALS as error:
+        except REJECTION_ERRORS as error:
             is_device = caller.key and caller.key.is_for_device
-            name = self._uploaded_name(request, error) if is_device else None
+            name = self._get_upload_filename(request, error) if is_device else None
             if name:
-                await self.keys.access_keys.note_refused(caller, name, error)
+                await self.keys.access_keys.record_rejected_upload(caller, name, error)
             raise
         except Missing:
             # Android gives up on a photo if it can't create the photo's folder. So if creating a folder would be
@@ -98,7 +100,7 @@ class KeyCall:
                 await self.keys.calls.admit(request, "FileService/CreateFolder")
             raise
 
-    def _uploaded_name(self, request: Request, error: CloudError) -> str:
+    def _get_upload_filename(self, request: Request, error: CloudError) -> str:
         """Return the file name of a rejected upload, or "" if the request isn't an upload or has no file name."""
         if self.rpc == "FileService/UploadFile":
             path = request.scope["path"]

@@ -22,7 +22,7 @@ _PREFIX = re.compile(r"(?:/dav|/+remote\.php/+(?:webdav|dav/+files/(?P<user>[^/]
 
 
 @dataclass(frozen=True)
-class Mount:
+class DavMount:
     """A WebDAV URL prefix. `root` is the prefix as it appears in URLs, and `user` is the account named in it, or ""."""
 
     root: str
@@ -33,24 +33,24 @@ class Mount:
         return self.root != DAV
 
 
-def files_of(user: str) -> Mount:
-    return Mount(f"/remote.php/dav/files/{user}".rstrip("/"), unquote(user))
+def for_user(user: str) -> DavMount:
+    return DavMount(f"/remote.php/dav/files/{user}".rstrip("/"), unquote(user))
 
 
 # Cached because this is called several times per request.
 @lru_cache(256)
-def split(path: str) -> tuple[Mount, str] | None:
+def split(path: str) -> tuple[DavMount, str] | None:
     """Split a URL-encoded path into its mount and the remainder. Return None if no mount matches."""
-    found = _PREFIX.match(path)
-    if found is None:
+    match = _PREFIX.match(path)
+    if match is None:
         return None
-    mount = Mount(re.sub("/+", "/", found[0])) if found["user"] is None else files_of(found["user"])
-    return mount, path[found.end() :]
+    mount = DavMount(re.sub("/+", "/", match[0])) if match["user"] is None else for_user(match["user"])
+    return mount, path[match.end() :]
 
 
-def mount_of(scope: Scope) -> Mount | None:
-    found = split(scope["raw_path"].decode("latin-1"))
-    return found[0] if found else None
+def find_mount(scope: Scope) -> DavMount | None:
+    mount_and_path = split(scope["raw_path"].decode("latin-1"))
+    return mount_and_path[0] if mount_and_path else None
 
 
 def check_user(user: str, caller: Caller) -> None:

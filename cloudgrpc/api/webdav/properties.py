@@ -8,26 +8,28 @@ from typing import TYPE_CHECKING
 from wsgiref.handlers import format_date_time
 
 from cloudgrpc.api.webdav import app_properties, replies
-from cloudgrpc.api.webdav.bodies import serialized
+from cloudgrpc.api.webdav.bodies import serialize
 from cloudgrpc.api.webdav.headers import time_ns
 from cloudgrpc.api.webdav.replies import NC, OC
 from cloudgrpc.meta.files.descriptions import File
-from cloudgrpc.meta.webdav.app_reading import Extras
-from cloudgrpc.meta.webdav.checks import etags, modified_s
+from cloudgrpc.meta.webdav.app_queries import ExtraResourceFields
+from cloudgrpc.meta.webdav.checks import get_etags, get_modified_s
 from cloudgrpc.meta.webdav.properties import MAX_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
     from xml.etree.ElementTree import Element
 
-    from cloudgrpc.api.webdav.bodies import Wanted
-    from cloudgrpc.meta.webdav.places import DavRequest
-    from cloudgrpc.meta.webdav.reading import Resource
+    from cloudgrpc.api.webdav.bodies import RequestedProperties
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+    from cloudgrpc.meta.webdav.read_operations import DavResource
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
 CHECKSUMS = f"{OC}checksums"
 # The properties that clients use to set the modification time.
-TIMES = frozenset({"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"})
+MODIFIED_TIME_NAMES = frozenset(
+    {"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"}
+)
 PROTECTED = QUOTA | {
     *("{DAV:}resourcetype", "{DAV:}creationdate", "{DAV:}displayname", "{DAV:}lockdiscovery", "{DAV:}supportedlock"),
     *("{DAV:}getcontentlength", "{DAV:}getcontenttype", "{DAV:}getetag"),
@@ -39,7 +41,7 @@ SUPPORTED_LOCKS = "".join(
 
 
 @dataclass
-class Patch:
+class PropertyPatch:
     """The changes in a PROPPATCH.
 
     `refused` maps rejected properties to their HTTP statuses. If there are any, none of the changes may be applied.
@@ -51,15 +53,15 @@ class Patch:
     refused: dict[str, int] = field(default_factory=dict)
 
 
-def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
+def build_patch(dav: DavRequest, changes: Mapping[str, Element | None]) -> PropertyPatch:
     """Sort PROPPATCH changes into modification time, favourite flag, dead properties and rejections.
 
     Dead properties are those that the server simply stores for clients. A value of None removes a property.
     """
-    patch = Patch()
-    letters = 0
+    patch = PropertyPatch()
+    total_chars = 0
     for name, value in changes.items():
-        if name in TIMES and value is not None:
+        if name in MODIFIED_TIME_NAMES and value is not None:
             patch.modified_ns = time_ns(value.text or "")
             if patch.modified_ns is None:
                 patch.refused[name] = 409
@@ -69,20 +71,20 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
             continue
         elif dav.has_app_prefix and name == app_properties.FAVOURITE:
             patch.is_favourite = value is not None and (value.text or "").strip() in {"1", "true"}
-        elif name in PROTECTED or name in TIMES or (dav.has_app_prefix and name in _PROTECTED_FOR_APPS):
+        elif name in PROTECTED or name in MODIFIED_TIME_NAMES or (dav.has_app_prefix and name in _PROTECTED_FOR_APPS):
             patch.refused[name] = 403
         elif value is None:
             patch.dead[name] = None
         else:
             # Once over the limit, the whole patch will be rejected, so don't waste time serialising thousands more
             # values.
-            xml = serialized(value) if letters <= MAX_BYTES else "too large"
+            xml = serialize(value) if total_chars <= MAX_BYTES else "too large"
             patch.dead[name] = xml
-            letters += len(xml)
+            total_chars += len(xml)
     return patch
 
 
-def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
+def describe(dav: DavRequest, resource: DavResource, wanted: RequestedProperties) -> str:
     """Return the PROPFIND `response` element for one file or folder."""
     found = []
     missing = []
@@ -90,31 +92,31 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     dead = resource.dead
     # A stored `oc:id` or `oc:permissions` would mislead the apps.
     if dav.has_app_prefix:
-        live = _FOR_APPS
+        live = _LIVE_FOR_APPS
         dead = {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
     for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:
-        xml = _checksums(resource) if name == CHECKSUMS else dead.get(name)
+        xml = _checksums_xml(resource) if name == CHECKSUMS else dead.get(name)
         content = live[name](resource, dav) if not xml and name in live else None
         if content is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
-            found.append(xml if wanted.has_values else replies.empty(name))
+            found.append(xml if wanted.has_values else replies.empty_element(name))
         elif not dav.is_by_android and (not wanted.is_all or name in wanted.names):
             # Don't list missing properties for Android, which doesn't need them and doesn't accept compressed
             # responses.
-            missing.append(replies.empty(name))
-    return replies.response(
+            missing.append(replies.empty_element(name))
+    return replies.response_element(
         dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)
     )
 
 
-def extras_in(wanted: Wanted) -> Extras:
+def get_requested_extras(wanted: RequestedProperties) -> ExtraResourceFields:
     names = app_properties.LIVE if wanted.is_all else wanted.names
     has_links = app_properties.SHARE_TYPES in names or app_properties.SHAREES in names
-    return Extras(CHECKSUMS in wanted.names, app_properties.FAVOURITE in names, has_links)
+    return ExtraResourceFields(CHECKSUMS in wanted.names, app_properties.FAVOURITE in names, has_links)
 
 
-def _checksums(resource: Resource) -> str:
+def _checksums_xml(resource: DavResource) -> str:
     """Return the `oc:checksums` property, or "" if there are no checksums.
 
     Any value that a client stored under this name in an earlier release is ignored, because it would be stale.
@@ -124,26 +126,26 @@ def _checksums(resource: Resource) -> str:
     return f"<oc:checksums><oc:checksum>{resource.checksums}</oc:checksum></oc:checksums>"
 
 
-def _created(resource: Resource, _dav: DavRequest) -> str:
+def _get_creation_date(resource: DavResource, _dav: DavRequest) -> str:
     return strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(resource.entry.created_at // 10**6 if resource.entry else 0))
 
 
 # Live properties. Each function returns the property's content as XML, or None if the resource doesn't have it.
-_LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
+_LIVE: dict[str, Callable[[DavResource, DavRequest], object]] = {
     "{DAV:}resourcetype": lambda one, _: "" if isinstance(one.entry, File) else "<d:collection/>",
     "{DAV:}displayname": lambda one, _: replies.text(one.names[-1]) if one.names else "",
-    "{DAV:}creationdate": _created,
-    "{DAV:}getlastmodified": lambda one, dav: format_date_time(modified_s(one.entry, dav) if one.entry else 0),
+    "{DAV:}creationdate": _get_creation_date,
+    "{DAV:}getlastmodified": lambda one, dav: format_date_time(get_modified_s(one.entry, dav) if one.entry else 0),
     "{DAV:}supportedlock": lambda one, _: SUPPORTED_LOCKS if one.entry else "",
     "{DAV:}lockdiscovery": lambda one, dav: "".join(replies.active_lock(dav.root, lock) for lock in one.locks),
     "{DAV:}getcontentlength": lambda one, _: one.entry.size_bytes if isinstance(one.entry, File) else None,
     "{DAV:}getcontenttype": lambda one, _: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
-    "{DAV:}getetag": lambda one, dav: etags(one.entry, dav)[0] if isinstance(one.entry, File) else None,
+    "{DAV:}getetag": lambda one, dav: get_etags(one.entry, dav)[0] if isinstance(one.entry, File) else None,
     "{DAV:}quota-available-bytes": lambda one, _: (
         one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes)
     ),
     "{DAV:}quota-used-bytes": lambda one, _: one.usage and one.usage.kept_bytes,
 }
-_FOR_APPS = _LIVE | app_properties.LIVE
+_LIVE_FOR_APPS = _LIVE | app_properties.LIVE
 _PROTECTED_FOR_APPS = app_properties.LIVE.keys() - {app_properties.LIVE_PHOTO}
-_TAGS = {name: replies.tag(name) for name in _FOR_APPS}
+_TAGS = {name: replies.prefixed_name(name) for name in _LIVE_FOR_APPS}

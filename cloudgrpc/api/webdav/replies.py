@@ -13,21 +13,21 @@ from xml.etree.ElementTree import Element, tostring
 from starlette.responses import Response
 
 from cloudgrpc import errors
-from cloudgrpc.api.http.http_calls import HTTP_STATUS, OWN_STATUS
+from cloudgrpc.api.http.http_calls import HTTP_STATUS, STATUS_OVERRIDES
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from cloudgrpc.core.webdav.conditions import Names
-    from cloudgrpc.meta.webdav.reading import ShownLock
+    from cloudgrpc.meta.webdav.read_operations import ShownLock
 
 PROLOG = '<?xml version="1.0" encoding="utf-8"?>\n'
 OC = "{http://owncloud.org/ns}"
 NC = "{http://nextcloud.org/ns}"
 PREFIXES = {"{DAV:}": "d", OC: "oc", NC: "nc"}
-_DECLARED = " ".join(f'xmlns:{prefix}="{space[1:-1]}"' for space, prefix in PREFIXES.items())
-OPENING = f"<d:multistatus {_DECLARED}>"
-CLOSING = "</d:multistatus>"
+_NAMESPACE_DECLARATIONS = " ".join(f'xmlns:{prefix}="{space[1:-1]}"' for space, prefix in PREFIXES.items())
+MULTISTATUS_START = f"<d:multistatus {_NAMESPACE_DECLARATIONS}>"
+MULTISTATUS_END = "</d:multistatus>"
 HEADERS = {
     "Content-Type": "application/xml; charset=utf-8",
     "Content-Security-Policy": "sandbox; default-src 'none'",
@@ -37,7 +37,7 @@ HEADERS = {
 ALLOW = "OPTIONS, GET, HEAD, PUT, DELETE, MKCOL, COPY, MOVE, PROPFIND, PROPPATCH, LOCK, UNLOCK"
 # Errors for which WebDAV clients expect a different status than the web app does. The most specific error class wins.
 STATUS: dict[type, int] = {
-    **OWN_STATUS,
+    **STATUS_OVERRIDES,
     errors.NameTaken: 405,
     errors.NotOffered: 405,
     errors.ParentMissing: 409,
@@ -60,24 +60,24 @@ PRECONDITIONS: dict[type, str] = {
     errors.DepthInfinite: "<d:propfind-finite-depth/>",
 }
 _PHRASES = {status.value: status.phrase for status in HTTPStatus}
-_NOT_IN_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+_ILLEGAL_XML_CHARS = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
-def document(xml: str, status: int, headers: Mapping[str, str] | None = None) -> Response:
+def xml_response(xml: str, status: int, headers: Mapping[str, str] | None = None) -> Response:
     return Response(PROLOG + xml, status, {**HEADERS, **(headers or {})})
 
 
 def multistatus(responses: str) -> Response:
-    return document(OPENING + responses + CLOSING, 207)
+    return xml_response(MULTISTATUS_START + responses + MULTISTATUS_END, 207)
 
 
-def response(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
-    """Return the multistatus `response` element for one path. `by_status` maps statuses to property XML."""
-    groups = {status: found for status, found in by_status.items() if found} or {200: []}
+def response_element(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
+    """Return the multistatus `response_element` element for one path. `by_status` maps statuses to property XML."""
+    groups = {status: elements for status, elements in by_status.items() if elements} or {200: []}
     parts = "".join(
-        f"<d:propstat><d:prop>{''.join(found)}</d:prop>"
+        f"<d:propstat><d:prop>{''.join(elements)}</d:prop>"
         f"<d:status>HTTP/1.1 {status} {_PHRASES[status]}</d:status></d:propstat>"
-        for status, found in groups.items()
+        for status, elements in groups.items()
     )
     return f"<d:response>{_href(root, names, is_folder=is_folder)}{parts}</d:response>"
 
@@ -94,16 +94,18 @@ def active_lock(root: str, shown: ShownLock) -> str:
     )
 
 
-def granted(root: str, shown: ShownLock, status: int) -> Response:
+def lock_response(root: str, shown: ShownLock, status: int) -> Response:
     xml = f'<d:prop xmlns:d="DAV:"><d:lockdiscovery>{active_lock(root, shown)}</d:lockdiscovery></d:prop>'
-    return document(xml, status, {"Lock-Token": f"<{shown.lock.token}>"})
+    return xml_response(xml, status, {"Lock-Token": f"<{shown.lock.token}>"})
 
 
-def status_of(error: errors.CloudError) -> int:
-    return next((STATUS[one] for one in type(error).__mro__ if one in STATUS), HTTP_STATUS[error.status])
+def get_error_status(error: errors.CloudError) -> int:
+    return next(
+        (STATUS[error_class] for error_class in type(error).__mro__ if error_class in STATUS), HTTP_STATUS[error.status]
+    )
 
 
-def headers_for(error: errors.CloudError, status: int) -> dict[str, str]:
+def get_error_headers(error: errors.CloudError, status: int) -> dict[str, str]:
     headers = {}
     if status == HTTPStatus.UNAUTHORIZED:
         headers["WWW-Authenticate"] = 'Basic realm="CloudGrpc", charset="UTF-8"'
@@ -114,39 +116,39 @@ def headers_for(error: errors.CloudError, status: int) -> dict[str, str]:
     return headers
 
 
-def failure(error: errors.CloudError, status: int = 0) -> Response:
+def error_response(error: errors.CloudError, status: int = 0) -> Response:
     """Return an error response that includes the error's stable code.
 
     rclone and the apps display the `s:exception` and `s:message` elements.
     """
-    status = status or status_of(error)
+    status = status or get_error_status(error)
     xml = (
         f'<d:error xmlns:d="DAV:" xmlns:s="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
         f"<s:exception>{error.code}</s:exception><s:message>{text(str(error))}</s:message>"
         f"<s:hint>{text(error.advice)}</s:hint></d:error>"
     )
-    return document(xml, status, headers_for(error, status))
+    return xml_response(xml, status, get_error_headers(error, status))
 
 
 def text(value: str) -> str:
-    return legal(escape(value, quote=False))
+    return replace_illegal_chars(escape(value, quote=False))
 
 
-def legal(value: str) -> str:
+def replace_illegal_chars(value: str) -> str:
     """Replace characters that aren't allowed in XML. Just one would make a whole listing unparseable."""
-    return _NOT_IN_XML.sub("\N{REPLACEMENT CHARACTER}", value)
+    return _ILLEGAL_XML_CHARS.sub("\N{REPLACEMENT CHARACTER}", value)
 
 
-def tag(name: str) -> str:
+def prefixed_name(name: str) -> str:
     """Return a name with its namespace prefix, or "" if the multistatus doesn't declare that namespace."""
-    space, brace, local = name.rpartition("}")
-    return f"{PREFIXES[space + brace]}:{local}" if space + brace in PREFIXES else ""
+    namespace, brace, local = name.rpartition("}")
+    return f"{PREFIXES[namespace + brace]}:{local}" if namespace + brace in PREFIXES else ""
 
 
 @lru_cache(maxsize=4096)
-def empty(name: str) -> str:
+def empty_element(name: str) -> str:
     """Return the XML for an empty element."""
-    return f"<{tag(name)}/>" if tag(name) else tostring(Element(name), encoding="unicode")
+    return f"<{prefixed_name(name)}/>" if prefixed_name(name) else tostring(Element(name), encoding="unicode")
 
 
 def _href(root: str, names: Names, *, is_folder: bool = False) -> str:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
-from cloudgrpc.core.files.attributes import MODE_BITS, TIME_RANGE_NS, Attributes, link_fault, stays_inside
+from cloudgrpc.core.files.attributes import MODE_BITS, TIME_RANGE_NS, FileAttributes, link_target_error, stays_inside
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system import files
@@ -23,19 +23,19 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Session
 
-OUTSIDE = "is a symlink and was skipped because only relative symlinks within the folder are kept"
-STRAY = "is someone else's symlink and was skipped because its target wasn't part of the download"
+OUTSIDE_SYMLINK_MESSAGE = "is a symlink and was skipped because only relative symlinks within the folder are kept"
+FOREIGN_SYMLINK_MESSAGE = "is someone else's symlink and was skipped because its target wasn't part of the download"
 _UMASK_LOCK = threading.Lock()
 
 
-def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes:
+def local_attributes(state: os.stat_result, link_target: str = "") -> FileAttributes:
     modified_ns = state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None
-    return Attributes(
+    return FileAttributes(
         modified_ns, state.st_mode & MODE_BITS if files.HAS_MODES and not link_target else None, link_target
     )
 
 
-def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
+def localised_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
     """Return the modification time, mode and symlink target to apply to a downloaded entry.
 
     The time is rounded down to this system's precision, and the mode is dropped on Windows. The umask is applied to a
@@ -52,26 +52,26 @@ def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) 
     return stored
 
 
-def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
+def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> FileAttributes:
     """Return an entry's attributes as the drive stores them, without adapting them to this computer."""
-    given = entry.attributes if entry else pb.FileAttributes()
-    return Attributes(
-        given.modified_ns if given.HasField("modified_ns") else None,
-        given.mode & MODE_BITS if given.HasField("mode") and not given.link_target else None,
-        given.link_target,
-        given.is_foreign,
+    stored = entry.attributes if entry else pb.FileAttributes()
+    return FileAttributes(
+        stored.modified_ns if stored.HasField("modified_ns") else None,
+        stored.mode & MODE_BITS if stored.HasField("mode") and not stored.link_target else None,
+        stored.link_target,
+        stored.is_foreign,
     )
 
 
-def is_in_drive(entry: pb.FileEntry | pb.FolderEntry | None, local: Attributes) -> bool:
+def has_attributes(entry: pb.FileEntry | pb.FolderEntry | None, local: FileAttributes) -> bool:
     """Return whether an entry's time and mode match `local`, either as stored or as downloaded."""
-    return any(local.over(there) == there for there in (stored_attributes(entry), drive_attributes(entry)))
+    return any(local.apply_to(remote) == remote for remote in (stored_attributes(entry), localised_attributes(entry)))
 
 
 def _umask() -> int:
     with suppress(OSError), Path("/proc/self/status").open("rb") as status:
-        if found := re.search(rb"^Umask:\s*([0-7]+)", status.read(), re.MULTILINE):
-            return int(found[1], 8)
+        if match := re.search(rb"^Umask:\s*([0-7]+)", status.read(), re.MULTILINE):
+            return int(match[1], 8)
     # Without /proc, the umask can only be read by changing it. Any files that other threads create in the meantime will
     # be private.
     with _UMASK_LOCK:
@@ -79,9 +79,9 @@ def _umask() -> int:
     return umask
 
 
-def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
+def download_attributes(path: Path, info: pb.FileInfo) -> FileAttributes:
     """Return the attributes for a download. If no mode is stored, keep that of the file being replaced."""
-    attributes = drive_attributes(info)
+    attributes = localised_attributes(info)
     if attributes.mode is None:
         with suppress(OSError):
             if stat.S_ISREG((state := path.lstat()).st_mode):
@@ -89,15 +89,15 @@ def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
     return attributes
 
 
-def message_of(attributes: Attributes) -> pb.FileAttributes:
+def attributes_to_proto(attributes: FileAttributes) -> pb.FileAttributes:
     return pb.FileAttributes(
         modified_ns=attributes.modified_ns, mode=attributes.mode, link_target=attributes.link_target
     )
 
 
-def is_kept_link(target: str, depth: int) -> bool:
+def is_transferable_link(target: str, depth: int) -> bool:
     """Return whether a symlink should be transferred. `depth` is 0 directly inside the folder the user chose."""
-    return not link_fault(target) and stays_inside(target, depth)
+    return not link_target_error(target) and stays_inside(target, depth)
 
 
 def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[int], None] = lambda _: None) -> bool:
@@ -110,7 +110,7 @@ def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[in
     return target == file.attributes.link_target
 
 
-def restore(what: Path | int, attributes: Attributes) -> None:
+def restore(what: Path | int, attributes: FileAttributes) -> None:
     """Set the time and mode of a path or file descriptor, where supported. Doesn't follow symlinks."""
     is_open = isinstance(what, int)
     with suppress(OSError, OverflowError):
@@ -128,14 +128,14 @@ def restore(what: Path | int, attributes: Attributes) -> None:
             files.set_time(what, state, attributes.modified_ns)
 
 
-def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: Attributes) -> None:
+def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: FileAttributes) -> None:
     """Set the time and mode of a stored file or folder, unless they match or the gateway is too old.
 
     A file must still be at the version in `entry`, so that newer content doesn't get the old content's time.
 
     Raises: VersionMoved, and any other error from the gateway.
     """
-    if is_in_drive(entry, wanted):
+    if has_attributes(entry, wanted):
         return
     request = pb.SetAttributesRequest(
         session_token=session.token,
@@ -147,7 +147,7 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, want
         session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
 
 
-def keeps_attributes(session: Session) -> bool:
+def supports_attributes(session: Session) -> bool:
     """Return whether the gateway supports attributes. Older gateways would store a symlink as a text file."""
     # This request doesn't specify a file, so it changes nothing.
     request = pb.SetAttributesRequest(session_token=session.token)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.client.transfers.attributes import attributes_for
+from cloudgrpc.client.transfers.attributes import download_attributes
 from cloudgrpc.client.transfers.batches import TIMEOUT_S
 from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import destination
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 # Maximum number of batches with open files, because macOS limits a process to 256 file descriptors.
-WRITERS = 2
+MAX_WRITERS = 2
 
 
 class BatchDownloads:
@@ -43,7 +43,7 @@ class BatchDownloads:
         self._calls = calls
         # Set to False if the gateway is too old for batches or the connection is too slow.
         self._is_possible = True
-        self._writers = threading.Semaphore(WRITERS)
+        self._writers = threading.Semaphore(MAX_WRITERS)
         # Create files in one thread at a time. Threads that switch at every system call only slow each other down.
         self._creating = threading.Lock()
 
@@ -69,7 +69,7 @@ class BatchDownloads:
         The request is registered with `self._calls` so that Ctrl-C can cancel it.
         """
         if self._calls.limit:
-            self._calls.limit.wait_in_turns(sum(file.file_size for file in files))
+            self._calls.limit.wait_in_steps(sum(file.file_size for file in files))
         request = pb.DownloadFilesRequest(session_token=self._session.token, file_ids=[file.file_id for file in files])
         future = self._session.gateway.files.DownloadFiles.future(request, timeout=TIMEOUT_S)
         with self._calls.under_way(future):
@@ -86,7 +86,7 @@ class BatchDownloads:
         """
         with ExitStack() as stack:
             with self._creating:
-                parts = {path: part for path, file in files.items() if (part := _write_aside(stack, path, file))}
+                parts = {path: part for path, file in files.items() if (part := _write_partial(stack, path, file))}
             _flush(list(parts.values()))
             with self._creating:
                 for path, part in parts.items():
@@ -101,7 +101,7 @@ class BatchDownloads:
         }
 
 
-def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> PartialFile | None:
+def _write_partial(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> PartialFile | None:
     """Write a fetched file to a hidden partial file next to `path`, kept open until `stack` closes.
 
     Returns the partial file, or None if the path isn't writable or the checksum doesn't match.
@@ -110,7 +110,7 @@ def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> Parti
     """
     info = file.info
     try:
-        attributes = attributes_for(destination(path, None), info)
+        attributes = download_attributes(destination(path, None), info)
         part = stack.enter_context(part_of(path, file.file_id, info.version, is_private=attributes.mode is not None))
     except LocalFile:
         return None

@@ -69,14 +69,14 @@ class Batch:
         """Send the files until each has a result. Raises: NotOffered if the gateway is too old for batches."""
         try:
             # The last argument measures progress: retries are reset whenever the number of pending files drops.
-            self._calls.persistently(self._send, AWAY, lambda: -len(self._waiting()))
+            self._calls.persistently(self._send, AWAY, lambda: -len(self._get_pending()))
         except NotOffered:
             raise
         except CloudError as error:
-            for parcel in self._waiting():
+            for parcel in self._get_pending():
                 parcel.outcome = parcel.outcome or error
 
-    def _waiting(self) -> list[Parcel]:
+    def _get_pending(self) -> list[Parcel]:
         return [parcel for parcel in self._parcels if parcel.is_waiting]
 
     def _send(self) -> None:
@@ -84,10 +84,10 @@ class Batch:
 
         Raises: the error for the whole request, or the error for the first file that must be resent.
         """
-        sent = self._waiting()
+        sent = self._get_pending()
         if self._calls.limit:
             # Wait for the bandwidth limit in small steps, so other transfers can make progress in between.
-            self._calls.limit.wait_in_turns(sum(parcel.size for parcel in sent))
+            self._calls.limit.wait_in_steps(sum(parcel.size for parcel in sent))
         request = pb.UploadFilesRequest(session_token=self._session.token, files=[parcel.message for parcel in sent])
         future = self._session.gateway.files.UploadFiles.future(request, timeout=TIMEOUT_S)
         with self._calls.under_way(future):
@@ -98,13 +98,13 @@ class Batch:
         if len(reply.outcomes) != len(sent):
             raise Internal.told("The gateway didn't return a result for every file.")
         for parcel, outcome in zip(sent, reply.outcomes, strict=True):
-            parcel.outcome = self._outcome_of(parcel, outcome)
+            parcel.outcome = self._parse_outcome(parcel, outcome)
         for parcel in sent:
             # These errors mean that a server is temporarily unavailable, so a retry may succeed.
             if isinstance(parcel.outcome, AWAY):
                 raise parcel.outcome
 
-    def _outcome_of(self, parcel: Parcel, outcome: pb.UploadOutcome) -> Uploaded | CloudError:
+    def _parse_outcome(self, parcel: Parcel, outcome: pb.UploadOutcome) -> Uploaded | CloudError:
         """Return the upload result or error for one file. A checksum mismatch counts as an error."""
         if outcome.error_code:
             address = self._session.gateway.address

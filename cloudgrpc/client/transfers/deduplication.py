@@ -16,19 +16,19 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.retries import Calls
 
-VARIABLE = "CLOUDGRPC_DEDUPLICATE"
+DEDUPLICATE_VARIABLE = "CLOUDGRPC_DEDUPLICATE"
 
 # Uploading a smaller file is faster than the two requests needed to avoid the upload.
 MIN_BYTES = 32 << 10
 
 
-class Deduplication:
+class ClientDeduplication:
     """Finds and copies existing content on the server. Thread-safe."""
 
     def __init__(self, session: Session, calls: Calls) -> None:
         self._session = session
         self._calls = calls
-        self._is_on = os.environ.get(VARIABLE) != "0"
+        self._is_on = os.environ.get(DEDUPLICATE_VARIABLE) != "0"
 
     def find(self, files: Sequence[tuple[pb.FileMetadata, str]]) -> list[bool]:
         """Return, for each (file, checksum) pair, whether the drive already has that content.
@@ -36,13 +36,13 @@ class Deduplication:
         An empty checksum checks for any content of the same size, so the caller can avoid hashing a file unnecessarily.
         Files smaller than `MIN_BYTES` return False without querying the gateway.
         """
-        asked = {
-            place: pb.LocalContent(size=file.file_size, modified_ns=file.attributes.modified_ns, checksum=checksum)
-            for place, (file, checksum) in enumerate(files)
+        queries = {
+            index: pb.LocalContent(size=file.file_size, modified_ns=file.attributes.modified_ns, checksum=checksum)
+            for index, (file, checksum) in enumerate(files)
             if self._is_on and file.file_size >= MIN_BYTES
         }
-        found = dict(zip(asked, self._find(list(asked.values())), strict=False)) if asked else {}
-        return [found.get(place, False) for place in range(len(files))]
+        results = dict(zip(queries, self._find(list(queries.values())), strict=False)) if queries else {}
+        return [results.get(index, False) for index in range(len(files))]
 
     def copy(self, file: pb.FileMetadata, checksum: str) -> Uploaded | None:
         """Create a file from content already in the drive, or return None if it has to be uploaded.

@@ -24,15 +24,15 @@ TICK_NS = 20_000_000
 COARSE_NS = 10_000_000
 
 
-def stamp_of(path: Path, state: os.stat_result, *, is_own_write: bool = False) -> str:
+def get_change_token(path: Path, state: os.stat_result, *, is_own_write: bool = False) -> str:
     """Return a token that changes whenever the file does, or "" if that can't be guaranteed.
 
     `state` must be up to date. `is_own_write`: this process has just set the file's modification time, so any later
     write would change it.
     """
     changed_ns = files.changed_ns(path, state)
-    is_young = abs(time.time_ns() - changed_ns) < TICK_NS
-    if not changed_ns % COARSE_NS or (is_young and not is_own_write):
+    is_recent = abs(time.time_ns() - changed_ns) < TICK_NS
+    if not changed_ns % COARSE_NS or (is_recent and not is_own_write):
         return ""
     return f"{state.st_ino}:{state.st_size}:{state.st_mtime_ns}:{changed_ns}"
 
@@ -44,15 +44,15 @@ class DigestCache:
         self._file = CacheFile("digests", os.fsencode(os.path.realpath(folder)), str)
         self._current: dict[str, str] = {}
 
-    def get(self, stamp: str) -> str:
+    def get(self, change_token: str) -> str:
         """Return the digest of the file with this change token, or "" if it isn't cached."""
-        checksum = self._current.get(stamp) or self._file.content.get(stamp, "")
-        self.put(stamp, checksum)
+        checksum = self._current.get(change_token) or self._file.content.get(change_token, "")
+        self.put(change_token, checksum)
         return checksum
 
-    def put(self, stamp: str, checksum: str) -> None:
-        if stamp and checksum:
-            self._current[stamp] = checksum
+    def put(self, change_token: str, checksum: str) -> None:
+        if change_token and checksum:
+            self._current[change_token] = checksum
 
     def save(self) -> None:
         """Save the digests that were used or added, and discard the rest."""

@@ -23,38 +23,40 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
     from pathlib import Path
 
-FORBIDDEN = re.compile(r'[\\:*?"<>|]')
-DEVICE = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
+FORBIDDEN_CHARS = re.compile(r'[\\:*?"<>|]')
+WINDOWS_DEVICE_NAME = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
 
 # Characters that HFS+, the file system on older Macs, ignores in names.
-UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
+HFS_IGNORED_CHARS = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")
 
 # Roughly how much longer a partial file's name is than the final name.
-PART_LETTERS = 20
+PART_NAME_OVERHEAD = 20
 
-NO_LINKS = "symlinks aren't supported on Windows"
+SYMLINKS_UNSUPPORTED = "symlinks aren't supported on Windows"
 
 
-def folded(name: str) -> str:
+def fold_name(name: str) -> str:
     """Normalise a name so that it matches any name a case-insensitive disk might treat as the same.
 
     Different Unicode encodings of the same accent also match.
     """
     if name.isascii():
         return name.lower()
-    return unicodedata.normalize("NFD", UNSEEN.sub("", unicodedata.normalize("NFD", name)).upper().casefold())
+    return unicodedata.normalize(
+        "NFD", HFS_IGNORED_CHARS.sub("", unicodedata.normalize("NFD", name)).upper().casefold()
+    )
 
 
-def windows_fault(name: str) -> str:
+def windows_name_error(name: str) -> str:
     """Return the reason a name is invalid on Windows file systems, or "" if it's valid."""
-    if found := FORBIDDEN.search(name):
-        return f"names on this disk can't contain {found[0]}"
+    if match := FORBIDDEN_CHARS.search(name):
+        return f"names on this disk can't contain {match[0]}"
     if name.endswith((".", " ")):
         return "names on this disk can't end with a dot or a space"
-    return "Windows reserves this name for a device" if DEVICE.fullmatch(name) else ""
+    return "Windows reserves this name for a device" if WINDOWS_DEVICE_NAME.fullmatch(name) else ""
 
 
-def names_in(folder: Path) -> list[str]:
+def list_names(folder: Path) -> list[str]:
     try:
         return os.listdir(folder)  # noqa: PTH208 - only the names are needed
     except (OSError, ValueError):
@@ -70,7 +72,7 @@ class DiskFolder:
     def __init__(self, path: Path) -> None:
         self._path = path
 
-    def faults(self, names: Collection[str], present: Iterable[str]) -> dict[str, str]:
+    def find_name_errors(self, names: Collection[str], present: Iterable[str]) -> dict[str, str]:
         """Return the `names` that can't be written alongside each other and `present`, with reasons.
 
         If the disk can't tell several names apart, the one that already exists wins. Failing that, the first in Unicode
@@ -79,52 +81,54 @@ class DiskFolder:
         present_keys = {name_key(name) for name in present}
         new_names = [name for name in names if name_key(name) not in present_keys]
 
-        faults = {}
+        errors = {}
         for name in new_names:
-            if fault := self.fault(name):
-                faults[name] = fault
+            if reason := self.fault(name):
+                errors[name] = reason
 
-        winners_by_folded_name = {folded(name): name for name in present_keys}
+        winners_by_folded_name = {fold_name(name): name for name in present_keys}
         for name in sorted(new_names):
-            if name in faults:
+            if name in errors:
                 continue
-            winner = winners_by_folded_name.setdefault(folded(name), name)
+            winner = winners_by_folded_name.setdefault(fold_name(name), name)
             if winner != name and self.ignores_case:
-                faults[name] = twin_words(winner)
-        return faults
+                errors[name] = name_clash_reason(winner)
+        return errors
 
-    def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
+    def explain_missing(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
         """Return the `missing` names that this disk couldn't have stored, each with the reason.
 
         `names` lists everything in the remote folder, and `missing` lists the names that aren't in the local folder. A
         sync must not mistake an unstorable name for a deleted file.
         """
-        counts = Counter(map(folded, names))
-        excuses = {}
+        counts = Counter(map(fold_name, names))
+        reasons = {}
         for name in missing:
-            key = folded(name)
-            if fault := self.fault(name):
-                excuses[name] = fault
+            key = fold_name(name)
+            if reason := self.fault(name):
+                reasons[name] = reason
             elif counts[key] > 1 and self.ignores_case:
-                excuses[name] = twin_words(next(each for each in names if each != name and folded(each) == key))
-        return excuses
+                reasons[name] = name_clash_reason(
+                    next(other for other in names if other != name and fold_name(other) == key)
+                )
+        return reasons
 
-    def fault_beside_present(self, name: str) -> str:
-        """Check a single name like `faults`, listing the folder only if the name exists in another case."""
+    def name_error_or_clash(self, name: str) -> str:
+        """Check a single name like `find_name_errors`, listing the folder only if the name exists in another case."""
         # Only swap ASCII letters, because few file systems treat "ß" and "SS" as the same.
         swapped = name.encode().swapcase().decode()
-        is_doubtful = not windows_fault(name) and os.path.lexists(self._path / swapped)
-        return self.faults([name], names_in(self._path) if is_doubtful else ()).get(name, "")
+        may_clash = not windows_name_error(name) and os.path.lexists(self._path / swapped)
+        return self.find_name_errors([name], list_names(self._path) if may_clash else ()).get(name, "")
 
     def fault(self, name: str) -> str:
         """Return the reason a name can't be stored here regardless of other files, or "" if it can."""
         # macOS substitutes other characters for the forbidden ones, even on FAT.
-        fault = "" if sys.platform == "darwin" else windows_fault(name)
-        if fault and (sys.platform == "win32" or self.ignores_case):
-            return fault
+        reason = "" if sys.platform == "darwin" else windows_name_error(name)
+        if reason and (sys.platform == "win32" or self.ignores_case):
+            return reason
         # Use the folder's cached value as a cheap first check before measuring the exact path.
-        if self._spare_length - len(os.fsencode(name)) <= PART_LETTERS and (
-            files.spare_length(self._path / name) < PART_LETTERS
+        if self._spare_length - len(os.fsencode(name)) <= PART_NAME_OVERHEAD and (
+            files.remaining_path_length(self._path / name) < PART_NAME_OVERHEAD
         ):
             return "its path would be too long on this computer"
         # Windows gives files short aliases such as PROGRA~1. Writing to an alias would overwrite that file.
@@ -139,8 +143,8 @@ class DiskFolder:
         The test looks up an existing name with its case swapped. If there's no suitable name, it creates a temporary
         file. If that fails too, it assumes the platform's default.
         """
-        folder = next((each for each in (self._path, *self._path.parents) if os.path.isdir(each)), self._path)  # noqa: PTH112 - Path raises without permission
-        present = set(names_in(folder))
+        folder = next((path for path in (self._path, *self._path.parents) if os.path.isdir(path)), self._path)  # noqa: PTH112 - Path raises without permission
+        present = set(list_names(folder))
         for name in present:
             other = name.swapcase()
             if name.isascii() and other != name and os.path.lexists(folder / name):
@@ -157,8 +161,8 @@ class DiskFolder:
 
     @cached_property
     def _spare_length(self) -> int:
-        return files.spare_length(self._path)
+        return files.remaining_path_length(self._path)
 
 
-def twin_words(other: str) -> str:
+def name_clash_reason(other: str) -> str:
     return f"this disk treats its name as identical to {other}"

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 IGNORE_FILE = ".cloudgrpcignore"
 
 
-class Excludes:
+class ExcludePatterns:
     """Exclude patterns for paths inside a folder. The last matching pattern wins."""
 
     def __init__(self, patterns: Sequence[str] = ()) -> None:
@@ -37,14 +37,14 @@ class Excludes:
     def __bool__(self) -> bool:
         return self._spec is not None
 
-    def within(self, folder: Path) -> Excludes:
+    def with_ignore_file(self, folder: Path) -> ExcludePatterns:
         """Return the patterns from a local folder's ignore file, followed by this object's patterns.
 
         Raises: LocalFile, UsageWrong.
         """
         path = folder / IGNORE_FILE
-        is_there = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
-        return Excludes([*read_patterns(path), *self._patterns]) if is_there else self
+        exists = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
+        return ExcludePatterns([*read_patterns(path), *self._patterns]) if exists else self
 
     def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:
         """Return whether `path`, which is inside the folder `top`, is excluded."""
@@ -54,7 +54,7 @@ class Excludes:
         return self._spec.match_file(f"{relative}/" if is_folder else relative)
 
 
-NOTHING = Excludes()
+NO_EXCLUDES = ExcludePatterns()
 
 
 def read_patterns(path: Path) -> list[str]:

@@ -14,12 +14,12 @@ from typing import TYPE_CHECKING
 import grpc
 from blake3 import blake3
 
-from cloudgrpc.client.transfers.attributes import attributes_for
+from cloudgrpc.client.transfers.attributes import download_attributes
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES
 from cloudgrpc.errors import ContentDiffers, Missing
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.network.wire import split_data
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.partial_file import PartialFile
-    from cloudgrpc.client.transfers.rate_limit import RateLimit
+    from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
     from cloudgrpc.client.transfers.retries import Calls
 
 # Ranges have a minimum size because the gateway reads a whole chunk for each one.
@@ -89,19 +89,19 @@ class Reader:
             reach = self._session.gateway.node_reach
             prefers_direct = reach.is_line_quick and reach.is_worth_trying
             with ExitStack() as call:
-                info, relayed = call.enter_context(self._call(offset, length, prefers_direct=prefers_direct))
+                info, relayed = call.enter_context(self._open_download(offset, length, prefers_direct=prefers_direct))
                 if not info.suits_direct:
                     yield info, relayed
                     return
-                with closing(self._by_best_way(info, relayed, call, piece_bytes)) as pieces:
+                with closing(self._read_from_fastest(info, relayed, call, piece_bytes)) as pieces:
                     yield info, pieces
             return
-        with self._call(offset, 0) as (info, _):
+        with self._open_download(offset, 0) as (info, _):
             end = info.file_size if length is None else min(info.file_size, offset + length)
-        with closing(self._paced(offset, end, limit)) as pieces:
+        with closing(self._read_throttled(offset, end, limit)) as pieces:
             yield info, pieces
 
-    def _by_best_way(
+    def _read_from_fastest(
         self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack, piece_bytes: int
     ) -> Generator[memoryview]:
         """Yield bytes from the gateway, switching to the nodes once they're known to be faster.
@@ -112,34 +112,34 @@ class Reader:
         """
         reach = self._session.gateway.node_reach
         token = self._session.token
-        at = info.offset
+        offset = info.offset
         end = info.offset + info.length
-        began = time.monotonic()
-        reach.explore(token, wait=False)
+        started = time.monotonic()
+        reach.probe_nodes(token, wait=False)
         for piece in relayed:
             yield piece
-            at += len(piece)
-            if not at % CHUNK_BYTES and at - info.offset >= CHUNK_BYTES:
-                reach.is_line_quick |= time.monotonic() - began < QUICK_S
-                began = time.monotonic()
-                if reach.is_line_quick and reach.share and end - at > DIRECT_BYTES:
+            offset += len(piece)
+            if not offset % CHUNK_BYTES and offset - info.offset >= CHUNK_BYTES:
+                reach.is_line_quick |= time.monotonic() - started < QUICK_S
+                started = time.monotonic()
+                if reach.is_line_quick and reach.share and end - offset > DIRECT_THRESHOLD_BYTES:
                     break
         call.close()
-        if at < end:
+        if offset < end:
             # Imported lazily, because loading the encryption code would slow down every command's startup.
             from cloudgrpc.client.transfers.direct.download import DirectDownload
 
-            reach.explore(token, wait=True)
-            download = DirectDownload(self._session, self.file_id, info, self._relayed)
-            at = yield from download.pieces(self._calls, at, end, piece_bytes)
-        if at < end:
-            yield from self._relayed(at, end - at)
+            reach.probe_nodes(token, wait=True)
+            download = DirectDownload(self._session, self.file_id, info, self._read_via_gateway)
+            offset = yield from download.iter_pieces(self._calls, offset, end, piece_bytes)
+        if offset < end:
+            yield from self._read_via_gateway(offset, end - offset)
 
-    def _relayed(self, offset: int, length: int) -> Generator[memoryview]:
-        with self._call(offset, length) as (_, pieces):
+    def _read_via_gateway(self, offset: int, length: int) -> Generator[memoryview]:
+        with self._open_download(offset, length) as (_, pieces):
             yield from pieces
 
-    def _paced(self, start: int, end: int, limit: RateLimit) -> Generator[memoryview]:
+    def _read_throttled(self, start: int, end: int, limit: BandwidthLimiter) -> Generator[memoryview]:
         """Yield bytes at the rate limit by requesting about one second's worth at a time.
 
         Simply reading one stream slowly wouldn't work, because gRPC would fetch megabytes ahead.
@@ -148,10 +148,10 @@ class Reader:
         for offset in range(start, end, step):
             length = min(step, end - offset)
             limit.wait(length)
-            yield from self._relayed(offset, length)
+            yield from self._read_via_gateway(offset, length)
 
     @contextmanager
-    def _call(
+    def _open_download(
         self, offset: int, length: int | None, *, prefers_direct: bool = False
     ) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
         """Start a download from the gateway, and yield the file's details and an iterator over its bytes.
@@ -250,7 +250,7 @@ class FileDownload:
 
     def _open_part(self, stack: ExitStack, path: Path, info: pb.FileInfo) -> PartialFile:
         """Open and lock this version's partial file, and record how many bytes it already contains."""
-        self._attributes = attributes_for(path, info)
+        self._attributes = download_attributes(path, info)
         # Keep the file private until its own mode is applied, because that mode may be restrictive.
         is_private = self._attributes.mode is not None
         part = stack.enter_context(part_of(path, self._reader.file_id, info.version, is_private=is_private))
@@ -304,24 +304,24 @@ def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter:
     Raises: ContentDiffers, OSError, any error from the gateway.
     """
     digest = blake3()
-    done = 0
+    written = 0
 
     def resume() -> pb.FileInfo:
-        nonlocal done
-        left = None if extent.length is None else extent.length - done
-        with reader.stream(extent.start + done, left) as (info, pieces):
-            wanted = info.file_size - extent.start if extent.length is None else extent.length
+        nonlocal written
+        remaining = None if extent.length is None else extent.length - written
+        with reader.stream(extent.start + written, remaining) as (info, pieces):
+            expected_bytes = info.file_size - extent.start if extent.length is None else extent.length
             for piece in pieces:
-                if done + len(piece) > wanted:
+                if written + len(piece) > expected_bytes:
                     raise ContentDiffers(name=info.filename)
                 # Copy pieces that are in a reused buffer, because `out` may keep a reference to them.
                 out.write(piece if piece.readonly else bytes(piece))
                 digest.update(piece)
-                done += len(piece)
+                written += len(piece)
                 meter.moved(len(piece))
-        is_whole = not extent.start and wanted == info.file_size
-        if done != wanted or (is_whole and info.checksum != f"blake3:{digest.hexdigest()}"):
+        is_whole = not extent.start and expected_bytes == info.file_size
+        if written != expected_bytes or (is_whole and info.checksum != f"blake3:{digest.hexdigest()}"):
             raise ContentDiffers(name=info.filename)
         return info
 
-    return calls.persistently(resume, AWAY_OR_SLOW, lambda: done)
+    return calls.persistently(resume, AWAY_OR_SLOW, lambda: written)

@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.attributes import (
+    attributes_to_proto,
     local_attributes,
-    message_of,
 )
 from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, mime_type, opened
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, FileChanged, LocalFile
 from cloudgrpc.network.wire import pack_data
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
     from pathlib import Path
 
-    from cloudgrpc.client.transfers.rate_limit import RateLimit
+    from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
 
     # Called with the number of additional bytes, which is negative for bytes that have to be resent.
     OnProgress = Callable[[int], None]
@@ -93,7 +93,7 @@ class Source:
             parent_folder_id=folder_id,
             expected_version=0 if self.is_new else None,
             request_id=uuid.uuid4().hex,
-            attributes=message_of(self.attributes),
+            attributes=attributes_to_proto(self.attributes),
         )
 
     def read(self, start: int, buffer: memoryview) -> None:
@@ -193,10 +193,10 @@ class Source:
     def _read(self, start: int, buffer: memoryview) -> None:
         length = 0
         while length < len(buffer):
-            more = files.read_at(self._handle, buffer[length:], start + length)
-            if not more:
+            count = files.read_at(self._handle, buffer[length:], start + length)
+            if not count:
                 break
-            length += more
+            length += count
         # Check after every read, so that an upload never mixes old and new content.
         self._check_for_change()
         if length < len(buffer):
@@ -206,7 +206,7 @@ class Source:
 class Spool(Source):
     """A temporary copy of content whose size isn't known in advance, such as input from a pipe."""
 
-    def __init__(self, path: Path, handle: int, attributes: Attributes = NO_ATTRIBUTES) -> None:
+    def __init__(self, path: Path, handle: int, attributes: FileAttributes = NO_ATTRIBUTES) -> None:
         super().__init__(path, handle)
         self.attributes = attributes
 
@@ -225,7 +225,7 @@ class Pieces:
         on_progress: OnProgress,
         chunk_bytes: int = CHUNK_BYTES,
         *,
-        limit: RateLimit | None = None,
+        limit: BandwidthLimiter | None = None,
     ) -> None:
         """Prepare to send the bytes from `start`, which must be a chunk boundary, to `end`."""
         self._source = source
@@ -251,8 +251,8 @@ class Pieces:
         while self._at < self._end and not self._is_stopped:
             # Never let a message span two chunks, or the gateway would have to keep an extra message in memory per
             # chunk.
-            to_border = self._chunk_bytes - self._at % self._chunk_bytes
-            length = min(self._piece_bytes, to_border, self._end - self._at)
+            to_boundary = self._chunk_bytes - self._at % self._chunk_bytes
+            length = min(self._piece_bytes, to_boundary, self._end - self._at)
             if self._limit:
                 length = min(length, self._limit.piece_bytes)
                 self._limit.wait(length)
@@ -268,7 +268,7 @@ class Pieces:
                 self._on_progress(length)
             started = time.monotonic()
             yield piece
-            self._adapt(time.monotonic() - started)
+            self._adjust_piece_size(time.monotonic() - started)
 
     def settle(self) -> None:
         """Stop after a successful request, counting any bytes the gateway didn't need as progress."""
@@ -282,15 +282,15 @@ class Pieces:
             self._is_stopped = True
             self._on_progress(self._start - self._at)
 
-    def _adapt(self, took_s: float) -> None:
+    def _adjust_piece_size(self, elapsed_s: float) -> None:
         """Adjust the message size to the connection speed.
 
         Large messages are the most efficient, but on a slow connection they would make the stream look idle and stall
         the progress bar.
         """
-        if took_s < QUICK_S:
+        if elapsed_s < QUICK_S:
             self._piece_bytes = min(self._piece_bytes * 2, CHUNK_BYTES)
-        elif took_s > SLOW_S:
+        elif elapsed_s > SLOW_S:
             self._piece_bytes = max(self._piece_bytes // 2, MIN_PIECE_BYTES)
 
 
@@ -304,7 +304,7 @@ def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
     """
     with opened(path) as handle:
         source = Source(path, handle, on_grown)
-        if _is_size_true(handle, source.state):
+        if _is_size_accurate(handle, source.state):
             yield source
         else:
             with spooled(path, pieces_of(path, handle), source.attributes) as copy:
@@ -312,7 +312,7 @@ def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
 
 
 @contextmanager
-def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATTRIBUTES) -> Iterator[Source]:
+def spooled(path: Path, pieces: Iterable[bytes], attributes: FileAttributes = NO_ATTRIBUTES) -> Iterator[Source]:
     """Write `pieces` to a temporary file, to be uploaded under the name of `path`. Raises: LocalFile."""
     with ExitStack() as stack:
         try:
@@ -338,7 +338,7 @@ def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
         raise local_fault(error, path) from error
 
 
-def _is_size_true(handle: int, state: os.stat_result) -> bool:
+def _is_size_accurate(handle: int, state: os.stat_result) -> bool:
     """Return whether a file's reported size matches its content.
 
     Files in /proc and /sys report the wrong size, and they use no disk blocks.

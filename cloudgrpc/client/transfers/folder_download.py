@@ -17,26 +17,26 @@ from typing import TYPE_CHECKING, Self
 
 from cloudgrpc.client.transfers import foreign_links
 from cloudgrpc.client.transfers.attributes import (
-    OUTSIDE,
-    STRAY,
-    drive_attributes,
+    FOREIGN_SYMLINK_MESSAGE,
+    OUTSIDE_SYMLINK_MESSAGE,
     is_equal,
-    is_kept_link,
+    is_transferable_link,
+    localised_attributes,
     restore,
 )
-from cloudgrpc.client.transfers.digest_cache import stamp_of
-from cloudgrpc.client.transfers.disk_names import NO_LINKS, DiskFolder, names_in
-from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.digest_cache import get_change_token
+from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, list_names
+from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.partial_file import place_link
 from cloudgrpc.client.transfers.remote_entry import RemoteEntry
-from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, NameUnfit, UsageWrong
-from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME, is_link, is_short_name
+from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME_REASON, is_link, is_short_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -79,10 +79,10 @@ class RemoteTree:
         if not entry.link_target:
             return ""
         if not HAS_LINKS:
-            return f"was skipped because {NO_LINKS}"
-        if not is_kept_link(entry.link_target, entry.depth):
-            return OUTSIDE
-        return STRAY if entry.is_foreign and not foreign_links.hops(entry, self.listed) else ""
+            return f"was skipped because {SYMLINKS_UNSUPPORTED}"
+        if not is_transferable_link(entry.link_target, entry.depth):
+            return OUTSIDE_SYMLINK_MESSAGE
+        return FOREIGN_SYMLINK_MESSAGE if entry.is_foreign and not foreign_links.count_hops(entry, self.listed) else ""
 
     @property
     def size(self) -> int:
@@ -91,14 +91,16 @@ class RemoteTree:
 
     def behind_links(self) -> set[Path]:
         """Return the folders whose local paths go through a link. Their contents must not be touched."""
-        found: set[Path] = set()
+        paths: set[Path] = set()
         for path in (folder.path for folder in self.folders if folder.path != self.top):
-            if path.parent in found or is_link(path):
-                found.add(path)
-        return found
+            if path.parent in paths or is_link(path):
+                paths.add(path)
+        return paths
 
 
-def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, excludes: Excludes = NOTHING) -> RemoteTree:
+def tree_into(
+    places: Places, found: Sequence[RemotePlace], folder: Path, excludes: ExcludePatterns = NO_EXCLUDES
+) -> RemoteTree:
     """Recursively collect remote files and folders to download into one local folder.
 
     The contents of the root folder go directly into `folder`.
@@ -115,7 +117,7 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
         entry = RemoteEntry(place, folder / check_name(place.name, "name") if place.name else folder)
         is_excluded = not place.is_folder and excludes.matches(TOP / place.name, TOP, is_folder=False)
         (tree.excluded if is_excluded else wanted).append(entry)
-    for entry in _fitting(folder, wanted, tree):
+    for entry in _filter_storable(folder, wanted, tree):
         if entry.place.is_folder:
             walk(places, entry.place, entry.path, tree, excludes, is_new=not os.path.lexists(entry.path))
         else:
@@ -128,7 +130,7 @@ def walk(
     top: RemotePlace,
     path: Path,
     found: RemoteTree,
-    excludes: Excludes = NOTHING,
+    excludes: ExcludePatterns = NO_EXCLUDES,
     *,
     is_new: bool = False,
     lists: ListCache | None = None,
@@ -142,17 +144,19 @@ def walk(
 
     `lists` is a sync's cache, which avoids listing unchanged folders again.
     """
-    waiting = [(RemoteEntry(top, path, depth=-1, is_different=is_new), TOP)]
-    while waiting:
-        folder, within = waiting.pop()
+    pending = [(RemoteEntry(top, path, depth=-1, is_different=is_new), TOP)]
+    while pending:
+        folder, relative = pending.pop()
         found.folders.append(folder)
-        inner: list[RemoteEntry] = []
+        children: list[RemoteEntry] = []
         for entry in _list_folder(places, folder, found, lists):
-            is_excluded = excludes and excludes.matches(within / entry.place.name, TOP, is_folder=entry.place.is_folder)
-            (found.excluded if is_excluded else inner).append(entry)
-        inner = _fitting(folder.path, inner, found) if is_local else inner
-        found.files += [entry for entry in inner if not entry.place.is_folder]
-        waiting += reversed([(entry, within / entry.place.name) for entry in inner if entry.place.is_folder])
+            is_excluded = excludes and excludes.matches(
+                relative / entry.place.name, TOP, is_folder=entry.place.is_folder
+            )
+            (found.excluded if is_excluded else children).append(entry)
+        children = _filter_storable(folder.path, children, found) if is_local else children
+        found.files += [entry for entry in children if not entry.place.is_folder]
+        pending += reversed([(entry, relative / entry.place.name) for entry in children if entry.place.is_folder])
 
 
 class TreeDownload:
@@ -168,7 +172,7 @@ class TreeDownload:
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
         self._written: set[Path] = set()
-        # Checksums of the files written by a sync, keyed by `digest_cache.stamp_of`.
+        # Checksums of the files written by a sync, keyed by `digest_cache.get_change_token`.
         self.checksums: dict[str, str] = {}
 
     def run(self, found: RemoteTree) -> Outcome:
@@ -188,25 +192,25 @@ class TreeDownload:
             is_download=True,
         )
         links = [file for file in files if file.link_target]
-        hops = {link.path: foreign_links.hops(link, found.listed) for link in links}
+        hops = {link.path: foreign_links.count_hops(link, found.listed) for link in links}
         for _, level in groupby(sorted(links, key=lambda link: hops[link.path]), lambda link: hops[link.path]):
             # If one symlink points to another, create the target first.
             self._pool.move(level, partial(self._make_link, found))
         for folder in found.folders:
             if folder.path not in missing:
-                restore(folder.path, Attributes(folder.attributes.modified_ns))
+                restore(folder.path, FileAttributes(folder.attributes.modified_ns))
         return self._pool.outcome
 
-    def _make_folders(self, found: RemoteTree) -> set[Path]:
+    def _make_folders(self, tree: RemoteTree) -> set[Path]:
         """Create the local folders, and return any that couldn't be created, along with their subfolders."""
         missing: set[Path] = set()
-        for folder in found.folders:
+        for folder in tree.folders:
             if folder.path.parent in missing or self._pool.is_stopped:
                 missing.add(folder.path)
                 continue
             try:
                 self._pool.outcome.folders += _make_folder(
-                    folder.path, folder.attributes.mode, is_chosen=folder.path == found.top
+                    folder.path, folder.attributes.mode, is_chosen=folder.path == tree.top
                 )
             except CloudError as error:
                 self._pool.failed(error)
@@ -220,16 +224,16 @@ class TreeDownload:
         self._finish(entry, self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True))
         return True
 
-    def _make_link(self, found: RemoteTree, link: RemoteEntry) -> bool:
+    def _make_link(self, tree: RemoteTree, link: RemoteEntry) -> bool:
         """Create a symlink if it's safe to. Return False if it already exists. Raises: LocalFile."""
         if self._keep_existing(link):
             return False
-        if fault := found.link_fault(link):
-            raise LocalFile(path=link.path, reason=fault)
+        if reason := tree.link_fault(link):
+            raise LocalFile(path=link.path, reason=reason)
         # Someone else's symlink may only point to something that this download wrote.
-        if link.is_foreign and not foreign_links.leads_to_download(link, found.listed, self._written):
-            raise LocalFile(path=link.path, reason=STRAY)
-        place_link(link.path, self._attributes_of(link))
+        if link.is_foreign and not foreign_links.leads_to_download(link, tree.listed, self._written):
+            raise LocalFile(path=link.path, reason=FOREIGN_SYMLINK_MESSAGE)
+        place_link(link.path, self._get_attributes(link))
         self._meter.moved(link.size)
         self._meter.file_done()
         return True
@@ -254,33 +258,33 @@ class TreeDownload:
         """If the local file already matches, update its modification time and mode and return True."""
         if entry.is_different or not is_equal(entry.path, entry.file, self._meter.kept):
             return False
-        restore(entry.path, self._attributes_of(entry))
+        restore(entry.path, self._get_attributes(entry))
         self._meter.file_done()
         return True
 
-    def _finish(self, entry: RemoteEntry, done: Downloaded) -> None:
+    def _finish(self, entry: RemoteEntry, result: Downloaded) -> None:
         self._written.add(entry.path)
         if self._is_keeping_times:
-            self._note_for_sync(entry, done)
+            self._record_for_sync(entry, result)
         self._meter.file_done()
 
-    def _note_for_sync(self, entry: RemoteEntry, done: Downloaded) -> None:
+    def _record_for_sync(self, entry: RemoteEntry, result: Downloaded) -> None:
         """Set a downloaded file's modification time, and record its checksum so the next sync needn't read it."""
-        attributes = self._attributes_of(entry)
+        attributes = self._get_attributes(entry)
         if attributes != entry.attributes:
             restore(entry.path, attributes)
         with suppress(OSError):
             state = entry.path.lstat()
-            if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
-                self.checksums[stamp_of(entry.path, state, is_own_write=True)] = done.checksum
+            if (state.st_size, state.st_mtime_ns) == (result.size, attributes.modified_ns):
+                self.checksums[get_change_token(entry.path, state, is_own_write=True)] = result.checksum
 
-    def _attributes_of(self, entry: RemoteEntry) -> Attributes:
+    def _get_attributes(self, entry: RemoteEntry) -> FileAttributes:
         return with_time(entry.file) if self._is_keeping_times else entry.attributes
 
 
-def with_time(file: pb.FileEntry) -> Attributes:
+def with_time(file: pb.FileEntry) -> FileAttributes:
     """Return a file's attributes, using its upload time if it has no modification time."""
-    attributes = drive_attributes(file)
+    attributes = localised_attributes(file)
     if attributes.modified_ns is None:
         with suppress(ValueError):
             return replace(attributes, modified_ns=unix_ms(file.modified_at) * 1_000_000)
@@ -302,18 +306,18 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
         if is_link(path) and not is_chosen:
             raise LocalFile(path=path, reason="is a symlink, and downloads don't follow symlinks") from error
         if not is_chosen and is_short_name(path):
-            raise LocalFile(path=path, reason=SHORT_NAME) from error
+            raise LocalFile(path=path, reason=SHORT_NAME_REASON) from error
         if not path.is_dir():
             raise LocalFile(path=path, reason="is a file, not a folder") from error
         return False
     except OSError as error:
         raise local_fault(error, path) from error
-    restore(path, Attributes(mode=mode))
+    restore(path, FileAttributes(mode=mode))
     return True
 
 
-def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: ListCache | None) -> list[RemoteEntry]:
-    """List a remote folder and pair each entry with its local path. Failures are added to `found`.
+def _list_folder(places: Places, folder: RemoteEntry, tree: RemoteTree, lists: ListCache | None) -> list[RemoteEntry]:
+    """List a remote folder and pair each entry with its local path. Failures are added to `tree`.
 
     `lists` is a sync's cache of unchanged folders. If the local folder doesn't exist yet (`is_different`), there's
     nothing to compare, so a brief listing without checksums is enough.
@@ -325,20 +329,22 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: 
             try:
                 path = folder.path / check_name(place.name, "name")
             except InvalidField as error:
-                found.failures.append(InvalidField.told(f"{place.path}: {error}"))
+                tree.failures.append(InvalidField.told(f"{place.path}: {error}"))
                 continue
             entry = RemoteEntry(place, path, folder.depth + 1, is_different=is_new)
             if by_name.setdefault(name_key(place.name), entry) is not entry:
-                found.failures.append(LocalFile(path=path, reason="another file has the same name on this computer"))
+                tree.failures.append(LocalFile(path=path, reason="another file has the same name on this computer"))
     except Missing as error:
         # The folder was deleted after its parent was listed.
-        found.failures.append(error)
+        tree.failures.append(error)
     return list(by_name.values())
 
 
-def _fitting(folder: Path, entries: list[RemoteEntry], found: RemoteTree) -> list[RemoteEntry]:
+def _filter_storable(folder: Path, entries: list[RemoteEntry], tree: RemoteTree) -> list[RemoteEntry]:
     """Return the entries that a local folder can store, and record a failure for each of the rest."""
-    faults = DiskFolder(folder).faults([entry.place.name for entry in entries if entry.place.name], names_in(folder))
-    unfit = (entry.place for entry in entries if entry.place.name in faults)
-    found.failures += [NameUnfit(path=place.path, reason=faults[place.name]) for place in unfit]
-    return [entry for entry in entries if entry.place.name not in faults]
+    errors = DiskFolder(folder).find_name_errors(
+        [entry.place.name for entry in entries if entry.place.name], list_names(folder)
+    )
+    rejected = (entry.place for entry in entries if entry.place.name in errors)
+    tree.failures += [NameUnfit(path=place.path, reason=errors[place.name]) for place in rejected]
+    return [entry for entry in entries if entry.place.name not in errors]

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import paging
 from cloudgrpc.client.transfers.attributes import (
+    attributes_to_proto,
     is_equal,
-    message_of,
     update_in_drive,
 )
 from cloudgrpc.client.transfers.file_source import spooled
@@ -103,18 +103,20 @@ class TreeUpload:
             session_token=self._session.token,
             folder_name=folder.name,
             parent_folder_id=parent_id,
-            attributes=message_of(folder.attributes),
+            attributes=attributes_to_proto(folder.attributes),
         )
         try:
-            made = self._session.call(self._session.gateway.files.CreateFolder, request, is_repeatable=True).folder_id
+            folder_id = self._session.call(
+                self._session.gateway.files.CreateFolder, request, is_repeatable=True
+            ).folder_id
         except NameTaken:
-            return self._existing_folder(folder, parent_id)
+            return self._reuse_folder(folder, parent_id)
         # A new folder is empty, so there's no need to list it.
         self._existing_files[folder] = {}
         self._pool.outcome.folders += 1
-        return made
+        return folder_id
 
-    def _existing_folder(self, folder: LocalFolder, parent_id: str) -> str:
+    def _reuse_folder(self, folder: LocalFolder, parent_id: str) -> str:
         reply = _resolve(self._session, parent_id, folder.name)
         if reply.HasField("file"):
             raise NameTaken(name=f"{folder.drive_path} (a file, not a folder)")
@@ -135,11 +137,11 @@ class TreeUpload:
             if self._pool.is_stopped:
                 return
             folder_id = folder.folder_id or ""
-            is_few = folder.parent is None and len(wanted) <= FEW
+            use_lookups = folder.parent is None and len(wanted) <= FEW
             named = (existing_file(self._session, folder_id, name) for name in wanted)
             try:
-                there = named if is_few else _files_in(self._session, folder_id)
-                self._existing_files[folder] = {name_key(file.filename): file for file in there if file}
+                existing = named if use_lookups else _list_remote_files(self._session, folder_id)
+                self._existing_files[folder] = {name_key(file.filename): file for file in existing if file}
             except CloudError as error:
                 self._pool.failed(error, folder.path)
 
@@ -211,7 +213,7 @@ def _resolve(session: Session, folder_id: str, name: str) -> pb.ResolvePathRespo
     return session.call(session.gateway.files.ResolvePath, request)
 
 
-def _files_in(session: Session, folder_id: str) -> Iterator[pb.FileEntry]:
+def _list_remote_files(session: Session, folder_id: str) -> Iterator[pb.FileEntry]:
     request = pb.ListFilesRequest(session_token=session.token, folder_id=folder_id, page_size=PAGE)
     for page in paging.pages(session, session.gateway.files.ListFiles, request):
         yield from page.files

@@ -10,7 +10,7 @@ import os
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.attributes import is_equal, is_kept_link
+from cloudgrpc.client.transfers.attributes import is_equal, is_transferable_link
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -21,10 +21,10 @@ if TYPE_CHECKING:
 MAX_HOPS = 40
 
 
-def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
+def count_hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
     """Count the symlink hops from `link` to a listed file or folder. Return 0 if it leads anywhere else."""
     for count in range(1, MAX_HOPS):
-        target = listed.get(_target_of(link)) if is_kept_link(link.link_target, link.depth) else None
+        target = listed.get(_resolve_target(link)) if is_transferable_link(link.link_target, link.depth) else None
         if target is None:
             break
         if not target.link_target:
@@ -35,26 +35,26 @@ def hops(link: RemoteEntry, listed: Mapping[Path, RemoteEntry]) -> int:
 
 def leads_to_download(link: RemoteEntry, listed: Mapping[Path, RemoteEntry], written: set[Path]) -> bool:
     """Return whether everything reachable through the symlink was just `written` or matches the server."""
-    waiting = [_target_of(link)]
+    pending = [_resolve_target(link)]
     seen = set()
-    while waiting:
-        seen.add(path := waiting.pop())
+    while pending:
+        seen.add(path := pending.pop())
         entry = listed.get(path)
         if entry is None:
             return False
         try:
             if entry.place.is_folder and not path.is_symlink():
-                waiting += [inner for inner in path.iterdir() if inner not in seen]
+                pending += [child for child in path.iterdir() if child not in seen]
             elif entry.place.is_folder or not (path in written or is_equal(path, entry.file)):
                 return False
         except OSError:
             return False
-        if entry.link_target and _target_of(entry) not in seen:
-            waiting.append(_target_of(entry))
+        if entry.link_target and _resolve_target(entry) not in seen:
+            pending.append(_resolve_target(entry))
     return True
 
 
-def _target_of(link: RemoteEntry) -> Path:
+def _resolve_target(link: RemoteEntry) -> Path:
     """Return the target path of a symlink that points inside the downloaded folder."""
     path = link.path.parent
     for name in PurePosixPath(link.link_target).parts:

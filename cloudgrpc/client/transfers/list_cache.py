@@ -25,7 +25,7 @@ class ListCache:
         """Fetch the folder's change token and load the cache. Raises: Missing."""
         self._places = places
         self._top = top
-        self._folder = self._ask()
+        self._folder = self._fetch_folder()
         self._file = CacheFile("lists", self._folder.folder_id.encode(), bytes)
         self._used: dict[str, bytes] = {}
         self._known = dict(self._file.content)
@@ -39,21 +39,21 @@ class ListCache:
 
         Raises: the same errors as `Places.pages`.
         """
-        stamp = self._folder.stamp if folder is self._top else (folder.folder or pb.FolderEntry()).stamp
+        change_token = self._folder.stamp if folder is self._top else (folder.folder or pb.FolderEntry()).stamp
         with suppress(KeyError, DecodeError):
-            found = members_of(folder, pb.ListFilesResponse.FromString(self._known[stamp]))
-            self._used[stamp] = self._known[stamp]
-            return found
+            entries = members_of(folder, pb.ListFilesResponse.FromString(self._known[change_token]))
+            self._used[change_token] = self._known[change_token]
+            return entries
         self._has_listed = True
-        found = [one for page in self._places.pages(folder, with_stamps=True) for one in page]
+        entries = [entry for page in self._places.pages(folder, with_stamps=True) for entry in page]
         # Older gateways don't report change tokens.
-        if stamp:
-            files = [one.file for one in found if one.file]
-            folders = [one.folder for one in found if one.folder]
+        if change_token:
+            files = [entry.file for entry in entries if entry.file]
+            folders = [entry.folder for entry in entries if entry.folder]
             page = pb.ListFilesResponse(files=files, folders=folders)
-            self._used[stamp] = page.SerializeToString()
-            self._known[stamp] = self._used[stamp]
-        return found
+            self._used[change_token] = page.SerializeToString()
+            self._known[change_token] = self._used[change_token]
+        return entries
 
     def is_outdated(self) -> bool:
         """Refresh the change token, and return whether the folder changed while it was being listed.
@@ -63,7 +63,7 @@ class ListCache:
         if not self._has_listed:
             return False
         before = self._folder.stamp
-        self._folder = self._ask()
+        self._folder = self._fetch_folder()
         self._has_listed = False
         return self._folder.stamp != before
 
@@ -71,5 +71,5 @@ class ListCache:
         """Save the listings that were used, and discard the rest."""
         self._file.save(self._used)
 
-    def _ask(self) -> pb.FolderEntry:
+    def _fetch_folder(self) -> pb.FolderEntry:
         return self._places.with_details(self._top).folder or pb.FolderEntry()

@@ -99,12 +99,12 @@ def destination(target: Path, name: str | None) -> Path:
             # A name such as "../x" must not escape the folder that the user chose.
             reason = f"the gateway returned an invalid file name, {name!r}; specify an output name"
             raise InvalidField(field="filename", reason=reason) from error
-        if fault := DiskFolder(target).fault_beside_present(name):
-            raise NameUnfit(path=name, reason=fault)
+        if name_problem := DiskFolder(target).name_error_or_clash(name):
+            raise NameUnfit(path=name, reason=name_problem)
     elif sys.platform == "win32" and path.name:
-        fault = DiskFolder(path.parent).fault(path.name)
-        if fault:
-            raise NameUnfit(path=path, reason=fault)
+        name_problem = DiskFolder(path.parent).fault(path.name)
+        if name_problem:
+            raise NameUnfit(path=path, reason=name_problem)
     _check_replaceable(path)
     return path
 
@@ -116,8 +116,8 @@ def mime_type(name: str) -> str:
 
 def check_local_name(path: Path, name: str) -> str:
     """Return the name unchanged. Raises: LocalFile if it isn't a valid name on the server."""
-    if fault := name_fault(name):
-        raise LocalFile(path=path, reason=f"can't be uploaded; its name {fault}")
+    if reason := name_fault(name):
+        raise LocalFile(path=path, reason=f"can't be uploaded; its name {reason}")
     return name
 
 

@@ -12,15 +12,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
-    OUTSIDE,
-    is_kept_link,
+    OUTSIDE_SYMLINK_MESSAGE,
+    is_transferable_link,
     local_attributes,
 )
-from cloudgrpc.client.transfers.digest_cache import stamp_of
-from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.digest_cache import get_change_token
+from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.local_files import local_fault, name_fault
 from cloudgrpc.client.transfers.partial_file import is_part
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
 from cloudgrpc.system import files
@@ -37,8 +37,8 @@ class LocalEntry:
     size: int
     modified_ns: int
     folder: LocalFolder
-    attributes: Attributes = NO_ATTRIBUTES
-    # The change token from `digest_cache.stamp_of`.
+    attributes: FileAttributes = NO_ATTRIBUTES
+    # The change token from `digest_cache.get_change_token`.
     stamp: str = ""
 
 
@@ -53,7 +53,7 @@ class LocalFolder:
     drive_path: str
     # None until the remote folder is created, and "" for the root folder.
     folder_id: str | None = None
-    attributes: Attributes = NO_ATTRIBUTES
+    attributes: FileAttributes = NO_ATTRIBUTES
 
 
 @dataclass
@@ -82,7 +82,7 @@ def plan(
     drive_path: str,
     folder_id: str,
     is_recursive: bool,
-    excludes: Excludes = NOTHING,
+    excludes: ExcludePatterns = NO_EXCLUDES,
     *,
     with_links: bool = False,
 ) -> LocalTree:
@@ -95,26 +95,26 @@ def plan(
     that doesn't exist.
     """
     target = LocalFolder(Path(), "", None, drive_path.rstrip("/"), folder_id)
-    found = LocalTree()
+    tree = LocalTree()
     names: set[str] = set()
     for path in paths:
         name = Path(os.path.abspath(path)).name  # noqa: PTH100 - resolve() would follow the link a person named
         if excludes.matches(Path(name), Path(), is_folder=False) and not path.is_dir():
-            found.excluded.append(path)
+            tree.excluded.append(path)
             continue
         if name_key(name) in names:
             raise UsageWrong(reason=f"two items are named {name}, so one would overwrite the other")
         names.add(name_key(name))
         if not path.is_dir():
-            found.files.append(_file(path, _state(path), target))
+            tree.files.append(_make_entry(path, _stat(path), target))
         elif is_recursive:
             top = LocalFolder(path, name, target, f"{target.drive_path}/{name}")
-            walk(top, found, excludes.within(path), with_links=with_links)
+            walk(top, tree, excludes.with_ignore_file(path), with_links=with_links)
         else:
             raise UsageWrong(reason=f"{path} is a folder; add -r to upload it and its contents")
-    for path, fault in found.misnamed.items():
-        found.failures.append(LocalFile(path=path, reason=f"can't be uploaded; its name {fault}"))
-    return found
+    for path, reason in tree.misnamed.items():
+        tree.failures.append(LocalFile(path=path, reason=f"can't be uploaded; its name {reason}"))
+    return tree
 
 
 def left_out_words(path: Path, *, with_links: bool = False) -> str:
@@ -122,22 +122,24 @@ def left_out_words(path: Path, *, with_links: bool = False) -> str:
     if is_part(path.name):
         return f"{path} was skipped because it's an incomplete download"
     if with_links and path.is_symlink():
-        return f"{path} {OUTSIDE}"
+        return f"{path} {OUTSIDE_SYMLINK_MESSAGE}"
     return f"{path} is {'a symlink' if files.is_link(path) else 'not a regular file'} and was skipped"
 
 
-def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
+def walk(
+    top: LocalFolder, found: LocalTree, excludes: ExcludePatterns = NO_EXCLUDES, *, with_links: bool = False
+) -> None:
     """Add the local folder `top` and everything below it to `found`, each folder before its contents.
 
     With `with_links`, symlinks that point inside `top` count as files. Other links, special files and partial files
     from unfinished downloads are added to `found.left_out`.
     """
-    top.attributes = local_attributes(_state(top.path))
-    waiting = [(top, 0)]
-    while waiting:
-        folder, depth = waiting.pop()
+    top.attributes = local_attributes(_stat(top.path))
+    pending = [(top, 0)]
+    while pending:
+        folder, depth = pending.pop()
         found.folders.append(folder)
-        inner = []
+        subfolders = []
         for path in _list_folder(folder, found, top.path, excludes):
             try:
                 state = path.lstat()
@@ -145,18 +147,18 @@ def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, wi
             except OSError as error:
                 found.failures.append(local_fault(error, path))
                 continue
-            is_link = with_links and link_target and is_kept_link(link_target, depth)
+            is_link = with_links and link_target and is_transferable_link(link_target, depth)
             if stat.S_ISDIR(state.st_mode) and not files.is_link(state):
                 drive_path = f"{folder.drive_path}/{path.name}"
-                inner.append(LocalFolder(path, path.name, folder, drive_path, attributes=local_attributes(state)))
+                subfolders.append(LocalFolder(path, path.name, folder, drive_path, attributes=local_attributes(state)))
             elif (is_link or stat.S_ISREG(state.st_mode)) and not is_part(path.name):
-                found.files.append(_file(path, state, folder, link_target))
+                found.files.append(_make_entry(path, state, folder, link_target))
             else:
                 found.left_out.append(path)
-        waiting += [(each, depth + 1) for each in reversed(inner)]
+        pending += [(subfolder, depth + 1) for subfolder in reversed(subfolders)]
 
 
-def _list_folder(folder: LocalFolder, found: LocalTree, top: Path, excludes: Excludes) -> list[Path]:
+def _list_folder(folder: LocalFolder, tree: LocalTree, top: Path, excludes: ExcludePatterns) -> list[Path]:
     """Return a folder's entries sorted by name, omitting excluded entries and invalid names.
 
     If two names differ only in Unicode normalisation, the second counts as invalid, because the server would store it
@@ -166,30 +168,35 @@ def _list_folder(folder: LocalFolder, found: LocalTree, top: Path, excludes: Exc
         with os.scandir(folder.path) as entries:
             listed = sorted((entry.name, entry.is_dir(follow_symlinks=False)) for entry in entries)
     except OSError as error:
-        found.failures.append(local_fault(error, folder.path))
+        tree.failures.append(local_fault(error, folder.path))
         return []
     by_name: dict[str, Path] = {}
     for name, is_folder in listed:
         path = folder.path / name
         if excludes.matches(path, top, is_folder=is_folder):
-            found.excluded.append(path)
-        elif found.takes_any_name:
+            tree.excluded.append(path)
+        elif tree.takes_any_name:
             by_name[name] = path
-        elif fault := name_fault(name):
-            found.misnamed[path] = fault
+        elif reason := name_fault(name):
+            tree.misnamed[path] = reason
         elif by_name.setdefault(name_key(name), path) is not path:
-            found.misnamed[path] = "matches another file's name in a different Unicode form"
+            tree.misnamed[path] = "matches another file's name in a different Unicode form"
     return list(by_name.values())
 
 
-def _state(path: Path) -> os.stat_result:
+def _stat(path: Path) -> os.stat_result:
     try:
         return path.stat()
     except OSError as error:
         raise local_fault(error, path) from error
 
 
-def _file(path: Path, state: os.stat_result, folder: LocalFolder, link_target: str = "") -> LocalEntry:
+def _make_entry(path: Path, state: os.stat_result, folder: LocalFolder, link_target: str = "") -> LocalEntry:
     return LocalEntry(
-        path, state.st_size, state.st_mtime_ns, folder, local_attributes(state, link_target), stamp_of(path, state)
+        path,
+        state.st_size,
+        state.st_mtime_ns,
+        folder,
+        local_attributes(state, link_target),
+        get_change_token(path, state),
     )

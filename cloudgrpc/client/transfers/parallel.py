@@ -21,7 +21,7 @@ from cloudgrpc.errors import (
     LocalFile,
 )
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
-from cloudgrpc.system.console import result_of
+from cloudgrpc.system.console import wait_for_result
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -111,7 +111,7 @@ class WorkerPool:
         # A single small file doesn't need a batch.
         if many and len(batchable) > 1:
             max_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
-            batches.extend(_batches(batchable, max_bytes))
+            batches.extend(_split_into_batches(batchable, max_bytes))
             separate = [item for item in separate if item.size > SMALL_FILE_BYTES]
         # When uploading, only LARGE_WORKERS threads send files that are too large for a batch. The gateway doesn't
         # accept more separate chunks than that concurrently, and on a slow connection it rejects the ones left waiting.
@@ -132,7 +132,7 @@ class WorkerPool:
                     workers += file_workers
                 running = [pool.submit(worker) for worker in workers]
                 for future in running:
-                    result_of(future)
+                    wait_for_result(future)
         except BaseException:
             self.is_stopped = True
             self._transfers.cancel()
@@ -154,32 +154,32 @@ class WorkerPool:
             is_named = path is None or isinstance(error, LocalFile) or str(path) in str(error)
             self.outcome.failures.append(error if is_named else error.told(f"{path}: {error}", error.facts))
 
-    def _transfer_separately(self, queues: Sequence[deque[Item]], one: Callable[[Item], bool]) -> None:
+    def _transfer_separately(self, queues: Sequence[deque[Item]], transfer_one: Callable[[Item], bool]) -> None:
         """Transfer items one at a time until the queues, which other threads share, are empty."""
-        for item in itertools.chain.from_iterable(map(_pop_each, queues)):
+        for item in itertools.chain.from_iterable(map(_drain, queues)):
             if self.is_stopped:
                 return
             try:
-                has_travelled = one(item)
+                was_transferred = transfer_one(item)
             except CloudError as error:
                 self.failed(error, item.path)
             else:
-                self._count(item, has_travelled=has_travelled)
+                self._record_success(item, has_travelled=was_transferred)
 
-    def _transfer_batches(self, batches: deque[list[Item]], many: Many[Item], left: deque[Item]) -> None:
-        """Transfer batches until there are none left. Items that must be sent separately are added to `left`."""
-        for batch in _pop_each(batches):
+    def _transfer_batches(self, batches: deque[list[Item]], transfer_batch: Many[Item], fallback: deque[Item]) -> None:
+        """Transfer batches until there are none left. Items that must be sent separately are added to `fallback`."""
+        for batch in _drain(batches):
             if self.is_stopped:
                 return
-            for item, outcome in zip(batch, many(batch), strict=True):
+            for item, outcome in zip(batch, transfer_batch(batch), strict=True):
                 if outcome is None:
-                    left.append(item)
+                    fallback.append(item)
                 elif isinstance(outcome, CloudError):
                     self.failed(outcome, item.path)
                 else:
-                    self._count(item, has_travelled=outcome)
+                    self._record_success(item, has_travelled=outcome)
 
-    def _count(self, item: Sized, *, has_travelled: bool) -> None:
+    def _record_success(self, item: Sized, *, has_travelled: bool) -> None:
         with self._lock:
             if has_travelled:
                 self.outcome.files += 1
@@ -188,7 +188,7 @@ class WorkerPool:
                 self.outcome.there += 1
 
 
-def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
+def _split_into_batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
     """Split items into batches that each fit in one message, preserving their order."""
     batch: list[Item] = []
     size = 0
@@ -203,7 +203,7 @@ def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
         yield batch
 
 
-def _pop_each(queue: deque[T]) -> Iterator[T]:
+def _drain(queue: deque[T]) -> Iterator[T]:
     """Pop and yield items until the queue is empty. Safe to call from several threads concurrently."""
     with suppress(IndexError):
         while True:

@@ -24,7 +24,7 @@ from cloudgrpc.client.transfers.attributes import (
     restore,
 )
 from cloudgrpc.client.transfers.local_files import destination, local_fault
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 from cloudgrpc.system import files, flushing
@@ -102,7 +102,7 @@ class PartialFile:
         self.unread = 0
         self._digest = blake3()
 
-    def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
+    def become(self, target: Path, attributes: FileAttributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
         """Rename the file to `target`. Without `flush`, only small files are flushed to disk. Raises: OSError."""
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
@@ -112,7 +112,7 @@ class PartialFile:
         if flush:
             flushing.flush_folder(target.parent)
 
-    def set_attributes(self, attributes: Attributes) -> None:
+    def set_attributes(self, attributes: FileAttributes) -> None:
         restore(self.handle, attributes)
 
     def rename(self, target: Path) -> None:
@@ -129,13 +129,13 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
     Raises: LocalFile.
     """
     try:
-        named = _beside(target, _version_label(file_id, version))
-        path, handle = _open_locked(target, named, 0o600 if is_private else 0o666)
-        is_lasting = path == named
+        resumable_path = _part_path(target, _version_label(file_id, version))
+        path, handle = _open_locked(target, resumable_path, 0o600 if is_private else 0o666)
+        is_lasting = path == resumable_path
         try:
             yield PartialFile(path, handle, is_lasting=is_lasting)
         finally:
-            if not (is_lasting and os.fstat(handle).st_size) and files.is_at(path, handle):
+            if not (is_lasting and os.fstat(handle).st_size) and files.is_same_file(path, handle):
                 os.unlink(path)
             os.close(handle)
     except OSError as error:
@@ -148,7 +148,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
 
     Raises: LocalFile.
     """
-    path = Path(_beside(target, _random_label()))
+    path = Path(_part_path(target, _random_label()))
     try:
         with path.open("xb") as file:
             yield file
@@ -162,12 +162,12 @@ def aside(target: Path) -> Iterator[BinaryIO]:
         path.unlink(missing_ok=True)
 
 
-def place_link(target: Path, attributes: Attributes) -> None:
+def place_link(target: Path, attributes: FileAttributes) -> None:
     """Atomically create a symlink at `target`.
 
     The caller must already have checked where it points. Raises: LocalFile.
     """
-    path = Path(_beside(destination(target, None), _random_label()))
+    path = Path(_part_path(destination(target, None), _random_label()))
     try:
         path.symlink_to(attributes.link_target)
         try:
@@ -182,7 +182,7 @@ def place_link(target: Path, attributes: Attributes) -> None:
 
 def forget_others(target: Path, file_id: str) -> None:
     """Delete partial files for other versions of the same file, unless another download is using them."""
-    start, end = Path(_beside(target, _version_label(file_id, "#"))).name.rsplit("#", 1)
+    start, end = Path(_part_path(target, _version_label(file_id, "#"))).name.rsplit("#", 1)
     with suppress(OSError):
         names = [path.name for path in target.parent.iterdir()]
         for name in names:
@@ -192,7 +192,7 @@ def forget_others(target: Path, file_id: str) -> None:
 
 def part_name(name: str, file_id: str, version: int) -> str:
     """Return the name of the partial file that `part_of` would resume for a target with this name."""
-    return _beside(Path(name), _version_label(file_id, version))
+    return _part_path(Path(name), _version_label(file_id, version))
 
 
 def is_part(name: str) -> bool:
@@ -200,14 +200,14 @@ def is_part(name: str) -> bool:
     return NAME.match(name) is not None
 
 
-def _open_locked(target: Path, named: str, mode: int) -> tuple[str, int]:
-    """Open and lock the partial file `named`, falling back to a new file with a random name.
+def _open_locked(target: Path, resumable_path: str, mode: int) -> tuple[str, int]:
+    """Open and lock the partial file `resumable_path`, falling back to a new file with a random name.
 
     Return its path and descriptor. Raises: OSError.
     """
-    if (handle := files.open_locked(named, mode)) is not None:
-        return named, handle
-    path = _beside(target, _random_label())
+    if (handle := files.open_locked(resumable_path, mode)) is not None:
+        return resumable_path, handle
+    path = _part_path(target, _random_label())
     return path, files.create(path, mode)
 
 
@@ -229,7 +229,7 @@ def _random_label() -> str:
     return os.urandom(4).hex()
 
 
-def _beside(target: Path, label: str) -> str:
+def _part_path(target: Path, label: str) -> str:
     name = target.name
     short = os.fsencode(name)[:MAX_BYTES].decode(errors="ignore")
     return f"{str(target).removesuffix(name)}.{short}.{label}.part"

@@ -38,10 +38,10 @@ class Range:
 
 def read_range(word: str) -> Range:
     """Parse the value of --range. Raises: argparse.ArgumentTypeError."""
-    found = FORM.fullmatch(word)
-    if found is None:
+    match = FORM.fullmatch(word)
+    if match is None:
         raise argparse.ArgumentTypeError(f"{word} isn't a valid range; use a format such as 0-99, 100- or -50")
-    first, last, tail = (None if part is None else int(part) for part in found.groups())
+    first, last, tail = (None if part is None else int(part) for part in match.groups())
     if tail is not None:
         return Range(None, tail)
     if first is not None and last is not None and last < first:

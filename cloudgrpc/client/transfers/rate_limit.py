@@ -17,7 +17,7 @@ PIECES_PER_S = 8
 CATCH_UP_S = 1.0
 
 
-class RateLimit:
+class BandwidthLimiter:
     """A rate limiter that serves callers in the order they arrive. Thread-safe."""
 
     def __init__(self, bytes_s: int, pause: Callable[[float], bool]) -> None:
@@ -40,7 +40,7 @@ class RateLimit:
             self._free_at = until
         self._pause(max(0.0, until - now))
 
-    def wait_in_turns(self, count: int) -> None:
+    def wait_in_steps(self, count: int) -> None:
         """Wait like `wait`, but in small steps that let other transfers through in between.
 
         This is needed because the gateway closes idle streams.

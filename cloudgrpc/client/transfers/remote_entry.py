@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.attributes import drive_attributes
+from cloudgrpc.client.transfers.attributes import localised_attributes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.client.places import RemotePlace
-    from cloudgrpc.core.files.attributes import Attributes
+    from cloudgrpc.core.files.attributes import FileAttributes
 
 
 @dataclass(frozen=True)
@@ -27,8 +27,8 @@ class RemoteEntry:
     is_different: bool = False
 
     @property
-    def attributes(self) -> Attributes:
-        return drive_attributes(self.place.file or self.place.folder)
+    def attributes(self) -> FileAttributes:
+        return localised_attributes(self.place.file or self.place.folder)
 
     @property
     def file(self) -> pb.FileEntry:

@@ -109,12 +109,12 @@ class ResumableUpload:
         Raises: LocalFile, FileChanged, UploadDiffers, UploadEnded, any error from the gateway.
         """
         if self._direct_tries:
-            self._session.gateway.node_reach.explore(self._session.token, wait=False)
+            self._session.gateway.node_reach.probe_nodes(self._session.token, wait=False)
         if not self._is_begun:
             self._status = self._begin_with_retries()
-        faults = (*AWAY_OR_SLOW, UploadUnfinished, UploadBusy)
+        retry_on = (*AWAY_OR_SLOW, UploadUnfinished, UploadBusy)
         try:
-            return self._sender.calls.persistently(self._resume, faults, lambda: self._status.stored_bytes)
+            return self._sender.calls.persistently(self._resume, retry_on, lambda: self._status.stored_bytes)
         except HOPELESS:
             self._cancel()
             raise
@@ -186,21 +186,21 @@ class ResumableUpload:
             self._status = self._get_status()
         self._is_stale = True
         # Correct the progress bar, because a failed attempt may have reported bytes that were never stored.
-        self._count_moved(self._stored_below(self._source.hashed) - self._reported_bytes)
+        self._report_sent(self._stored_bytes_before(self._source.hashed) - self._reported_bytes)
         for first, count in gaps(self._status):
-            if not self._is_direct():
+            if not self._can_upload_directly():
                 self._put(first, count)
             elif not self._put_directly(first, count):
                 self._direct_tries -= 1
                 return self._resume()
-        self._source.hash_until(self._source.size, self._count_kept)
+        self._source.hash_until(self._source.size, self._report_reused)
         return self._finish()
 
-    def _is_direct(self) -> bool:
+    def _can_upload_directly(self) -> bool:
         if not self._direct_tries:
             return False
         reach = self._session.gateway.node_reach
-        reach.explore(self._session.token, wait=True)
+        reach.probe_nodes(self._session.token, wait=True)
         return reach.share >= MIN_SHARE
 
     def _put_directly(self, first: int, count: int) -> bool:
@@ -212,11 +212,11 @@ class ResumableUpload:
         # Imported lazily, because loading the encryption code would slow down every command's startup.
         from cloudgrpc.client.transfers.direct.upload import DirectUpload
 
-        self._source.hash_until(first * self._status.chunk_bytes, self._count_kept)
+        self._source.hash_until(first * self._status.chunk_bytes, self._report_reused)
         # Only a single pass over the whole file guarantees that the bytes hashed are the bytes stored. Otherwise the
         # gateway has to verify that.
         is_one_pass = not self._source.hashed and count == chunk_count(self._source.size)
-        upload = DirectUpload(self._session, self._source, self._status.upload_id, self._count_moved)
+        upload = DirectUpload(self._session, self._source, self._status.upload_id, self._report_sent)
         is_filled = upload.run(self._sender.calls, range(first, first + count))
         if is_filled and is_one_pass:
             self._chunk_ids_digest = ids_digest(upload.chunk_ids)
@@ -228,11 +228,11 @@ class ResumableUpload:
         start = first * chunk_bytes
         end = min((first + count) * chunk_bytes, self._source.size)
         # Hash the skipped part before opening the stream. Doing it between messages would make the stream look idle.
-        self._source.hash_until(start, self._count_kept)
+        self._source.hash_until(start, self._report_reused)
         header = pb.PutChunksHeader(
             session_token=self._session.token, upload_id=self._status.upload_id, first=first, count=count
         )
-        pieces = Pieces(self._source, start, end, self._count_moved, chunk_bytes, limit=self._sender.calls.limit)
+        pieces = Pieces(self._source, start, end, self._report_sent, chunk_bytes, limit=self._sender.calls.limit)
         head = pb.PutChunksRequest(header=header).SerializeToString()
         self._sender.send(self._session.gateway.put_chunks, head, pieces)
         if pieces.fault:
@@ -266,19 +266,19 @@ class ResumableUpload:
         uploaded.check(self._source.checksum, self._status.filename)
         return uploaded
 
-    def _count_moved(self, count: int) -> None:
+    def _report_sent(self, count: int) -> None:
         self._reported_bytes += count
         self._meter.moved(count)
 
-    def _count_kept(self, count: int) -> None:
+    def _report_reused(self, count: int) -> None:
         self._reported_bytes += count
         self._meter.kept(count)
 
-    def _stored_below(self, end: int) -> int:
+    def _stored_bytes_before(self, end: int) -> int:
         """Return how many of the first `end` bytes are stored."""
-        return sum(max(0, min(stop, end) - start) for start, stop in self._stored())
+        return sum(max(0, min(stop, end) - start) for start, stop in self._stored_ranges())
 
-    def _stored(self) -> Iterator[tuple[int, int]]:
+    def _stored_ranges(self) -> Iterator[tuple[int, int]]:
         """Yield the stored byte ranges as (start, end) pairs, where the end is exclusive."""
         chunk_bytes = self._status.chunk_bytes
         for span in self._status.stored:
@@ -287,11 +287,11 @@ class ResumableUpload:
 
 def gaps(status: pb.UploadStatus) -> Iterator[tuple[int, int]]:
     """Yield each range of missing chunks as (first chunk, number of chunks)."""
-    at = 0
+    position = 0
     end = chunk_count(status.file_size, status.chunk_bytes)
     for span in status.stored:
-        if span.first > at:
-            yield at, span.first - at
-        at = span.first + span.count
-    if at < end:
-        yield at, end - at
+        if span.first > position:
+            yield position, span.first - position
+        position = span.first + span.count
+    if position < end:
+        yield position, end - position

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.client.transfers.rate_limit import RateLimit
+from cloudgrpc.client.transfers.rate_limit import BandwidthLimiter
 from cloudgrpc.errors import (
     AccessKeyFolderGone,
     AccessKeyReadOnly,
@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.client.outages import Outages
+    from cloudgrpc.client.outages import OutageWaiter
 
 T = TypeVar("T")
 
@@ -64,7 +64,7 @@ class Calls:
         limit_bytes_s: int | None = None,
         *,
         is_flushing: bool = False,
-        outages: Outages | None = None,
+        outages: OutageWaiter | None = None,
         stop: threading.Event | None = None,
     ) -> None:
         self._outages = outages
@@ -73,7 +73,7 @@ class Calls:
         self._live: set[Live] = set()
         self._lock = threading.Lock()
         self._is_stopped = stop or threading.Event()
-        self.limit = RateLimit(limit_bytes_s, self._is_stopped.wait) if limit_bytes_s else None
+        self.limit = BandwidthLimiter(limit_bytes_s, self._is_stopped.wait) if limit_bytes_s else None
 
     def stop(self) -> None:
         """Cancel all running requests and prevent new ones. Each transfer raises in its own thread."""
@@ -126,31 +126,31 @@ class Calls:
         Raises: the last retryable error, or any other error immediately; Stopped.
         """
         faults += (TooManyCalls, Overloaded)
-        seen = progress()
+        last_progress = progress()
         attempts = 0
         waited_s = 0.0
         while True:
             try:
                 return once()
             except CloudError as error:
-                if progress() > seen:
-                    seen = progress()
+                if progress() > last_progress:
+                    last_progress = progress()
                     attempts = 0
                     waited_s = 0.0
                 outages = self._outages
-                is_repeated = isinstance(error, faults)
+                should_retry = isinstance(error, faults)
                 if outages and isinstance(error, Overloaded):
                     if pause_s := outages.wait_out_overload(error.seconds, waited_s, self._is_stopped):
                         attempts = 0
                         waited_s = waited_s + pause_s
-                    is_repeated = bool(pause_s)
+                    should_retry = bool(pause_s)
                 elif outages and outages.is_waiting and isinstance(error, LINE_FAULTS) and may_repeat(error):
                     if outage_s := outages.wait(waited_s, self._is_stopped):
                         attempts = 0
                         waited_s = waited_s + outage_s
                     # The connection may have only just come back, so retry once even if the gateway is responding.
-                    is_repeated |= not attempts
-                if not is_repeated or attempts == len(RETRY_PAUSES_S):
+                    should_retry |= not attempts
+                if not should_retry or attempts == len(RETRY_PAUSES_S):
                     raise
             if self._is_stopped.wait(RETRY_PAUSES_S[attempts]):
                 raise Stopped

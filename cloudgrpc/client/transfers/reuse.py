@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.attributes import update_in_drive
 from cloudgrpc.client.transfers.folder_upload import existing_file
 from cloudgrpc.client.transfers.parallel import Outcome, WorkerPool
-from cloudgrpc.core.files.sync import Action, Item, Step
+from cloudgrpc.core.files.sync import SyncAction, SyncItem, SyncStep
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, VersionMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -21,41 +21,41 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
 
 
-class Reuse:
+class ContentReuse:
     """Runs a sync's COPY, MOVE and UPDATE steps on the server. The folders must already exist."""
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
         # Files that have to be uploaded after all, because the remote content has changed or disappeared since it was
         # listed.
-        self.to_send: list[Item] = []
+        self.to_send: list[SyncItem] = []
         self._session = session
         self._transfers = transfers
         self._local = local
         self._drive = drive
 
-    def run(self, steps: Sequence[Step]) -> Outcome:
+    def run(self, steps: Sequence[SyncStep]) -> Outcome:
         """Run the steps. The outcome's `files` is the number of steps that succeeded."""
         by_file = {self._local.files[step.item.key]: step for step in steps}
         pool = WorkerPool(self._transfers)
-        placed = (file for file in by_file if file.folder.folder_id is not None)
-        pool.move(placed, lambda file: self._run_one(by_file[file], file))
+        ready = (file for file in by_file if file.folder.folder_id is not None)
+        pool.move(ready, lambda file: self._run_step(by_file[file], file))
         return pool.outcome
 
-    def _run_one(self, step: Step, file: LocalEntry) -> bool:
+    def _run_step(self, step: SyncStep, file: LocalEntry) -> bool:
         """Move, copy or update one remote file, and return whether that succeeded.
 
         `origin` is the remote file with the content we need. If it has changed or disappeared since it was listed, the
-        item is added to `to_send` for a normal upload.
+        item is added to `reserve_download` for a normal upload.
         """
         origin = self._drive.places[(step.origin or step.item).key].file or pb.FileEntry()
         with suppress(Missing, NameTaken, VersionMoved):
-            there = origin
-            if step.action is Action.MOVE:
+            remote = origin
+            if step.action is SyncAction.MOVE:
                 self._move(origin, file)
-            elif step.action is Action.COPY:
-                there = self._copy(origin, file, step.origin or step.item)
-            if there.checksum == origin.checksum:
-                update_in_drive(self._session, there, file.attributes)
+            elif step.action is SyncAction.COPY:
+                remote = self._copy(origin, file, step.origin or step.item)
+            if remote.checksum == origin.checksum:
+                update_in_drive(self._session, remote, file.attributes)
                 return True
         self.to_send.append(step.item)
         return False
@@ -71,7 +71,7 @@ class Reuse:
         )
         self._session.call(self._session.gateway.files.MoveFile, request, is_repeatable=True)
 
-    def _copy(self, origin: pb.FileEntry, file: LocalEntry, old: Item) -> pb.FileEntry:
+    def _copy(self, origin: pb.FileEntry, file: LocalEntry, old: SyncItem) -> pb.FileEntry:
         """Copy a remote file and return the copy, whose content may be newer than what was listed."""
         request = pb.CopyFileRequest(
             session_token=self._session.token,
@@ -86,9 +86,9 @@ class Reuse:
             # locally.
             if old.key in self._local.files:
                 raise
-            way_out = (
+            hint = (
                 f"With --delete, {self._drive.display_path(old)} would be moved instead of copied, which uses no extra "
                 "storage."
             )
-            raise QuotaExceeded.told(f"{error} {way_out}", error.facts) from error
+            raise QuotaExceeded.told(f"{error} {hint}", error.facts) from error
         return existing_file(self._session, request.target_folder_id, request.new_name) or pb.FileEntry()

@@ -54,7 +54,7 @@ class Sender:
 
         Raises: any error from reading the local file, or from the gateway.
         """
-        with self._answered(pieces):
+        with self._handle_result(pieces):
             future = method.future(pieces.after(head))
             with self.calls.under_way(future):
                 return future.result()
@@ -65,11 +65,11 @@ class Sender:
         A blocking call uses 1.4 ms of CPU time, compared with 1.9 ms for a cancellable one. The trade-off is that it
         can't be cancelled, so it runs until it finishes or reaches its deadline.
         """
-        with self._answered(pieces):
+        with self._handle_result(pieces):
             return self.session.gateway.upload(pieces.after(head), timeout=SMALL_TIMEOUT_S)
 
     @contextmanager
-    def _answered(self, pieces: Pieces) -> Iterator[None]:
+    def _handle_result(self, pieces: Pieces) -> Iterator[None]:
         """Correct the reported progress when the request in the block ends, and convert any gRPC error.
 
         On failure, the progress is rolled back because a retry resends the bytes. On success, the remaining bytes are

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers import sync_names
 from cloudgrpc.client.transfers.attributes import (
-    drive_attributes,
-    is_in_drive,
+    has_attributes,
+    localised_attributes,
     restore,
     update_in_drive,
 )
@@ -18,19 +18,19 @@ from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
 from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.client.transfers.retries import HOPELESS
-from cloudgrpc.client.transfers.reuse import Reuse
-from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.client.transfers.reuse import ContentReuse
+from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.core.files.sync import (
-    Action,
-    Item,
-    Kind,
-    Step,
+    SyncAction,
+    SyncItem,
+    SyncItemKind,
+    SyncStep,
     compare,
-    doubtful,
+    find_files_to_hash,
+    find_rename_candidates,
     is_within,
-    maybe_renamed,
-    reusing,
-    sparing_links,
+    protect_links,
+    reuse_existing_files,
 )
 from cloudgrpc.errors import CloudError, FolderBusy
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
     from cloudgrpc.client.transfers.transfer import Transfers
-    from cloudgrpc.core.files.sync import Comparison
+    from cloudgrpc.core.files.sync import SyncPlan
 
 
 class Up:
@@ -66,23 +66,23 @@ class Up:
     def deleted(self) -> str:
         return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
-    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
+    def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
         """Run all steps except deletions. Return the outcome and the counts of copies, moves and updates.
 
         Folders are created first. Next, content that is already on the server is copied or moved into place. Finally
-        the remaining files are uploaded, including any whose content couldn't be reused (`to_send`). A fatal error,
-        such as an unreachable gateway, ends the run early.
+        the remaining files are uploaded, including any whose content couldn't be reused (`reserve_download`). A fatal
+        error, such as an unreachable gateway, ends the run early.
         """
-        made = self.bring(_items_of(steps, Action.MAKE), meter)
-        reuse = Reuse(self._session, self._transfers, self.local, self.drive)
-        reused = Counter[Action]()
-        for action in (Action.COPY, Action.MOVE, Action.UPDATE):
+        made = self.bring(_items_with_action(steps, SyncAction.MAKE), meter)
+        reuse = ContentReuse(self._session, self._transfers, self.local, self.drive)
+        reused = Counter[SyncAction]()
+        for action in (SyncAction.COPY, SyncAction.MOVE, SyncAction.UPDATE):
             if any(isinstance(failure, HOPELESS) for failure in made.failures):
                 return made, reused
             done = reuse.run([step for step in steps if step.action is action])
             reused[action] = done.files
             made.failures += done.failures
-        files = [*_items_of(steps, Action.SEND), *reuse.to_send]
+        files = [*_items_with_action(steps, SyncAction.SEND), *reuse.to_send]
         sent = self.bring([item for item in files if self.local.files[item.key].folder.folder_id is not None], meter)
         sent.folders = made.folders
         sent.failures = made.failures + sent.failures
@@ -94,11 +94,11 @@ class Up:
         Raises: any error from the gateway.
         """
         for key, folder in self.local.folders.items():
-            there = self.drive.places.get(key)
-            if there and there.folder and there.entry_id and there.permission != "read":
-                update_in_drive(self._session, there.folder, folder.attributes)
+            remote = self.drive.places.get(key)
+            if remote and remote.folder and remote.entry_id and remote.permission != "read":
+                update_in_drive(self._session, remote.folder, folder.attributes)
 
-    def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
+    def bring(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
         """Create the folders and upload the files in `items`, caching checksums for the next sync.
 
         Folders that already exist on the server are given their IDs first. The empty key represents the top-level
@@ -112,7 +112,7 @@ class Up:
             if not key:
                 self._set_target(folder)
         for item in items:
-            if item.kind is Kind.FOLDER:
+            if item.kind is SyncItemKind.FOLDER:
                 tree.folders.append(self.local.folders[item.key])
             else:
                 tree.files.append(self.local.files[item.key])
@@ -146,12 +146,14 @@ class Down:
         self.local = local
         self._transfers = transfers
 
-    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
+    def apply(self, steps: Sequence[SyncStep], meter: Meter) -> tuple[Outcome, Counter[SyncAction]]:
         """Run all steps except deletions. Return the outcome and the number of files updated."""
-        updated = _items_of(steps, Action.UPDATE)
+        updated = _items_with_action(steps, SyncAction.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
-        return self.bring(_items_of(steps, Action.MAKE, Action.SEND), meter), Counter({Action.UPDATE: len(updated)})
+        return self.bring(_items_with_action(steps, SyncAction.MAKE, SyncAction.SEND), meter), Counter(
+            {SyncAction.UPDATE: len(updated)}
+        )
 
     def update_folders(self) -> None:
         """Apply the remote modification times and modes to local folders that existed before the sync.
@@ -160,19 +162,20 @@ class Down:
         someone else are also ignored, so that other users can't loosen the permissions on a local folder.
         """
         for key, folder in self.local.folders.items():
-            there = self.drive.places.get(key)
-            if there and there.is_folder:
-                attributes = drive_attributes(there.folder)
+            remote = self.drive.places.get(key)
+            if remote and remote.is_folder:
+                attributes = localised_attributes(remote.folder)
                 restore(
-                    folder.path, attributes if key and not attributes.is_foreign else Attributes(attributes.modified_ns)
+                    folder.path,
+                    attributes if key and not attributes.is_foreign else FileAttributes(attributes.modified_ns),
                 )
 
-    def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
+    def bring(self, items: Sequence[SyncItem], meter: Meter) -> Outcome:
         """Create the folders and download the files in `items`, caching checksums for the next sync."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
             entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), len(item.names) - 1)
-            (tree.folders if item.kind is Kind.FOLDER else tree.files).append(entry)
+            (tree.folders if item.kind is SyncItemKind.FOLDER else tree.files).append(entry)
         # Someone else's symlink may only point to something in the synced folder, and checking that needs all of the
         # folder's entries.
         if any(entry.link_target for entry in tree.files):
@@ -186,52 +189,52 @@ class Down:
                 self.local.digests.put(stamp, checksum)
 
 
-def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deleting: bool) -> Comparison:
+def compared(way: Up | Down, meter: Meter, doubts: Sequence[SyncItem], *, is_deleting: bool) -> SyncPlan:
     """Compare the two sides, and return the steps needed to make the target match the source.
 
     `way` is the sync direction. `doubts` lists the local files that have to be read, because only a checksum can show
     whether the server has their content. With `is_deleting`, items that only exist in the target are deleted. When
-    uploading, `reusing` replaces transfers with server-side moves and copies.
+    uploading, `reuse_existing_files` replaces transfers with server-side moves and copies.
     """
-    checksums = {item.key: way.local.known_checksum(item.key) for item in _compared_by_digest(way)}
+    checksums = {item.key: way.local.known_checksum(item.key) for item in _items_needing_checksum(way)}
     for item in doubts:
         checksums[item.key] = way.local.read_checksum(item.key, meter.moved)
         meter.file_done()
-    in_drive = {item.key: item.checksum for item in way.drive.items}
-    differing = {key for key, checksum in checksums.items() if not checksum or checksum != in_drive.get(key)}
+    remote_checksums = {item.key: item.checksum for item in way.drive.items}
+    differing = {key for key, checksum in checksums.items() if not checksum or checksum != remote_checksums.get(key)}
     # An item that the local disk can't store only appears to have been deleted. Marking it as Kind.OTHER leaves it
     # alone.
-    spared = sync_names.excused(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
+    protected = sync_names.protect_unstorable(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
     if isinstance(way, Up):
         target = [
-            replace(item, kind=Kind.OTHER) if spared and is_within(item.key, spared) else item
+            replace(item, kind=SyncItemKind.OTHER) if protected and is_within(item.key, protected) else item
             for item in way.drive.items
         ]
     else:
         # Keep a local symlink if its folder was uploaded by a program that skips symlinks.
-        target = sparing_links(way.drive.items, way.local.items)
-    found = compare(way.source.items, target, differing, is_deleting=is_deleting)
+        target = protect_links(way.drive.items, way.local.items)
+    comparison = compare(way.source.items, target, differing, is_deleting=is_deleting)
     if isinstance(way, Up):
-        found.steps = reusing(
-            [step for step in found.steps if not _differs_by_umask(way, step)]
-            + [Step(Action.LEAVE, item) for item in way.local.twins]
-            + list(spared.values()),
+        comparison.steps = reuse_existing_files(
+            [step for step in comparison.steps if not _differs_by_umask(way, step)]
+            + [SyncStep(SyncAction.LEAVE, item) for item in way.local.twins]
+            + list(protected.values()),
             way.drive.items,
-            {key: checksum for key, checksum in checksums.items() if key not in in_drive},
+            {key: checksum for key, checksum in checksums.items() if key not in remote_checksums},
             # Uploading small files in a batch is faster than making a copy request for each one.
             min_copy_bytes=SMALL_FILE_BYTES,
             # A file in an unreadable folder only appears to be gone, so it must not be moved.
             may_move=not way.local.failures,
         )
         # Don't delete a remote file if the disk can't tell its name apart from a local file's.
-        found.steps = sync_names.sparing_twins(found.steps, way.drive.items, way.local)
+        comparison.steps = sync_names.protect_case_clashes(comparison.steps, way.drive.items, way.local)
     else:
         # Skip names that the local disk can't store, and give the reason.
-        found.steps = sync_names.fitting(found.steps, way.local)
-    return found
+        comparison.steps = sync_names.skip_unstorable(comparison.steps, way.local)
+    return comparison
 
 
-def left_out_words(way: Up | Down, step: Step) -> str:
+def left_out_words(way: Up | Down, step: SyncStep) -> str:
     """Return a message explaining why the item in an Action.LEAVE step is left alone."""
     if not step.reason:
         return way.source.left_out_words(step.item)
@@ -239,12 +242,14 @@ def left_out_words(way: Up | Down, step: Step) -> str:
     return f"{path} {'was kept' if isinstance(way, Up) else 'was skipped'} because {step.reason}"
 
 
-def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[Item]:
+def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[SyncItem]:
     """Return the local files that have to be read and hashed.
 
     With `is_trusting_times`, checksums cached by earlier syncs are used instead where available.
     """
-    return [item for item in _compared_by_digest(way) if not (is_trusting_times and way.local.known_checksum(item.key))]
+    return [
+        item for item in _items_needing_checksum(way) if not (is_trusting_times and way.local.known_checksum(item.key))
+    ]
 
 
 @dataclass
@@ -255,7 +260,7 @@ class Deletions:
     failures: list[CloudError] = field(default_factory=list)
 
 
-def delete(way: Up | Down, comparison: Comparison, action: Action) -> Deletions:
+def delete(way: Up | Down, comparison: SyncPlan, action: SyncAction) -> Deletions:
     """Delete the item of every step with the given action, which is Action.CLEAR or Action.DELETE.
 
     CLEAR removes items that are in the way of a transfer. DELETE removes items that aren't in the source.
@@ -277,13 +282,13 @@ class Done:
 
     outcome: Outcome
     # The number of files that didn't need transferring, by action.
-    reused: Counter[Action]
+    reused: Counter[SyncAction]
     deleted: int
     failures: list[CloudError]
 
 
 def carry_out(
-    way: Up | Down, comparison: Comparison, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
+    way: Up | Down, comparison: SyncPlan, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
 ) -> Done:
     """Run a sync: remove items that are in the way, transfer, then delete items that aren't in the source.
 
@@ -291,16 +296,16 @@ def carry_out(
     because an item might then only appear to be gone. `metered` opens a progress bar, given a title, a byte count and a
     file count.
     """
-    cleared = delete(way, comparison, Action.CLEAR)
-    files = [step.item for step in comparison.steps if step.action is Action.SEND]
+    cleared = delete(way, comparison, SyncAction.CLEAR)
+    files = [step.item for step in comparison.steps if step.action is SyncAction.SEND]
     with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
         outcome, reused = way.apply(comparison.steps, meter)
     failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
-    if way.drive.is_busy and any(step.action is Action.DELETE for step in comparison.steps):
+    if way.drive.is_busy and any(step.action is SyncAction.DELETE for step in comparison.steps):
         failures.append(FolderBusy(name=way.drive.path))
     if failures:
         return Done(outcome, reused, cleared.done, failures)
-    deleted = delete(way, comparison, Action.DELETE)
+    deleted = delete(way, comparison, SyncAction.DELETE)
     try:
         # Update folders last, because deleting an item changes its folder's modification time.
         way.update_folders()
@@ -314,18 +319,20 @@ def would_empty(way: Up | Down) -> bool:
     return _is_empty(way.source) and not _is_empty(way.target)
 
 
-def _differs_by_umask(way: Up, step: Step) -> bool:
-    return step.action is Action.UPDATE and is_in_drive(way.drive.places[step.item.key].file, step.item.attributes)
+def _differs_by_umask(way: Up, step: SyncStep) -> bool:
+    return step.action is SyncAction.UPDATE and has_attributes(
+        way.drive.places[step.item.key].file, step.item.attributes
+    )
 
 
 def _is_empty(side: LocalSide | DriveSide) -> bool:
-    return not any(item.names and item.kind in {Kind.FILE, Kind.FOLDER} for item in side.items)
+    return not any(item.names and item.kind in {SyncItemKind.FILE, SyncItemKind.FOLDER} for item in side.items)
 
 
-def _compared_by_digest(way: Up | Down) -> list[Item]:
-    renamed = maybe_renamed(way.local.items, way.drive.items) if isinstance(way, Up) else []
-    return [*doubtful(way.source.items, way.target.items), *renamed]
+def _items_needing_checksum(way: Up | Down) -> list[SyncItem]:
+    renamed = find_rename_candidates(way.local.items, way.drive.items) if isinstance(way, Up) else []
+    return [*find_files_to_hash(way.source.items, way.target.items), *renamed]
 
 
-def _items_of(steps: Sequence[Step], *actions: Action) -> list[Item]:
+def _items_with_action(steps: Sequence[SyncStep], *actions: SyncAction) -> list[SyncItem]:
     return [step.item for step in steps if step.action in actions]

@@ -10,93 +10,95 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import NO_LINKS, DiskFolder, folded, twin_words
-from cloudgrpc.core.files.sync import Action, Kind, Step, in_order, is_within
+from cloudgrpc.client.transfers.disk_names import SYMLINKS_UNSUPPORTED, DiskFolder, fold_name, name_clash_reason
+from cloudgrpc.core.files.sync import SyncAction, SyncItemKind, SyncStep, is_within, sort_steps
 from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from cloudgrpc.client.transfers.sync_sides import LocalSide
-    from cloudgrpc.core.files.sync import Item, Key
+    from cloudgrpc.core.files.sync import Key, SyncItem
 
 
-def fitting(steps: Sequence[Step], local: LocalSide) -> list[Step]:
+def skip_unstorable(steps: Sequence[SyncStep], local: LocalSide) -> list[SyncStep]:
     """Adjust a download's steps to skip names that the disk can't store, giving a reason for each.
 
     If the disk can't tell a new name apart from one that is due to be deleted, the deletion runs first.
     """
-    unfit, in_the_way = _conflicts(steps, local)
-    adjusted = [step for step in steps if not (unfit and is_within(step.item.key, unfit))]
+    unstorable, blocking = _find_conflicts(steps, local)
+    adjusted = [step for step in steps if not (unstorable and is_within(step.item.key, unstorable))]
     # Report an unstorable folder once, and drop its contents silently.
     for step in steps:
-        if step.item.key in unfit:
-            adjusted.append(Step(Action.LEAVE, step.item, reason=unfit[step.item.key]))
+        if step.item.key in unstorable:
+            adjusted.append(SyncStep(SyncAction.LEAVE, step.item, reason=unstorable[step.item.key]))
     # CLEAR deletes like DELETE, but runs before the steps that create anything.
-    return in_order(replace(step, action=Action.CLEAR) if step.item.key in in_the_way else step for step in adjusted)
+    return sort_steps(
+        replace(step, action=SyncAction.CLEAR) if step.item.key in blocking else step for step in adjusted
+    )
 
 
-def _conflicts(steps: Sequence[Step], local: LocalSide) -> tuple[dict[Key, str], set[Key]]:
+def _find_conflicts(steps: Sequence[SyncStep], local: LocalSide) -> tuple[dict[Key, str], set[Key]]:
     """Return the new items that can't be stored (with reasons), and the deleted items blocking a new name."""
-    new_by_folder = _by_folder(step.item for step in steps if step.action in {Action.MAKE, Action.SEND})
-    present_by_folder = _by_folder(local.items) if new_by_folder else {}
-    deleted = {step.item.key for step in steps if step.action is Action.DELETE}
-    unfit: dict[Key, str] = {}
-    in_the_way: set[Key] = set()
+    new_by_folder = _group_by_folder(step.item for step in steps if step.action in {SyncAction.MAKE, SyncAction.SEND})
+    present_by_folder = _group_by_folder(local.items) if new_by_folder else {}
+    deleted = {step.item.key for step in steps if step.action is SyncAction.DELETE}
+    unstorable: dict[Key, str] = {}
+    blocking: set[Key] = set()
     for folder_key, new_items in new_by_folder.items():
-        if unfit and is_within(folder_key, unfit):
+        if unstorable and is_within(folder_key, unstorable):
             continue
-        folder = _folder_of(new_items[0], local)
+        folder = _parent_folder(new_items[0], local)
         present = present_by_folder.get(folder_key, [])
         staying = [item for item in present if item.key not in deleted]
         leaving = [item for item in present if item.key in deleted]
 
-        faults = folder.faults(_names(new_items), _names(staying))
+        errors = folder.find_name_errors(_names(new_items), _names(staying))
         for item in new_items:
-            if fault := faults.get(item.names[-1]):
-                unfit[item.key] = fault
+            if reason := errors.get(item.names[-1]):
+                unstorable[item.key] = reason
 
         if not leaving:
             continue
-        arriving_names = {folded(item.names[-1]) for item in new_items if item.key not in unfit}
+        arriving_names = {fold_name(item.names[-1]) for item in new_items if item.key not in unstorable}
         for item in leaving:
-            if folded(item.names[-1]) in arriving_names and folder.ignores_case:
-                in_the_way.add(item.key)
-    return unfit, in_the_way
+            if fold_name(item.names[-1]) in arriving_names and folder.ignores_case:
+                blocking.add(item.key)
+    return unstorable, blocking
 
 
-def excused(drive: Sequence[Item], local: LocalSide) -> dict[Key, Step]:
+def protect_unstorable(drive: Sequence[SyncItem], local: LocalSide) -> dict[Key, SyncStep]:
     """Return a LEAVE step for each remote item that is only missing because the disk can't store it."""
     local_keys = {item.key for item in local.items}
-    steps: dict[Key, Step] = {}
-    for folder_key, items in _by_folder(drive).items():
-        missing = [item for item in items if item.key not in local_keys and item.kind is not Kind.EXCLUDED]
+    steps: dict[Key, SyncStep] = {}
+    for folder_key, items in _group_by_folder(drive).items():
+        missing = [item for item in items if item.key not in local_keys and item.kind is not SyncItemKind.EXCLUDED]
         if not missing:
             continue
         # A folder's LEAVE step already covers everything below it.
         if steps and is_within(folder_key, steps):
             continue
-        excuses = _folder_of(items[0], local).excuses(_names(items), _names(missing))
+        reasons = _parent_folder(items[0], local).explain_missing(_names(items), _names(missing))
         for item in missing:
             is_unsupported_link = item.attributes.link_target and not files.HAS_LINKS
-            reason = NO_LINKS if is_unsupported_link else excuses.get(item.names[-1])
+            reason = SYMLINKS_UNSUPPORTED if is_unsupported_link else reasons.get(item.names[-1])
             if reason:
-                steps[item.key] = Step(Action.LEAVE, item, reason=reason)
+                steps[item.key] = SyncStep(SyncAction.LEAVE, item, reason=reason)
     return steps
 
 
-def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide) -> list[Step]:
+def protect_case_clashes(steps: Sequence[SyncStep], drive: Sequence[SyncItem], local: LocalSide) -> list[SyncStep]:
     """Adjust an upload's steps to avoid deleting items whose name exists locally in a different case.
 
     If the server has "A" and the disk has "a", a download may simply have skipped "A", so no one deleted it.
     Alternatively, the user may have renamed "A" to "a". In that case the steps move all of its content, and the
     deletion goes ahead.
     """
-    reasons = _deletions_with_twins(steps, local)
+    reasons = _find_clashing_deletions(steps, local)
     if not reasons:
-        return in_order(steps)
+        return sort_steps(steps)
 
-    moved = {step.origin.key for step in steps if step.action is Action.MOVE and step.origin}
+    moved = {step.origin.key for step in steps if step.action is SyncAction.MOVE and step.origin}
     holding_unmoved_content: set[Key] = set()
     for item in drive:
         if item.size and item.key not in moved:
@@ -106,41 +108,41 @@ def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide
     for step in steps:
         key = step.item.key
         if key in reasons and key in holding_unmoved_content:
-            adjusted.append(Step(Action.LEAVE, step.item, reason=reasons[key]))
+            adjusted.append(SyncStep(SyncAction.LEAVE, step.item, reason=reasons[key]))
         else:
             adjusted.append(step)
-    return in_order(adjusted)
+    return sort_steps(adjusted)
 
 
-def _deletions_with_twins(steps: Sequence[Step], local: LocalSide) -> dict[Key, str]:
+def _find_clashing_deletions(steps: Sequence[SyncStep], local: LocalSide) -> dict[Key, str]:
     """Return a reason for each pending deletion whose path the disk can't tell apart from a local item's."""
-    deleted = [step.item for step in steps if step.action is Action.DELETE and step.item.key]
+    deleted = [step.item for step in steps if step.action is SyncAction.DELETE and step.item.key]
     if not deleted:
         return {}
     local_keys = {item.key for item in local.items}
-    names_by_folded_path = {(key[:-1], folded(key[-1])): key[-1] for key in local_keys if key}
+    names_by_folded_path = {(key[:-1], fold_name(key[-1])): key[-1] for key in local_keys if key}
 
     reasons = {}
     for item in deleted:
         # The clash may be in a parent folder's name, so check the first path component that is missing locally.
         depth = next(depth for depth in range(len(item.key)) if item.key[: depth + 1] not in local_keys)
-        twin = names_by_folded_path.get((item.key[:depth], folded(item.key[depth])))
-        if twin and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
-            reasons[item.key] = twin_words(twin)
+        clashing_name = names_by_folded_path.get((item.key[:depth], fold_name(item.key[depth])))
+        if clashing_name and DiskFolder(local.path_of(item.names[:depth])).ignores_case:
+            reasons[item.key] = name_clash_reason(clashing_name)
     return reasons
 
 
-def _folder_of(item: Item, local: LocalSide) -> DiskFolder:
+def _parent_folder(item: SyncItem, local: LocalSide) -> DiskFolder:
     return DiskFolder(local.path_of(item.names[:-1]))
 
 
-def _names(items: Iterable[Item]) -> list[str]:
+def _names(items: Iterable[SyncItem]) -> list[str]:
     return [item.names[-1] for item in items]
 
 
-def _by_folder(items: Iterable[Item]) -> dict[Key, list[Item]]:
+def _group_by_folder(items: Iterable[SyncItem]) -> dict[Key, list[SyncItem]]:
     """Group items by their folder's key, with parent folders before their subfolders."""
-    groups: dict[Key, list[Item]] = defaultdict(list)
+    groups: dict[Key, list[SyncItem]] = defaultdict(list)
     for item in items:
         if item.names:
             groups[item.key[:-1]].append(item)

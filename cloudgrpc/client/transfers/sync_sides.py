@@ -9,15 +9,15 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
-from cloudgrpc.client.transfers.digest_cache import DigestCache, stamp_of
-from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.digest_cache import DigestCache, get_change_token
+from cloudgrpc.client.transfers.excludes import NO_EXCLUDES, ExcludePatterns
 from cloudgrpc.client.transfers.folder_download import RemoteTree
 from cloudgrpc.client.transfers.folder_download import walk as walk_drive
 from cloudgrpc.client.transfers.list_cache import ListCache
 from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
 from cloudgrpc.core.files.paged_lists import MAX_PASSES
-from cloudgrpc.core.files.sync import Item, Kind, key_of
+from cloudgrpc.core.files.sync import SyncItem, SyncItemKind, path_key
 from cloudgrpc.errors import LocalFile, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -37,14 +37,14 @@ WITHIN = cast("Path", PurePosixPath())
 class LocalSide:
     """The local side of a sync. The folder may not exist yet."""
 
-    def __init__(self, path: Path, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
+    def __init__(self, path: Path, excludes: ExcludePatterns = NO_EXCLUDES, *, with_links: bool = False) -> None:
         """List the folder recursively. Raises: UsageWrong if `path` exists but isn't a folder."""
         self.path = path
         self.folders: dict[Key, LocalFolder] = {}
         self.files: dict[Key, LocalEntry] = {}
         self.digests = DigestCache(path)
         # Items omitted from `items` because another item has the same key.
-        self.twins: list[Item] = []
+        self.twins: list[SyncItem] = []
         self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
@@ -60,14 +60,14 @@ class LocalSide:
         """Errors for the paths that couldn't be read."""
         return self._tree.failures
 
-    def display_path(self, item: Item) -> str:
+    def display_path(self, item: SyncItem) -> str:
         return str(self.path.joinpath(*item.names))
 
-    def left_out_words(self, item: Item) -> str:
+    def left_out_words(self, item: SyncItem) -> str:
         """Return a message explaining why an item is skipped."""
         path = self.path.joinpath(*item.names)
-        if fault := self._tree.misnamed.get(path):
-            return f"{path} was skipped: its name {fault}"
+        if reason := self._tree.misnamed.get(path):
+            return f"{path} was skipped: its name {reason}"
         return left_out_words(path, with_links=self._with_links)
 
     def known_checksum(self, key: Key) -> str:
@@ -86,32 +86,32 @@ class LocalSide:
     def remember(self, file: LocalEntry, checksum: str) -> None:
         """Cache a file's checksum for the next sync, unless the file has changed since it was listed."""
         with suppress(OSError):
-            if stamp_of(file.path, file.path.lstat()) == file.stamp:
+            if get_change_token(file.path, file.path.lstat()) == file.stamp:
                 self.digests.put(file.stamp, checksum)
 
     def path_of(self, names: tuple[str, ...]) -> Path:
         """Return an item's local path, whether or not it exists. Existing names keep their local spelling."""
         if not names:
             return self.path
-        key = key_of(names)
+        key = path_key(names)
         known = self.files.get(key) or self.folders.get(key)
         return known.path if known else self.path_of(names[:-1]) / names[-1]
 
-    def delete(self, item: Item) -> None:
+    def delete(self, item: SyncItem) -> None:
         """Delete an item and everything in it.
 
         Raises: LocalFile, including when a file has changed since it was listed.
         """
         first = bisect_left(self._sorted, item.key, key=lambda each: each.key)
-        inner = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._sorted[first:])
-        for each in reversed(list(inner)):
-            self._delete_one(each)
+        subtree = takewhile(lambda each: each.key[: len(item.key)] == item.key, self._sorted[first:])
+        for entry in reversed(list(subtree)):
+            self._delete_one(entry)
 
-    def _delete_one(self, item: Item) -> None:
+    def _delete_one(self, item: SyncItem) -> None:
         """Delete an empty folder, or a file that hasn't changed since it was listed. Raises: LocalFile."""
         path = self.path.joinpath(*item.names)
         try:
-            if item.kind is Kind.FOLDER:
+            if item.kind is SyncItemKind.FOLDER:
                 path.rmdir()
                 return
             state = path.lstat()
@@ -122,27 +122,27 @@ class LocalSide:
         except OSError as error:
             raise local_fault(error, path) from error
 
-    def _items(self) -> Iterator[Item]:
+    def _items(self) -> Iterator[SyncItem]:
         """Yield the local tree as comparable items, populating `folders`, `files` and `twins` along the way.
 
         Anything that can't be transferred gets the kind OTHER or EXCLUDED, so that the sync leaves its path alone.
         `twins` collects names that differ from another only in Unicode normalisation, and therefore share its key.
         """
         for folder in self._tree.folders:
-            item = Item(self._names(folder.path), Kind.FOLDER)
+            item = SyncItem(self._names(folder.path), SyncItemKind.FOLDER)
             self.folders[item.key] = folder
             yield item
         for file in self._tree.files:
-            item = Item(self._names(file.path), Kind.FILE, file.size, file.attributes)
+            item = SyncItem(self._names(file.path), SyncItemKind.FILE, file.size, file.attributes)
             self.files[item.key] = file
             yield item
         for path in self._tree.left_out:
-            yield Item(self._names(path), Kind.OTHER)
-        for paths, kind in ((self._tree.misnamed, Kind.OTHER), (self._tree.excluded, Kind.EXCLUDED)):
-            for item in (Item(self._names(path), kind) for path in paths):
+            yield SyncItem(self._names(path), SyncItemKind.OTHER)
+        for paths, kind in ((self._tree.misnamed, SyncItemKind.OTHER), (self._tree.excluded, SyncItemKind.EXCLUDED)):
+            for item in (SyncItem(self._names(path), kind) for path in paths):
                 if item.key not in self.files and item.key not in self.folders:
                     yield item
-                elif kind is Kind.OTHER:
+                elif kind is SyncItemKind.OTHER:
                     self.twins.append(item)
 
     def _names(self, path: Path) -> tuple[str, ...]:
@@ -152,8 +152,10 @@ class LocalSide:
 class DriveSide:
     """The remote side of a sync: a folder in the user's drive or in a share. It may not exist yet."""
 
-    def __init__(self, places: Places, word: str, excludes: Excludes = NOTHING, *, is_target: bool) -> None:
-        """Recursively list the folder that `word` refers to.
+    def __init__(
+        self, places: Places, remote_path: str, excludes: ExcludePatterns = NO_EXCLUDES, *, is_target: bool
+    ) -> None:
+        """Recursively list the folder that `remote_path` refers to.
 
         With `is_target`, the folder may be missing as long as its parent exists.
 
@@ -171,12 +173,12 @@ class DriveSide:
         self._session = places.session
         self._tree = RemoteTree()
         try:
-            top = places.folder(word)
+            top = places.folder(remote_path)
         except Missing:
             # Only the target of a sync can be created, and never if it's a share.
-            if not is_target or places.address(word).parent.is_shared_list:
+            if not is_target or places.address(remote_path).parent.is_shared_list:
                 raise
-            self.parent, self.name = places.new(word)
+            self.parent, self.name = places.new(remote_path)
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
         else:
             self.path = top.path
@@ -192,14 +194,14 @@ class DriveSide:
         """Errors for the entries that couldn't be listed."""
         return self._tree.failures
 
-    def display_path(self, item: Item) -> str:
+    def display_path(self, item: SyncItem) -> str:
         return "/".join([self.path.rstrip("/"), *item.names])
 
-    def left_out_words(self, item: Item) -> str:
+    def left_out_words(self, item: SyncItem) -> str:
         """Return a message explaining why an item is skipped."""
         return f"{self.display_path(item)} {self._tree.link_fault(self.listed[WITHIN.joinpath(*item.names)])}"
 
-    def delete(self, item: Item) -> None:
+    def delete(self, item: SyncItem) -> None:
         """Move an item and everything in it to the trash. A file must still be at the listed version.
 
         Raises: VersionMoved, any other error from the gateway.
@@ -216,7 +218,7 @@ class DriveSide:
             if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
                 self.has_purged = True
 
-    def _list(self, places: Places, top: RemotePlace, excludes: Excludes) -> None:
+    def _list(self, places: Places, top: RemotePlace, excludes: ExcludePatterns) -> None:
         """List the remote folder. A source that changes meanwhile is listed up to MAX_PASSES times.
 
         Otherwise we'd miss an entry that moved into an already listed folder, and the sync would delete its local copy.
@@ -231,22 +233,24 @@ class DriveSide:
                 break
         lists.save()
 
-    def _items(self) -> Iterator[Item]:
+    def _items(self) -> Iterator[SyncItem]:
         """Yield the remote tree as comparable items, populating `places` along the way.
 
         If this side is the source, symlinks that are unsafe to create locally get the kind OTHER so that they aren't
         downloaded.
         """
         for folder in self._tree.folders:
-            yield self._remember(Item(folder.path.parts, Kind.FOLDER, attributes=folder.attributes), folder.place)
+            yield self._register(
+                SyncItem(folder.path.parts, SyncItemKind.FOLDER, attributes=folder.attributes), folder.place
+            )
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
-            kind = Kind.OTHER if not self._is_target and self._tree.link_fault(entry) else Kind.FILE
-            item = Item(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
-            yield self._remember(item, entry.place)
+            kind = SyncItemKind.OTHER if not self._is_target and self._tree.link_fault(entry) else SyncItemKind.FILE
+            item = SyncItem(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
+            yield self._register(item, entry.place)
         for entry in self._tree.excluded:
-            yield Item(entry.path.parts, Kind.EXCLUDED)
+            yield SyncItem(entry.path.parts, SyncItemKind.EXCLUDED)
 
-    def _remember(self, item: Item, place: RemotePlace) -> Item:
+    def _register(self, item: SyncItem, place: RemotePlace) -> SyncItem:
         self.places[item.key] = place
         return item

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers.batch_download import BatchDownloads
 from cloudgrpc.client.transfers.batches import Batch, Parcel, pack
-from cloudgrpc.client.transfers.deduplication import Deduplication
+from cloudgrpc.client.transfers.deduplication import ClientDeduplication
 from cloudgrpc.client.transfers.file_download import FileDownload, Reader, copy_out
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Pieces, source_of
 from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
@@ -82,7 +82,7 @@ class Transfers:
         self._on_grown = on_grown
         self._prepare = prepare
         self._sender = Sender(session, self._calls)
-        self._deduplication = Deduplication(session, self._calls)
+        self._deduplication = ClientDeduplication(session, self._calls)
         # Uploads that are running or were interrupted.
         self._uploads: set[ResumableUpload] = set()
         self._downloads: set[FileDownload] = set()
@@ -147,7 +147,7 @@ class Transfers:
         if expected_version is not None:
             metadata.expected_version = expected_version
         is_resuming = bool(unfinished) and source.fingerprint(folder_id) in (unfinished or {})
-        copied = None if is_resuming else self._copy_known(source, metadata, meter)
+        copied = None if is_resuming else self._deduplicate(source, metadata, meter)
         if copied:
             return copied
         if source.size > LONG_BYTES:
@@ -172,7 +172,7 @@ class Transfers:
             if isinstance(parcel, Parcel) and parcel.size <= free_bytes:
                 free_bytes -= parcel.size
                 parcels.append(parcel)
-        self._copy_known_parcels(parcels)
+        self._deduplicate_batch(parcels)
         try:
             if unsent := [parcel for parcel in parcels if parcel.outcome is None]:
                 Batch(self._session, self._calls, unsent).run()
@@ -181,7 +181,7 @@ class Transfers:
         for parcel in parcels:
             if isinstance(parcel.outcome, Uploaded):
                 (meter.kept if parcel.outcome.kept_bytes else meter.moved)(parcel.size)
-        return [one.outcome if isinstance(one, Parcel) else one for one in packed]
+        return [result.outcome if isinstance(result, Parcel) else result for result in packed]
 
     def download_file(
         self, file_id: str, target: Path, meter: Meter = UNWATCHED, *, version: int = 0, is_exact: bool = False
@@ -236,8 +236,8 @@ class Transfers:
 
         If a file has several, only the one with the most stored bytes is returned.
         """
-        found = sorted(unfinished_uploads(self._session), key=lambda upload: upload.stored_bytes)
-        return {upload.fingerprint: upload for upload in found}
+        uploads = sorted(unfinished_uploads(self._session), key=lambda upload: upload.stored_bytes)
+        return {upload.fingerprint: upload for upload in uploads}
 
     def cancel(self) -> None:
         """Cancel all running transfers and permanently prevent this object from starting new ones.
@@ -264,7 +264,7 @@ class Transfers:
         except CloudError as error:
             return error
 
-    def _copy_known(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded | None:
+    def _deduplicate(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded | None:
         """Make a server-side copy if the user's drive already has this content.
         The local file is only read if the drive has content of the same size.
         """
@@ -278,16 +278,16 @@ class Transfers:
             meter.kept(source.size)
         return copied
 
-    def _copy_known_parcels(self, parcels: Sequence[Parcel]) -> None:
+    def _deduplicate_batch(self, parcels: Sequence[Parcel]) -> None:
         """Make server-side copies of small files whose content is already in the user's drive, and set their
         outcomes.
         """
         try:
-            found = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
+            matches = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
         except CloudError:
             # The batch will report this error for each file.
             return
-        for parcel in compress(parcels, found):
+        for parcel in compress(parcels, matches):
             try:
                 parcel.outcome = self._deduplication.copy(parcel.message.metadata, parcel.checksum)
             except CloudError as error:

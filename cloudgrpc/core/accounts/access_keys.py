@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from msgspec import Struct
 
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 # This prefix lets people and secret scanners recognise a key.
 PREFIX = "cgk_"
@@ -14,11 +14,11 @@ PREFIX = "cgk_"
 # Keys are written in hexadecimal, which is URL-safe and can be typed on a phone.
 KEY_BYTES = 16
 
-SESSION_TOKEN_LETTERS = 43
-NAME_LETTERS = 60
+SESSION_TOKEN_LENGTH = 43
+MAX_NAME_LENGTH = 60
 
 # How long the owner has to approve a device. The device then has the same amount of time to use its key.
-FIRST_USE_US = 30 * 60 * 1_000_000
+FIRST_USE_TIMEOUT_US = 30 * 60 * 1_000_000
 
 
 class KeyScope(Struct, frozen=True):
@@ -32,7 +32,7 @@ class KeyScope(Struct, frozen=True):
     is_for_device: bool = False
 
 
-class KeyTerms(Struct, frozen=True):
+class AccessKeyOptions(Struct, frozen=True):
     """A new key's permissions. `folder` lists the folder's path components, and is empty for the whole drive."""
 
     name: str
@@ -47,12 +47,12 @@ class KeyTerms(Struct, frozen=True):
 
 def is_access_key(token: str) -> bool:
     """Return whether a token looks like an access key. A session token may have the same prefix by chance."""
-    return token.startswith(PREFIX) and len(token) != SESSION_TOKEN_LETTERS
+    return token.startswith(PREFIX) and len(token) != SESSION_TOKEN_LENGTH
 
 
-def check_key_name(typed: str) -> str:
+def check_key_name(raw_name: str) -> str:
     """Validate a key name and return it in its stored form. Raises: InvalidField."""
-    name = typed.strip()
-    if not name or len(name) > NAME_LETTERS or not is_one_line(name):
-        raise InvalidField(field="name", reason=faults.BadText(maximum=NAME_LETTERS))
+    name = raw_name.strip()
+    if not name or len(name) > MAX_NAME_LENGTH or not is_one_line(name):
+        raise InvalidField(field="name", reason=field_errors.BadText(maximum=MAX_NAME_LENGTH))
     return name

@@ -9,7 +9,7 @@ import functools
 import unicodedata
 from dataclasses import dataclass
 
-from cloudgrpc.languages.folders import available, conventions
+from cloudgrpc.languages.folders import get_babel_locale, list_available
 
 # CLDR lists a country's zones alphabetically. In these countries, the first zone isn't where most people live.
 MAIN_ZONES = {
@@ -43,32 +43,32 @@ def by_code() -> dict[str, Country]:
     from babel.core import get_global
     from phonenumbers import SUPPORTED_REGIONS
 
-    found = {}
+    countries = {}
     for code in sorted(SUPPORTED_REGIONS):
-        currencies = _present_currencies(code)
+        currencies = _current_currencies(code)
         zones = get_global("territory_zones").get(code, ())
         if currencies:
-            found[code] = Country(code, currencies[0], MAIN_ZONES.get(code) or min(zones, default=""))
-    return found
+            countries[code] = Country(code, currencies[0], MAIN_ZONES.get(code) or min(zones, default=""))
+    return countries
 
 
-def find(typed: str) -> Country | None:
+def find(query: str) -> Country | None:
     """Find a country by its code or its name in any supported language, such as "ke" or "Senegal"."""
-    if country := by_code().get(typed.upper()):
+    if country := by_code().get(query.upper()):
         return country
-    for language in available():
-        for code, name in conventions(language).territories.items():
-            if code in by_code() and _without_accents(name) == _without_accents(typed):
+    for language in list_available():
+        for code, name in get_babel_locale(language).territories.items():
+            if code in by_code() and _normalise_name(name) == _normalise_name(query):
                 return by_code()[code]
     return None
 
 
 def is_currency(code: str) -> bool:
     """Return whether this ISO 4217 code is a currency that some country currently uses."""
-    return any(code in _present_currencies(country) for country in by_code())
+    return any(code in _current_currencies(country) for country in by_code())
 
 
-def _present_currencies(country: str) -> list[str]:
+def _current_currencies(country: str) -> list[str]:
     """Return a country's legal tender, the preferred currency first. CLDR gives former currencies an end date."""
     from babel.core import get_global
 
@@ -76,6 +76,6 @@ def _present_currencies(country: str) -> list[str]:
     return [code for code, _start, end, is_tender in history if is_tender and end is None]
 
 
-def _without_accents(name: str) -> str:
+def _normalise_name(name: str) -> str:
     """Reduce a name to unaccented lowercase letters, so that "Côte d'Ivoire" matches "cote divoire"."""
     return "".join(filter(str.isalpha, unicodedata.normalize("NFD", name.lower())))

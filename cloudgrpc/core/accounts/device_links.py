@@ -9,15 +9,16 @@ from typing import TypeVar
 
 import msgspec
 
-from cloudgrpc.core.accounts.access_keys import FIRST_USE_US, KEY_BYTES, PREFIX
+from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US, KEY_BYTES, PREFIX
 from cloudgrpc.errors import CloudError, DeviceLinkEnded, Missing, PasskeyRefused
 
 # A streaming URL stays valid long enough to watch a film with breaks.
-STREAM_US = 8 * 3600 * 1_000_000
+STREAM_LIFETIME_US = 8 * 3600 * 1_000_000
 
-CHALLENGE_US = 10 * 60 * 1_000_000
-# A challenge is valid for `CHALLENGE_US` either side of its timestamp, so a used one is remembered for twice as long.
-USED_CHALLENGE_US = 2 * CHALLENGE_US
+CHALLENGE_LIFETIME_US = 10 * 60 * 1_000_000
+# A challenge is valid for `CHALLENGE_LIFETIME_US` either side of its timestamp, so a used one is remembered for twice
+# as long.
+USED_CHALLENGE_RETENTION_US = 2 * CHALLENGE_LIFETIME_US
 
 
 class DeviceRequest(msgspec.Struct, frozen=True, array_like=True):
@@ -54,35 +55,35 @@ class DeviceLinks:
         self._deriving_key = hmac.digest(digest_key.encode(), b"keys of devices", "sha256")
 
     def token(self, request: Request) -> str:
-        return self._signed(base64.urlsafe_b64encode(msgspec.msgpack.encode(request)).decode().rstrip("="))
+        return self._sign(base64.urlsafe_b64encode(msgspec.msgpack.encode(request)).decode().rstrip("="))
 
     def read(self, token: str, now: int) -> DeviceRequest:
         """Verify a token and return its device request. Raises: DeviceLinkEnded if it's forged or expired."""
-        return self._read(token, DeviceRequest, now, FIRST_USE_US, DeviceLinkEnded())
+        return self._read(token, DeviceRequest, now, FIRST_USE_TIMEOUT_US, DeviceLinkEnded())
 
     def read_stream(self, token: str, now: int) -> StreamRequest:
         """Verify a token and return its stream request. Raises: Missing."""
-        return self._read(token, StreamRequest, now, STREAM_US, Missing(what="This URL"))
+        return self._read(token, StreamRequest, now, STREAM_LIFETIME_US, Missing(what="This URL"))
 
     def read_challenge(self, token: str, account_id: str, now: int) -> Challenge:
         """Verify a token and return its challenge, which must be for this account. Raises: PasskeyRefused."""
-        challenge = self._read(token, Challenge, now, CHALLENGE_US, PasskeyRefused())
+        challenge = self._read(token, Challenge, now, CHALLENGE_LIFETIME_US, PasskeyRefused())
         if challenge.account_id != account_id:
             raise PasskeyRefused
         return challenge
 
-    def _read(self, token: str, kind: type[Request], now: int, lasts_us: int, error: CloudError) -> Request:
+    def _read(self, token: str, kind: type[Request], now: int, lifetime_us: int, error: CloudError) -> Request:
         """Return a token's payload, or raise `error` if the token is forged, expired or of the wrong type."""
         text = token.rpartition("-")[0]
-        if token.isascii() and hmac.compare_digest(token, self._signed(text)):
+        if token.isascii() and hmac.compare_digest(token, self._sign(text)):
             with suppress(msgspec.ValidationError):
                 request = msgspec.msgpack.decode(base64.urlsafe_b64decode(f"{text}=="), type=kind)
-                if abs(now - request.asked_at) <= lasts_us:
+                if abs(now - request.asked_at) <= lifetime_us:
                     return request
         raise error
 
-    def access_key(self, secret: str) -> str:
+    def derive_access_key(self, secret: str) -> str:
         return PREFIX + hmac.digest(self._deriving_key, secret.encode(), "sha256")[:KEY_BYTES].hex()
 
-    def _signed(self, text: str) -> str:
+    def _sign(self, text: str) -> str:
         return f"{text}-{hmac.digest(self._signing_key, text.encode(), 'sha256')[:16].hex()}"

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.nodes.peers import email_mark
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 # A token can record several email addresses, because a family may share a phone.
-MAX_MARKS = 8
+MAX_EMAIL_MARKS = 8
 
 
 class DeviceKey:
@@ -26,15 +26,17 @@ class DeviceKey:
         text = ".".join([device, *marks])
         return f"{text}.{hmac.digest(self._key, text.encode(), 'sha256')[:12].hex()}"
 
-    def token_with(self, visitor: Visitor, email: str, fresh: str) -> str:
+    def create_token_with_email(self, visitor: PeerInfo, email: str, new_device_id: str) -> str:
         """Return the token for a visitor who has verified this email address.
 
-        `fresh` is the device ID to use if the visitor doesn't have one yet.
+        `new_device_id` is the device ID to use if the visitor doesn't have one yet.
         """
-        device = visitor.device or fresh
-        return self.token(device, *list(dict.fromkeys([email_mark(device, email), *visitor.email_marks]))[:MAX_MARKS])
+        device = visitor.device or new_device_id
+        return self.token(
+            device, *list(dict.fromkeys([email_mark(device, email), *visitor.email_marks]))[:MAX_EMAIL_MARKS]
+        )
 
-    def identify(self, visitor: Visitor, token: str) -> Visitor:
+    def identify(self, visitor: PeerInfo, token: str) -> PeerInfo:
         """Return the visitor with the token's device attached. Tokens not signed by this cluster are ignored."""
         if not token or not token.isascii():
             return visitor

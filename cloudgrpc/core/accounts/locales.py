@@ -15,8 +15,8 @@ from cloudgrpc import languages
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.core.units import round_size
 from cloudgrpc.errors import CloudError
-from cloudgrpc.languages import ENGLISH, Message, Phrase, placeholders
-from cloudgrpc.languages.folders import conventions
+from cloudgrpc.languages import ENGLISH, Phrase, TranslatableText, placeholders
+from cloudgrpc.languages.folders import get_babel_locale
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -30,17 +30,20 @@ NARROW_SPACE = "\u202f"
 ENGLISH_DATE = "d MMM y"
 
 UNITS = {
-    "B": Message("B", context="unit"),
-    "KB": Message("KB", context="unit"),
-    "MB": Message("MB", context="unit"),
-    "GB": Message("GB", context="unit"),
-    "TB": Message("TB", context="unit"),
-    "PB": Message("PB", context="unit"),
+    "B": TranslatableText("B", context="unit"),
+    "KB": TranslatableText("KB", context="unit"),
+    "MB": TranslatableText("MB", context="unit"),
+    "GB": TranslatableText("GB", context="unit"),
+    "TB": TranslatableText("TB", context="unit"),
+    "PB": TranslatableText("PB", context="unit"),
 }
 
 # Currencies that people wouldn't recognise by their codes. All others are shown as codes, because a symbol such as $ is
 # used by many currencies.
-CURRENCY_NAMES = {"XAF": Message("FCFA", context="currency"), "XOF": Message("XOF", context="currency")}
+CURRENCY_NAMES = {
+    "XAF": TranslatableText("FCFA", context="currency"),
+    "XOF": TranslatableText("XOF", context="currency"),
+}
 
 
 @dataclass(frozen=True)
@@ -58,13 +61,15 @@ class Locale:
         """
         from babel.languages import get_official_languages
 
-        if known := languages.best([self.language]):
-            return [Locale(known, self.zone)]
-        spoken = get_official_languages(country, de_facto=True)
-        second = languages.best(f"{language}_{country}" for language in spoken if language != ENGLISH)
-        return [Locale(language, self.zone) for language in (ENGLISH, second) if language]
+        if best_language := languages.best_match([self.language]):
+            return [Locale(best_language, self.zone)]
+        official_languages = get_official_languages(country, de_facto=True)
+        second_language = languages.best_match(
+            f"{language}_{country}" for language in official_languages if language != ENGLISH
+        )
+        return [Locale(language, self.zone) for language in (ENGLISH, second_language) if language]
 
-    def own_text(self, texts: Mapping[str, str]) -> str:
+    def pick_custom_text(self, texts: Mapping[str, str]) -> str:
         """Pick one of an admin's texts by language: the user's language, then English, then the first text."""
         return texts.get(self.language) or texts.get(ENGLISH) or next(filter(None, texts.values()), "")
 
@@ -73,25 +78,27 @@ class Locale:
 
         `context` distinguishes different meanings of the same English text.
         """
-        if isinstance(english, Message):
+        if isinstance(english, TranslatableText):
             context = english.context
         text = languages.load(self.language).text(english, context)
-        return self._with_facts(text, facts)
+        return self._fill_placeholders(text, facts)
 
     def trn(self, singular: str, plural: str, n: int, /, *, context: str = "", **facts: object) -> str:
         """Translate a message that has plural forms. `n` selects the form and fills the {n} placeholder."""
         text = languages.load(self.language).plural(singular, plural, n, context)
-        return self._with_facts(text, {"n": self.number(n), **facts})
+        return self._fill_placeholders(text, {"n": self.number(n), **facts})
 
     def say(self, what: object) -> str:
-        """Translate a catalogue entry, a `Phrase` or a `Message`. Anything else is just converted to a string."""
+        """Translate a catalogue entry, a `Phrase` or a `TranslatableText`. Anything else is just converted to a
+        string.
+        """
         if isinstance(what, Phrase):
-            return self._with_facts(self.tr(what.message), what.facts)
-        if isinstance(what, Message):
+            return self._fill_placeholders(self.tr(what.message), what.facts)
+        if isinstance(what, TranslatableText):
             return self.tr(what)
         # An error reported by another process comes with its own message, and its placeholder values may be missing.
-        is_told = isinstance(what, CloudError) and what.is_told
-        if isinstance(what, Entry) and not is_told and not self._is_english:
+        is_remote_error = isinstance(what, CloudError) and what.is_told
+        if isinstance(what, Entry) and not is_remote_error and not self._is_english:
             return self.words(what)
         return str(what)
 
@@ -106,11 +113,11 @@ class Locale:
         """Translate an entry. Unlike `say`, this localises dates and sizes even in English."""
         translations = languages.load(self.language)
         if entry.counted_by:
-            words = translations.plural(entry.words_for_one, entry.words, getattr(entry, entry.counted_by, 0))
+            template = translations.plural(entry.words_for_one, entry.words, getattr(entry, entry.counted_by, 0))
         else:
-            words = translations.text(entry.words)
-        more = "".join(map(translations.text, entry.more))
-        return entry.fill(words + more, self._formats(entry))
+            template = translations.text(entry.words)
+        suffix = "".join(map(translations.text, entry.more))
+        return entry.fill(template + suffix, self._formats(entry))
 
     def fill(self, entry: Entry, template: str) -> str:
         """Translate one of an entry's templates and fill it in with the entry's values."""
@@ -137,7 +144,7 @@ class Locale:
         """Format a number, such as "1,500" or "1 500"."""
         from babel.numbers import format_decimal
 
-        text = format_decimal(value, locale=conventions(self.language), group_separator=is_grouped)
+        text = format_decimal(value, locale=get_babel_locale(self.language), group_separator=is_grouped)
         return text.replace(NARROW_SPACE, NO_BREAK_SPACE)
 
     def currency(self, code: str) -> str:
@@ -148,7 +155,7 @@ class Locale:
     def _is_english(self) -> bool:
         return self.language in {"", ENGLISH}
 
-    def _with_facts(self, text: str, facts: dict[str, object]) -> str:
+    def _fill_placeholders(self, text: str, facts: dict[str, object]) -> str:
         return placeholders.fill(text, {name: self.say(fact) for name, fact in facts.items()})
 
     def _formats(self, entry: Entry) -> dict[str, Callable[[Any], str]]:
@@ -166,14 +173,14 @@ class Locale:
     def _date(self, day: date) -> str:
         from babel.dates import format_date
 
-        known = conventions(self.language)
-        pattern = ENGLISH_DATE if known.language == ENGLISH else "medium"
-        return format_date(day, pattern, known).replace(NARROW_SPACE, NO_BREAK_SPACE)
+        babel_locale = get_babel_locale(self.language)
+        pattern = ENGLISH_DATE if babel_locale.language == ENGLISH else "medium"
+        return format_date(day, pattern, babel_locale).replace(NARROW_SPACE, NO_BREAK_SPACE)
 
     def _duration(self, seconds: float) -> str:
         from babel.dates import format_timedelta
 
-        return format_timedelta(round(seconds), threshold=2, locale=conventions(self.language))
+        return format_timedelta(round(seconds), threshold=2, locale=get_babel_locale(self.language))
 
     def _local_time(self, at: int) -> datetime:
         return datetime.fromtimestamp(at // 1_000_000, self.zone)

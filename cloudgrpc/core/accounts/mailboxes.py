@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import hashlib
 
-SAME_DOMAINS = {"googlemail.com": "gmail.com", "protonmail.com": "proton.me", "pm.me": "proton.me"}
+DOMAIN_ALIASES = {"googlemail.com": "gmail.com", "protonmail.com": "proton.me", "pm.me": "proton.me"}
 
 # Providers that say they ignore dots. Everywhere else, j.oe and joe are different people.
-IGNORING_DOTS = {"gmail.com", "proton.me"}
+DOMAINS_IGNORING_DOTS = {"gmail.com", "proton.me"}
 
 
-def mailbox(email: str) -> str:
+def canonical_mailbox(email: str) -> str:
     """Return the canonical form shared by all of a mailbox's addresses, such as those with a +tag."""
     name, _, domain = email.lower().rpartition("@")
     name = name.partition("+")[0]
-    domain = SAME_DOMAINS.get(domain, domain)
-    return f"{name.replace('.', '') if domain in IGNORING_DOTS else name}@{domain}"
+    domain = DOMAIN_ALIASES.get(domain, domain)
+    return f"{name.replace('.', '') if domain in DOMAINS_IGNORING_DOTS else name}@{domain}"
 
 
 def mailbox_digest(email: str) -> str:
-    return hashlib.sha256(mailbox(email).encode()).hexdigest()
+    return hashlib.sha256(canonical_mailbox(email).encode()).hexdigest()

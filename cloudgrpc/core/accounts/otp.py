@@ -7,7 +7,7 @@ import re
 from dataclasses import dataclass
 from enum import Enum
 
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
 
 MAX_ATTEMPTS = 5
@@ -18,11 +18,11 @@ PROOF_VALID_US = 10 * 60 * 1_000_000
 PEER_PROOF_VALID_US = 60 * 1_000_000
 
 # Stricter than RFC 5322 on purpose: no quoting, no comments, one @, a domain with a dot.
-EMAIL = re.compile(r"[^\s@\"<>()\[\]\\,;:]{1,64}@(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z0-9-]{2,63}\Z")
-EMAIL_BYTES = 254
+EMAIL_PATTERN = re.compile(r"[^\s@\"<>()\[\]\\,;:]{1,64}@(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z0-9-]{2,63}\Z")
+MAX_EMAIL_BYTES = 254
 
 
-class Verdict(Enum):
+class CodeVerdict(Enum):
     OK = "ok"
     WRONG = "wrong"
     SPENT = "spent"
@@ -44,24 +44,24 @@ class SentCode:
         return now < self.expires_at and self.attempts < MAX_ATTEMPTS
 
 
-def check_code(sent: SentCode | None, typed_digest: str, now: int) -> Verdict:
+def check_code(sent: SentCode | None, typed_digest: str, now: int) -> CodeVerdict:
     """Return whether a typed code is correct (OK), wrong, or no longer usable (SPENT).
 
     The caller must record the attempt.
     """
     if sent is None or not sent.is_valid(now):
-        return Verdict.SPENT
-    return Verdict.OK if hmac.compare_digest(sent.digest, typed_digest) else Verdict.WRONG
+        return CodeVerdict.SPENT
+    return CodeVerdict.OK if hmac.compare_digest(sent.digest, typed_digest) else CodeVerdict.WRONG
 
 
-def sign_in_link(page: str, token: str) -> str:
-    """Build the sign-in link for an email. `page` is the web app's URL.
+def sign_in_link(base_url: str, token: str) -> str:
+    """Build the sign-in link for an email. `base_url` is the web app's URL.
 
     Browsers never send the fragment to a server. The email address is left out on purpose: the link only works for
     someone who supplies the address, so it won't work for an email scanner or for a victim it was forwarded to. The
     destination path is left out too, because anyone can request an email and must not be able to choose where it leads.
     """
-    return f"{page}/signin#.{token}"
+    return f"{base_url}/signin#.{token}"
 
 
 def check_email(email: str, field: str = "email") -> str:
@@ -74,11 +74,11 @@ def check_email(email: str, field: str = "email") -> str:
     """
     normalized = email.strip().lower()
     if (
-        len(normalized.encode("utf-8", "surrogatepass")) > EMAIL_BYTES
-        or not EMAIL.match(normalized)
+        len(normalized.encode("utf-8", "surrogatepass")) > MAX_EMAIL_BYTES
+        or not EMAIL_PATTERN.match(normalized)
         or not normalized.isprintable()
         # Email clients would decode this as an encoded word (RFC 2047).
         or "=?" in normalized
     ):
-        raise InvalidField(field=field, reason=faults.NotEmail())
+        raise InvalidField(field=field, reason=field_errors.NotEmail())
     return normalized

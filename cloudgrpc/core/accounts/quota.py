@@ -15,13 +15,13 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 # A drive is nearly full when a tenth or less of its quota is free.
-FULL_PART = 10
+NEARLY_FULL_DIVISOR = 10
 
-NEXT_PHOTOS_BYTES = 100 << 20
+PHOTO_HEADROOM_BYTES = 100 << 20
 
 
 @dataclass(frozen=True)
-class Balance:
+class QuotaBalance:
     """An account's quota, and what counts against it."""
 
     quota_bytes: int
@@ -42,7 +42,7 @@ class Balance:
         """The space that must be freed now. An unfinished upload's shortfall isn't due until it commits."""
         return max(0, -self.left_bytes - self.ended_credit_bytes)
 
-    def lacking_bytes(self, size_bytes: int) -> int:
+    def shortfall_bytes(self, size_bytes: int) -> int:
         """Return how much `auto_free` must free from the trash and previous versions to fit `size_bytes` more.
 
         Credits are ignored, because the versions they stand for are already part of that amount.
@@ -56,7 +56,7 @@ class Balance:
         """
         return size_bytes <= max(0, self.left_bytes)
 
-    def may_reserve(self, size_bytes: int, credit_bytes: int) -> bool:
+    def can_reserve(self, size_bytes: int, credit_bytes: int) -> bool:
         """Return whether an upload with this size and credit can start.
 
         Unfinished uploads never reserve more than the drive could store, no matter how their credits have changed.
@@ -66,40 +66,42 @@ class Balance:
         is_bounded = self.reserved_bytes + size_bytes <= max(self.quota_bytes, self.used_bytes)
         return is_bounded and self.fits(size_bytes - credit_bytes)
 
-    def may_replace(self, size_bytes: int, yielding_bytes: int) -> bool:
+    def can_replace(self, size_bytes: int, yielding_bytes: int) -> bool:
         """Return whether `size_bytes` more would fit after evicting the file's versions.
 
         Each upload repays its own overdraft.
         """
         return 0 < yielding_bytes >= size_bytes - self.left_bytes - self.ended_credit_bytes
 
-    def may_commit(self, counted_bytes: int, freed_bytes: int) -> bool:
+    def can_commit(self, counted_bytes: int, freed_bytes: int) -> bool:
         """Return whether an upload still fits when it frees less space than expected.
 
         `counted_bytes` is the upload's share of `credit_bytes`.
         """
         return self.left_bytes - counted_bytes + freed_bytes >= 0
 
-    def overdrawing(self, size_bytes: int) -> tuple[Balance, int]:
+    def with_overdraft(self, size_bytes: int) -> tuple[QuotaBalance, int]:
         """Return the balance after reserving an upload that doesn't fit, and the upload's uncovered bytes."""
         uncovered_bytes = min(size_bytes, max(0, size_bytes - self.left_bytes))
         ended_bytes = self.ended_credit_bytes + uncovered_bytes
-        return replace(self.reserving(size_bytes, 0), ended_credit_bytes=ended_bytes), uncovered_bytes
+        return replace(self.with_reservation(size_bytes, 0), ended_credit_bytes=ended_bytes), uncovered_bytes
 
-    def reserving(self, size_bytes: int, credit_bytes: int) -> Balance:
+    def with_reservation(self, size_bytes: int, credit_bytes: int) -> QuotaBalance:
         return replace(
             self, reserved_bytes=self.reserved_bytes + size_bytes, credit_bytes=self.credit_bytes + credit_bytes
         )
 
-    def releasing(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> Balance:
+    def releasing(self, size_bytes: int, credit_bytes: int, *, has_credit_ended: bool) -> QuotaBalance:
         """Return the balance without an unfinished upload."""
         if has_credit_ended:
-            return replace(self.reserving(-size_bytes, 0), ended_credit_bytes=self.ended_credit_bytes - credit_bytes)
-        return self.reserving(-size_bytes, -credit_bytes)
+            return replace(
+                self.with_reservation(-size_bytes, 0), ended_credit_bytes=self.ended_credit_bytes - credit_bytes
+            )
+        return self.with_reservation(-size_bytes, -credit_bytes)
 
 
 @dataclass(frozen=True)
-class Shortage:
+class QuotaShortage:
     """How much more space a drive needs. Shown in the web app, the shell, errors and emails."""
 
     quota_bytes: int
@@ -114,13 +116,13 @@ class Shortage:
     def needed_bytes(self) -> int:
         """The extra quota needed for all files plus future photos, or 0 if the drive isn't nearly full.
 
-        The allowance for future photos equals the current total, capped at `NEXT_PHOTOS_BYTES`, but is always at least
-        an eighth of the total. This ensures that the drive is no longer nearly full after the purchase.
+        The allowance for future photos equals the current total, capped at `PHOTO_HEADROOM_BYTES`, but is always at
+        least an eighth of the total. This ensures that the drive is no longer nearly full after the purchase.
         """
         total = self.kept_bytes + self.waiting_bytes
         if total < nearly_full_bytes(self.quota_bytes):
             return 0
-        return total + max(total // 8, min(total, NEXT_PHOTOS_BYTES)) - self.quota_bytes
+        return total + max(total // 8, min(total, PHOTO_HEADROOM_BYTES)) - self.quota_bytes
 
     @property
     def is_freeing_enough(self) -> bool:
@@ -131,7 +133,7 @@ class Shortage:
 
 
 def nearly_full_bytes(quota_bytes: int) -> int:
-    return quota_bytes - quota_bytes // FULL_PART
+    return quota_bytes - quota_bytes // NEARLY_FULL_DIVISOR
 
 
 def credit_for(size_bytes: int, freed_bytes: int, promised_bytes: int) -> int:

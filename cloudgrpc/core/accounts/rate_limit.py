@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 # A tolerance that stops small clock corrections from resetting a limit.
-SLACK_US = 1_000_000
+CLOCK_TOLERANCE_US = 1_000_000
 
 
 @dataclass(frozen=True)
@@ -32,14 +32,14 @@ def per_day(name: str, count: int) -> RateLimit:
     return RateLimit(name, 86_400_000_000 // count, count)
 
 
-def take_turn(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
+def try_acquire(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
     """Return (new `due_at`, 0) if the request is allowed, or else (old `due_at`, microseconds to wait)."""
     # Requests can't push `due_at` more than one burst ahead, so a later value must come from a clock that was fast.
-    due = due_at if now < due_at <= now + rule.at_once * rule.every_us + SLACK_US else now
+    due = due_at if now < due_at <= now + rule.at_once * rule.every_us + CLOCK_TOLERANCE_US else now
     wait = due - (rule.at_once - 1) * rule.every_us - now
     return (due_at, wait) if wait > 0 else (due + rule.every_us, 0)
 
 
-def in_seconds(wait_us: int) -> int:
+def ceil_seconds(wait_us: int) -> int:
     """Convert a wait to whole seconds, rounding up."""
     return -(-wait_us // 1_000_000)

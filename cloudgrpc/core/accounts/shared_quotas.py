@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 # Release 0.5.0 had no setting for this mode. Instead, its `setup` wrote this overcommit factor, and set
 # `new_account_mb` to the size at the time of setup.
-UNNAMED_OVERCOMMIT = 1000
+LEGACY_OVERCOMMIT = 1000
 
 # The fraction of the disk space not taken by other files that a node may use.
-SHARE_OF_FREE = 0.9
+FREE_SPACE_FRACTION = 0.9
 # The rest of the system disk is needed for the database, previews, logs and upgrades.
-SYSTEM_SHARE_OF_FREE = 0.7
+SYSTEM_DISK_FRACTION = 0.7
 
 # Dead band: a capacity or quota is only updated for larger changes, so that a growing log doesn't cause rows to be
 # rewritten.
@@ -31,18 +31,18 @@ TOLERANCE = 0.01
 
 # The variable in a node's service that records the CAPACITY_GB that `setup` measured. If the two differ, the admin
 # chose the capacity.
-MEASURED = "MEASURED_GB"
+MEASURED_VARIABLE = "MEASURED_GB"
 
 
 def has_shared_quotas(config: Config) -> bool:
-    return config.drive.shared_space or is_unnamed(config)
+    return config.drive.shared_space or is_legacy_shared_space(config)
 
 
-def is_unnamed(config: Config) -> bool:
+def is_legacy_shared_space(config: Config) -> bool:
     """Return whether the settings are the ones that release 0.5.0 wrote for a server that doesn't sell."""
     # On a server that has always sold storage, the admin may have chosen this factor deliberately.
-    is_from_home = config.cluster.accepted_copies > 0 or not config.site.sells
-    return is_from_home and config.drive.overcommit == UNNAMED_OVERCOMMIT and not config.drive.shared_space
+    is_home_setup = config.cluster.accepted_copies > 0 or not config.site.sells
+    return is_home_setup and config.drive.overcommit == LEGACY_OVERCOMMIT and not config.drive.shared_space
 
 
 def is_measured_quota(quota_bytes: int, smallest_node_bytes: int) -> bool:
@@ -61,13 +61,13 @@ def is_measured_quota(quota_bytes: int, smallest_node_bytes: int) -> bool:
 def is_measured_capacity(variables: Mapping[str, str]) -> bool:
     """Return whether a node's service variables still contain the capacity that `setup` measured."""
     capacity = variables.get("CAPACITY_GB", "")
-    if MEASURED in variables:
-        return capacity == variables[MEASURED]
+    if MEASURED_VARIABLE in variables:
+        return capacity == variables[MEASURED_VARIABLE]
     # Release 0.5.0 didn't record its measurement, but it always wrote one decimal place, which people rarely do.
     return "NODE_IS_LOCAL" in variables and re.fullmatch(r"\d+\.\d", capacity) is not None
 
 
-def followed_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:
+def next_capacity(capacity_bytes: int, used_bytes: int, free_bytes: int, share: float) -> int:
     """Return a node's new capacity, given its current capacity, the size of its chunks and its free space."""
     measured_bytes = max(1, used_bytes, int((used_bytes + free_bytes) * share))
     is_close = abs(measured_bytes - capacity_bytes) <= measured_bytes * TOLERANCE

@@ -16,15 +16,15 @@ from cloudgrpc.config import (
     Payments,
     Site,
     Tier,
-    site_faults,
-    tier_faults,
+    validate_site,
+    validate_tiers,
 )
-from cloudgrpc.config.rules import SIGN_IN_TEXT_LETTERS
-from cloudgrpc.core.accounts import countries, own_texts
-from cloudgrpc.core.faults import BadCharacter, BadLogo, BadOptionalText, BadSetting, NotOneOf
+from cloudgrpc.config.rules import MAX_SIGN_IN_TEXT_LENGTH
+from cloudgrpc.core.accounts import countries, custom_texts
+from cloudgrpc.core.field_errors import BadCharacter, BadLogo, BadOptionalText, BadSetting, NotOneOf
 from cloudgrpc.core.payments import phone
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -35,15 +35,15 @@ OPEN = "open"
 INVITATION = "invitation"
 DOMAIN = "domain"
 CLOSED = "closed"
-RULES = (OPEN, INVITATION, DOMAIN, CLOSED)
-SELLER = ("seller_name", "seller_address", "seller_tax_id")
-CONTACT = ("contact_email", "contact_phone", "contact_whatsapp")
-REGION = ("country", "currency", "time_zone")
-OWN_TERMS = ("terms_en", "terms_fr")
-TERMS_LETTERS = 20_000
-INVITATIONS_AT_ONCE = 1000
+JOIN_RULES = (OPEN, INVITATION, DOMAIN, CLOSED)
+SELLER_FIELDS = ("seller_name", "seller_address", "seller_tax_id")
+CONTACT_FIELDS = ("contact_email", "contact_phone", "contact_whatsapp")
+REGION_FIELDS = ("country", "currency", "time_zone")
+CUSTOM_TERMS_FIELDS = ("terms_en", "terms_fr")
+MAX_TERMS_CHARS = 20_000
+MAX_INVITATIONS_PER_REQUEST = 1000
 LOGO_PATH = "/logo"
-LOGO_BYTES = 128 << 10
+MAX_LOGO_BYTES = 128 << 10
 MAX_TIERS = 50
 TIER_RULES = {
     "tier_id": "must be 1 to 32 lowercase letters, digits, hyphens or underscores",
@@ -60,7 +60,7 @@ EXAMPLE_TIERS = tuple(
     for size_gb, month_xaf in ((10, 500), (50, 1200), (200, 3000))
     for ending, days, months in (("", 30, 1), ("-year", 365, 10))
 )
-SIGNATURES = {
+LOGO_SIGNATURES = {
     "image/png": rb"\x89PNG\r\n\x1a\n",
     "image/jpeg": rb"\xff\xd8\xff",
     "image/webp": rb"RIFF.{4}WEBP",
@@ -86,8 +86,8 @@ class SiteSettings(Site, frozen=True):
     text_translations: dict[str, str] = msgspec.field(default_factory=dict)
 
     @property
-    def own_terms(self) -> dict[str, str]:
-        return own_texts.by_language(self.terms_en, self.terms_fr, self.terms_translations)
+    def custom_terms(self) -> dict[str, str]:
+        return custom_texts.by_language(self.terms_en, self.terms_fr, self.terms_translations)
 
     @property
     def is_campay_country(self) -> bool:
@@ -96,7 +96,7 @@ class SiteSettings(Site, frozen=True):
 
     @property
     def has_terms(self) -> bool:
-        return bool(self.server_countries or self.own_terms)
+        return bool(self.server_countries or self.custom_terms)
 
     @property
     def terms_link(self) -> str:
@@ -112,7 +112,7 @@ class SiteSettings(Site, frozen=True):
         return "\n".join([self.seller_name or self.title, self.seller_address, self.seller_tax_id])
 
     @property
-    def operator_contact(self) -> str:
+    def admin_contact(self) -> str:
         """The admin's name and whichever contact details are set. The text is language-neutral."""
         whatsapp = f"WhatsApp {self.contact_whatsapp}" if self.contact_whatsapp else ""
         return ", ".join(filter(None, [self.seller_name, self.contact_email, self.contact_phone, whatsapp]))
@@ -121,17 +121,17 @@ class SiteSettings(Site, frozen=True):
     def logo_path(self) -> str:
         return f"{LOGO_PATH}?v={self.logo}" if self.logo else ""
 
-    def blocks(self, email: str) -> bool:
-        return any(email.endswith((f"@{one.lower()}", f".{one.lower()}")) for one in self.blocked_domains)
+    def is_blocked(self, email: str) -> bool:
+        return any(email.endswith((f"@{domain.lower()}", f".{domain.lower()}")) for domain in self.blocked_domains)
 
-    def admits(self, email: str, *, is_invited: bool) -> bool:
+    def can_sign_up(self, email: str, *, is_invited: bool) -> bool:
         """Return whether the owner of this email address can create an account.
 
         `self.join` is the admin's sign-up policy: open to all, by invitation, for addresses in `self.domains`, or
         closed. An invitation overrides both the allowed and blocked domains, but has no effect when sign-ups are
         closed.
         """
-        if not is_invited and self.blocks(email):
+        if not is_invited and self.is_blocked(email):
             return False
         if self.join == DOMAIN:
             mailbox, _, domain = email.rpartition("@")
@@ -147,13 +147,13 @@ class SiteSettings(Site, frozen=True):
         `$.tiers[0].days`, which is where our error gets the field name from. Rules that involve several fields are left
         to `check`.
         """
-        if values.get("join", OPEN) not in RULES:
-            raise InvalidField(field="join", reason=NotOneOf(values=", ".join(RULES)))
+        if values.get("join", OPEN) not in JOIN_RULES:
+            raise InvalidField(field="join", reason=NotOneOf(values=", ".join(JOIN_RULES)))
         try:
             return msgspec.convert({**msgspec.to_builtins(self), **values}, SiteSettings)
         except msgspec.ValidationError as error:
-            reason, _, place = str(error).rpartition(" - at `$.")
-            field = place.rstrip("`")
+            reason, _, error_path = str(error).rpartition(" - at `$.")
+            field = error_path.rstrip("`")
             key = field.rpartition(".")[2]
             raise InvalidField(field=field, reason=BadSetting(setting=key, rule=TIER_RULES.get(key, reason))) from error
 
@@ -174,11 +174,11 @@ class SiteSettings(Site, frozen=True):
         """Validate these settings with the same rules as the configuration. Raises: InvalidField."""
         if len(self.tiers) > MAX_TIERS:
             raise InvalidField(field="tiers", reason=f"must have at most {MAX_TIERS} entries")
-        for code, text in self.own_terms.items():
-            check_text(f"terms_{code}", text, TERMS_LETTERS)
+        for code, text in self.custom_terms.items():
+            check_text(f"terms_{code}", text, MAX_TERMS_CHARS)
         for code, text in self.text_translations.items():
-            check_text(f"text_{code}", text, SIGN_IN_TEXT_LETTERS)
-        for key, rule in site_faults(self) + tier_faults(self.tiers):
+            check_text(f"text_{code}", text, MAX_SIGN_IN_TEXT_LENGTH)
+        for key, rule in validate_site(self) + validate_tiers(self.tiers):
             raise InvalidField(field=key, reason=BadSetting(setting=key, rule=rule))
 
 
@@ -190,7 +190,7 @@ FIELDS = tuple(name for name in STORED_FIELDS if name != "tiers_currency")
 DEFAULTS = msgspec.convert({}, SiteSettings)
 
 
-def configured(config: Config) -> SiteSettings:
+def from_config(config: Config) -> SiteSettings:
     """Return the settings that apply until an admin changes them.
 
     Configured prices are in the configured currency, unless any of them is a default or example price, which are in
@@ -217,12 +217,12 @@ def international_contacts(values: Mapping[str, Any], country: str) -> dict[str,
     """Return the contact numbers in `values` that need converting, in international format.
 
     Admins enter numbers in their country's local format, such as "0712 345678" or "(020) 222 2222". But WhatsApp needs
-    the country code, and the web app's links can't contain brackets. A number that `site_faults` accepts is left as it
-    is.
+    the country code, and the web app's links can't contain brackets. A number that `validate_site` accepts is left as
+    it is.
     """
-    typed = {name: values[name] for name in ("contact_phone", "contact_whatsapp") if name in values}
-    refused = [name for name, _rule in site_faults(Site(**typed))]
-    return {name: phone.international(typed[name], country) or typed[name] for name in refused}
+    numbers = {name: values[name] for name in ("contact_phone", "contact_whatsapp") if name in values}
+    rejected = [name for name, _rule in validate_site(Site(**numbers))]
+    return {name: phone.format_international(numbers[name], country) or numbers[name] for name in rejected}
 
 
 def check_text(field: str, text: str, maximum: int) -> None:
@@ -231,18 +231,18 @@ def check_text(field: str, text: str, maximum: int) -> None:
         raise InvalidField(field=field, reason=BadOptionalText(maximum=maximum))
     for number, line in enumerate(text.replace("\t", " ").split("\n"), 1):
         if not is_one_line(line):
-            letter = next(letter for letter in line if not is_one_line(letter))
-            raise InvalidField(field=field, reason=BadCharacter(character=f"U+{ord(letter):04X}", line=number))
+            char = next(char for char in line if not is_one_line(char))
+            raise InvalidField(field=field, reason=BadCharacter(character=f"U+{ord(char):04X}", line=number))
 
 
-def logo_type(picture: bytes) -> str:
+def detect_logo_type(image: bytes) -> str:
     """Return the MIME type of a logo. Raises: InvalidField."""
-    if len(picture) <= LOGO_BYTES:
-        for kind, signature in SIGNATURES.items():
-            if re.match(signature, picture, re.DOTALL):
-                return kind
-    raise InvalidField(field="logo", reason=BadLogo(maximum_kb=LOGO_BYTES >> 10))
+    if len(image) <= MAX_LOGO_BYTES:
+        for mime_type, signature in LOGO_SIGNATURES.items():
+            if re.match(signature, image, re.DOTALL):
+                return mime_type
+    raise InvalidField(field="logo", reason=BadLogo(maximum_kb=MAX_LOGO_BYTES >> 10))
 
 
-def logo_digest(picture: bytes) -> str:
-    return hashlib.sha256(picture).hexdigest()[:16] if picture else ""
+def logo_digest(image: bytes) -> str:
+    return hashlib.sha256(image).hexdigest()[:16] if image else ""

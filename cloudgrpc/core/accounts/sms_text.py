@@ -20,17 +20,17 @@ _APOSTROPHES = str.maketrans("`\u2019", "''")
 
 def fit(text: str, ending: str) -> str:
     """Convert text to the GSM alphabet and truncate it to fit in one SMS with `ending` appended in full."""
-    free_septets = MAX_SEPTETS - sum(map(_septets, ending))
+    free_septets = MAX_SEPTETS - sum(map(_count_septets, ending))
     kept = []
-    for letter in _transliterate(text):
-        free_septets -= _septets(letter)
+    for char in _transliterate(text):
+        free_septets -= _count_septets(char)
         if free_septets < 0:
             break
-        kept.append(letter)
+        kept.append(char)
     return "".join(kept) + ending
 
 
-def is_writable(text: str) -> bool:
+def can_encode(text: str) -> bool:
     """Return whether most of a text's letters survive conversion to the GSM alphabet.
 
     Arabic and Amharic letters, for example, don't.
@@ -39,15 +39,15 @@ def is_writable(text: str) -> bool:
     return 2 * len(_transliterate(letters)) >= len(letters)
 
 
-def _septets(letter: str) -> int:
-    return 2 if letter in _ESCAPED else 1
+def _count_septets(char: str) -> int:
+    return 2 if char in _ESCAPED else 1
 
 
 def _transliterate(text: str) -> str:
     """Strip accents that aren't in the alphabet, and drop characters that have no ASCII base letter."""
     letters = []
-    for letter in text:
+    for char in text:
         # NFKD splits a letter into its base letter and accents, and encoding as ASCII then drops the accents.
-        decomposed = unicodedata.normalize("NFKD", letter).translate(_APOSTROPHES)
-        letters.append(letter if letter in _ACCENTED else decomposed.encode("ascii", "ignore").decode())
+        decomposed = unicodedata.normalize("NFKD", char).translate(_APOSTROPHES)
+        letters.append(char if char in _ACCENTED else decomposed.encode("ascii", "ignore").decode())
     return "".join(letters)

@@ -13,39 +13,39 @@ from urllib.parse import urlsplit
 
 from cloudgrpc.catalogue import Entry
 from cloudgrpc.config import Config
+from cloudgrpc.core.accounts.custom_texts import FRENCH
 from cloudgrpc.core.accounts.earlier_terms import EARLIER_WORDINGS
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.own_texts import FRENCH
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.database.node_backups import retention_s
-from cloudgrpc.languages import ENGLISH, Message
+from cloudgrpc.languages import ENGLISH, TranslatableText
 
 DAY_S = 86_400
 VERSION_DIGITS = 12
 
 # These templates use the `catalogue.Entry` syntax. Read `earlier_terms` before changing the English or French text.
 PARAGRAPHS = (
-    Message("This text is a template. It must be reviewed by a lawyer before anyone relies on it."),
-    Message(
+    TranslatableText("This text is a template. It must be reviewed by a lawyer before anyone relies on it."),
+    TranslatableText(
         "Terms\n"
         "{title} is a file storage service run by {seller}.[ You can contact us at {contact}.][ See also {url}.] Your "
         "files remain yours. Don't store or share anything illegal or deceptive. If you do, we may disable your links "
         "or your account.[{sells:if} Prices and durations are shown before you pay.] The service can fail, so keep "
         "your own copy of anything you can't afford to lose."
     ),
-    Message(
+    TranslatableText(
         "Your data\n"
         "We store your name, email address, files[{sells:if}, shares and payments][{sells:unless} and shares], as "
         "well as the IP addresses and devices that access your account. We use this data to provide[{sells:if}, bill "
         "for] and protect the service.[{is_encrypted:if} Files are encrypted on our disks.] We are technically able "
         "to read your files."
     ),
-    Message(
+    TranslatableText(
         "Where we store your data\n"
         "Our servers are located in: {countries}.[ These third-party services receive the data they need and may be "
         "in other countries: {services}.]"
     ),
-    Message(
+    TranslatableText(
         "How long we keep your data\n"
         "We delete items in the trash after {trash_days} days, closed accounts after {closed_days} days, and activity "
         "history after {event_days} days. Deleted data remains on our disks and in automatic backups for about "
@@ -54,7 +54,7 @@ PARAGRAPHS = (
         "used for {idle_days} days, we'll warn its owner and then delete it.][{sells:unless} If an empty account "
         "isn't used for {idle_days} days, we'll warn its owner and then delete it.]"
     ),
-    Message(
+    TranslatableText(
         "Your rights\n"
         'In "Account", you can download and correct your data, or withdraw your consent by closing your account. '
         "You have the right to complain to the data protection authority. We'll notify you of any data breach, and "
@@ -74,7 +74,7 @@ class Terms(NamedTuple):
     translations: dict[str, str] | None = None
 
 
-def of(site: SiteSettings, config: Config) -> Terms:
+def get_current(site: SiteSettings, config: Config) -> Terms:
     """Return the current terms."""
     if not site.has_terms:
         return Terms()
@@ -87,10 +87,10 @@ def equivalent_versions(site: SiteSettings, config: Config) -> set[str]:
     """Return the current version, plus the versions of earlier template wordings with the same settings."""
     if not site.has_terms:
         return set()
-    versions = {of(site, config).version}
-    if not site.own_terms:
-        facts = _template_facts(site, config)
-        versions |= {_digest(facts.fill(english), facts.fill(french), site) for english, french in EARLIER_WORDINGS}
+    versions = {get_current(site, config).version}
+    if not site.custom_terms:
+        values = _template_values(site, config)
+        versions |= {_digest(values.fill(english), values.fill(french), site) for english, french in EARLIER_WORDINGS}
     return versions
 
 
@@ -101,27 +101,27 @@ def text_for(locale: Locale, site: SiteSettings, config: Config) -> str:
     """
     if not site.has_terms:
         return ""
-    if site.own_terms:
-        return locale.own_text(site.own_terms)
-    facts = _template_facts(site, config)
-    return "\n\n".join(locale.fill(facts, paragraph) for paragraph in PARAGRAPHS)
+    if site.custom_terms:
+        return locale.pick_custom_text(site.custom_terms)
+    values = _template_values(site, config)
+    return "\n\n".join(locale.fill(values, paragraph) for paragraph in PARAGRAPHS)
 
 
 def preview(locale: Locale, site: SiteSettings, config: Config) -> tuple[Terms, str]:
     """Return the current terms and the text to show the admin, or the unversioned template if there are none."""
     if site.has_terms:
-        return of(site, config), text_for(locale, site, config)
+        return get_current(site, config), text_for(locale, site, config)
     # The template only takes effect once the server countries are set, so the preview uses a placeholder for them.
     with_countries = site.with_values({"server_countries": "…"})
-    return of(with_countries, config)._replace(version=""), text_for(locale, with_countries, config)
+    return get_current(with_countries, config)._replace(version=""), text_for(locale, with_countries, config)
 
 
 def _digest(english: str, french: str, site: SiteSettings) -> str:
-    further = [f"{code}:{text}" for code, text in sorted(site.terms_translations.items())]
-    return hashlib.sha256("\0".join([english, french, *further]).encode()).hexdigest()[:VERSION_DIGITS]
+    translations = [f"{code}:{text}" for code, text in sorted(site.terms_translations.items())]
+    return hashlib.sha256("\0".join([english, french, *translations]).encode()).hexdigest()[:VERSION_DIGITS]
 
 
-def _template_facts(site: SiteSettings, config: Config) -> Entry:
+def _template_values(site: SiteSettings, config: Config) -> Entry:
     """Return the values for the template's placeholders, taken from the settings. Days are rounded up."""
     seller_lines = [line for line in site.seller.split("\n") if line]
     return Entry(
@@ -132,7 +132,7 @@ def _template_facts(site: SiteSettings, config: Config) -> Entry:
         url=site.terms_url,
         is_encrypted=config.encryption.at_rest,
         countries=site.server_countries,
-        services=_outside_services(site, config),
+        services=_third_party_services(site, config),
         trash_days=math.ceil(config.drive.trash_days),
         closed_days=math.ceil(config.upkeep.closed_account_s / DAY_S),
         event_days=math.ceil(config.upkeep.event_days),
@@ -142,11 +142,11 @@ def _template_facts(site: SiteSettings, config: Config) -> Entry:
     )
 
 
-def _outside_services(site: SiteSettings, config: Config) -> str:
+def _third_party_services(site: SiteSettings, config: Config) -> str:
     """List the configured third-party services that receive data, such as "Campay (Mobile Money)"."""
     # The purposes are part of the text that customers accepted, so rewording one makes them accept the terms again.
     names_by_purpose = {
-        "e-mail": config.mail.host if config.mail.is_on else None,
+        "e-mail": config.mail.host if config.mail.is_enabled else None,
         "Mobile Money": "Campay" if site.sells and config.campay.mode and site.is_campay_country else None,
         "SMS": urlsplit(config.sms.url).hostname,
         "supervision": urlsplit(config.alerts.webhook_url).hostname,

@@ -32,23 +32,23 @@ T = TypeVar("T")
 FORMAT = 1
 
 # Takes half the time of gzip's default level 6, and produces files that are 10% larger.
-LEVEL = 1
+COMPRESSION_LEVEL = 1
 
 # The zlib `wbits` value for the largest window size and a gzip header.
-GZIP = 31
+GZIP_WBITS = 31
 
-SEAL_BYTES = 32
+DIGEST_BYTES = 32
 
 # The number of bytes to decompress at a time. Larger than a typical line.
 PIECE_BYTES = 1 << 20
 
-LONGEST_LINE = 16 << 20
+MAX_LINE_BYTES = 16 << 20
 
 _ENCODER = msgspec.json.Encoder()
 _DECODER = msgspec.json.Decoder(list[str | int | float | bool | None] | dict[str, Any])
 
 
-class Header(msgspec.Struct):
+class BackupHeader(msgspec.Struct):
     """The first line of a backup. `made_at` is the backup time according to the database's clock."""
 
     cloudgrpc_backup: int
@@ -59,14 +59,14 @@ class Header(msgspec.Struct):
     engine: str
 
 
-class Heading(msgspec.Struct):
+class BackupTableHeading(msgspec.Struct):
     """The line that precedes a table's rows and lists its columns."""
 
     table: str
     columns: list[str]
 
 
-class Counts(msgspec.Struct):
+class BackupRowCounts(msgspec.Struct):
     """The last line: the number of rows in each table."""
 
     rows: dict[str, int]
@@ -76,29 +76,29 @@ class Counts(msgspec.Struct):
 class TableRows:
     """A batch of consecutive rows from one table, with the table's heading."""
 
-    heading: Heading
+    heading: BackupTableHeading
     rows: list[list[Any]]
 
 
-class Packer:
+class BackupPacker:
     """Encodes lines as the bytes of a backup file."""
 
     def __init__(self) -> None:
-        self._zip = zlib.compressobj(LEVEL, wbits=GZIP)
+        self._zip = zlib.compressobj(COMPRESSION_LEVEL, wbits=GZIP_WBITS)
         self._digest = blake3()
 
     def pack(self, lines: Sequence[object]) -> bytes:
-        return self._hashed(self._zip.compress(_ENCODER.encode_lines(lines)))
+        return self._add_to_digest(self._zip.compress(_ENCODER.encode_lines(lines)))
 
     def finish(self) -> bytes:
-        return self._hashed(self._zip.flush()) + self._digest.digest()
+        return self._add_to_digest(self._zip.flush()) + self._digest.digest()
 
-    def _hashed(self, packed: bytes) -> bytes:
+    def _add_to_digest(self, packed: bytes) -> bytes:
         self._digest.update(packed)
         return packed
 
 
-class Seal:
+class BackupDigestCheck:
     """Incrementally verifies that a file ends with the digest of its preceding content."""
 
     def __init__(self) -> None:
@@ -107,8 +107,8 @@ class Seal:
 
     def update(self, data: bytes) -> None:
         pending = self._last + data
-        self._digest.update(pending[:-SEAL_BYTES])
-        self._last = pending[-SEAL_BYTES:]
+        self._digest.update(pending[:-DIGEST_BYTES])
+        self._last = pending[-DIGEST_BYTES:]
 
     def check(self) -> None:
         """Verify the digest once the whole file has been read. Raises: BackupUnreadable."""
@@ -116,15 +116,15 @@ class Seal:
             raise BackupUnreadable(reason="it's truncated, damaged or not a backup")
 
 
-def write(parts: Iterable[Header | TableRows]) -> Iterator[bytes]:
+def write(parts: Iterable[BackupHeader | TableRows]) -> Iterator[bytes]:
     """Yield the bytes of a backup file with the given header and rows.
 
     To include a table that has no rows, pass one empty part for it.
     """
-    packer = Packer()
+    packer = BackupPacker()
     counts = dict[str, int]()
     for part in parts:
-        if isinstance(part, Header):
+        if isinstance(part, BackupHeader):
             yield packer.pack([part])
             continue
         if part.heading.table not in counts:
@@ -132,38 +132,38 @@ def write(parts: Iterable[Header | TableRows]) -> Iterator[bytes]:
             yield packer.pack([part.heading])
         counts[part.heading.table] += len(part.rows)
         yield packer.pack(part.rows)
-    yield packer.pack([Counts(rows=counts)])
+    yield packer.pack([BackupRowCounts(rows=counts)])
     yield packer.finish()
 
 
-def read(pieces: Iterable[bytes], *, with_empty: bool = False) -> Iterator[Header | TableRows]:
+def read(pieces: Iterable[bytes], *, with_empty: bool = False) -> Iterator[BackupHeader | TableRows]:
     """Yield a backup's header, then its rows. With `with_empty`, each table starts with an empty part.
 
     `pieces` is the file's content without the trailing digest, which the caller must already have verified.
 
     Raises: BackupUnreadable, possibly after some rows have been yielded.
     """
-    reader = _Reader()
-    for lines in _lines(pieces):
+    reader = _BackupLineChecker()
+    for lines in _read_lines(pieces):
         for is_rows, group in itertools.groupby(lines, lambda line: isinstance(line, list)):
             if is_rows:
                 yield reader.rows(list(group))
                 continue
             for line in group:
-                part = reader.control_line(line)
-                if part and (with_empty or isinstance(part, Header)):
+                part = reader.read_control_line(line)
+                if part and (with_empty or isinstance(part, BackupHeader)):
                     yield part
     reader.end()
 
 
-class _Reader:
+class _BackupLineChecker:
     """Checks that the lines of a backup are in a valid order."""
 
     def __init__(self) -> None:
-        self._header: Header | None = None
-        self._heading: Heading | None = None
+        self._header: BackupHeader | None = None
+        self._heading: BackupTableHeading | None = None
         self._counts: dict[str, int] = {}
-        self._stated: Counts | None = None
+        self._stated: BackupRowCounts | None = None
 
     def rows(self, rows: list[list[Any]]) -> TableRows:
         if self._heading is None or self._stated is not None:
@@ -173,7 +173,7 @@ class _Reader:
         self._counts[self._heading.table] += len(rows)
         return TableRows(self._heading, rows)
 
-    def control_line(self, line: dict[str, Any]) -> Header | TableRows | None:
+    def read_control_line(self, line: dict[str, Any]) -> BackupHeader | TableRows | None:
         """Process a line that isn't a row. Return the header, a table's initial empty part, or None at the end.
 
         The first such line is the header, and the last contains the row counts, which `end` verifies. Each line in
@@ -182,14 +182,14 @@ class _Reader:
         Raises: BackupUnreadable.
         """
         if self._header is None:
-            self._header = _header(line)
+            self._header = _parse_header(line)
             return self._header
         if self._stated is not None:
             raise BackupUnreadable(reason="it contains unexpected data after the end of the backup")
         if "rows" in line:
-            self._stated = _as(line, Counts)
+            self._stated = _convert(line, BackupRowCounts)
             return None
-        self._heading = _as(line, Heading)
+        self._heading = _convert(line, BackupTableHeading)
         if self._heading.table in self._counts:
             raise BackupUnreadable(reason=f"it contains the table {self._heading.table} twice")
         self._counts[self._heading.table] = 0
@@ -200,24 +200,24 @@ class _Reader:
             raise BackupUnreadable(reason="the number of rows doesn't match the count recorded in the backup")
 
 
-def _header(line: dict[str, Any]) -> Header:
+def _parse_header(line: dict[str, Any]) -> BackupHeader:
     if "cloudgrpc_backup" not in line:
         raise BackupUnreadable(reason="it isn't a CloudGrpc metadata backup")
     if line["cloudgrpc_backup"] != FORMAT:
         raise BackupUnreadable(
             reason="its format isn't recognised; use the version of CloudGrpc that created it, or a newer one"
         )
-    return _as(line, Header)
+    return _convert(line, BackupHeader)
 
 
-def _as(line: dict[str, Any], kind: type[T]) -> T:
+def _convert(line: dict[str, Any], kind: type[T]) -> T:
     try:
         return msgspec.convert(line, kind)
     except msgspec.ValidationError as error:
         raise BackupUnreadable(reason=f"it contains an invalid line: {error}") from error
 
 
-def _lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
+def _read_lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
     """Decompress a backup and yield its decoded JSON lines in batches.
 
     Each step decompresses at most `PIECE_BYTES`, so memory use stays low even for a huge file. `rest` carries an
@@ -225,25 +225,25 @@ def _lines(pieces: Iterable[bytes]) -> Iterator[list[Any]]:
 
     Raises: BackupUnreadable.
     """
-    decompressor = zlib.decompressobj(wbits=GZIP)
+    decompressor = zlib.decompressobj(wbits=GZIP_WBITS)
     rest = b""
     for piece in pieces:
-        left = piece
-        while left:
+        remaining = piece
+        while remaining:
             try:
-                data = decompressor.decompress(left, PIECE_BYTES)
+                data = decompressor.decompress(remaining, PIECE_BYTES)
             except zlib.error as error:
                 raise BackupUnreadable(reason=f"it can't be decompressed: {error}") from error
-            left = decompressor.unconsumed_tail
+            remaining = decompressor.unconsumed_tail
             complete, _, rest = (rest + data).rpartition(b"\n")
-            if len(rest) > LONGEST_LINE:
+            if len(rest) > MAX_LINE_BYTES:
                 raise BackupUnreadable(reason="it contains a line that is too long")
-            yield _decoded(complete)
+            yield _decode_lines(complete)
     if rest or not decompressor.eof:
         raise BackupUnreadable(reason="it ends unexpectedly")
 
 
-def _decoded(data: bytes) -> list[Any]:
+def _decode_lines(data: bytes) -> list[Any]:
     try:
         lines: list[Any] = _DECODER.decode_lines(data)
     except msgspec.DecodeError as error:

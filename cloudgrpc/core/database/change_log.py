@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 # The table name prefix for the section that lists the keys of deleted rows.
-REMOVED = "-"
+REMOVED_PREFIX = "-"
 
 # The segment count above which the log is merged. A busy server writes this many in five minutes.
 MAX_SEGMENTS = 64
@@ -33,7 +33,7 @@ MERGE_RATIO = 3
 MIN_OUTGROWN_BYTES = 1 << 20
 
 
-class Segment(Protocol):
+class LogSegment(Protocol):
     @property
     def start(self) -> str: ...
 
@@ -44,27 +44,27 @@ class Segment(Protocol):
     def size_bytes(self) -> int: ...
 
 
-S = TypeVar("S", bound=Segment)
+S = TypeVar("S", bound=LogSegment)
 
 
-def paths_from(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
+def find_paths(start: str, segments: Iterable[S]) -> dict[str, list[S]]:
     """Map each position reachable from `start` to the shortest path there, using breadth-first search."""
     by_start = defaultdict[str, list[S]](list)
     for segment in segments:
         by_start[segment.start].append(segment)
 
     paths: dict[str, list[S]] = {start: []}
-    waiting = deque([start])
-    while waiting:
-        position = waiting.popleft()
+    queue = deque([start])
+    while queue:
+        position = queue.popleft()
         for segment in by_start[position]:
             if segment.end not in paths:
                 paths[segment.end] = [*paths[position], segment]
-                waiting.append(segment.end)
+                queue.append(segment.end)
     return paths
 
 
-def to_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
+def select_for_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
     """Return the consecutive segments to merge, or an empty sequence if the log is short enough.
 
     Each run leads from one position that must stay restorable to the next, so a merge never spans more than one run.
@@ -80,7 +80,7 @@ def to_merge(runs: Sequence[Sequence[S]]) -> Sequence[S]:
     return longest[-2:]
 
 
-def replaces(merged: Segment, other: Segment) -> bool:
+def replaces(merged: LogSegment, other: LogSegment) -> bool:
     """Return whether `merged` spans `other`, making it redundant unless another timeline uses it."""
     return merged is not other and merged.start <= other.start and other.end <= merged.end
 

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.languages import Message
-from cloudgrpc.text.reasons import setting_fault
+from cloudgrpc.languages import TranslatableText
+from cloudgrpc.text.reasons import format_setting_error
 
 SCHEMES = {"postgresql", "postgres"}
 SSLMODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
-USUAL_PORT = 5432
+DEFAULT_PORT = 5432
 
 
 @dataclass(frozen=True)
@@ -35,37 +35,41 @@ def parse(url: str, flag: str = "--to") -> DatabaseAddress:
         parts = urlsplit(url)
         port = parts.port
     except ValueError as error:
-        raise _wrong(flag, str(error)) from error
+        raise _usage_error(flag, str(error)) from error
     if parts.scheme not in SCHEMES:
-        raise _wrong(flag, Message("must start with postgresql://, as in postgresql://USER@HOST:PORT/NAME"))
-    more = dict(parse_qsl(parts.query, keep_blank_values=True))
-    if unknown := sorted(set(more) - {"host", "port", "sslmode"}):
+        raise _usage_error(
+            flag, TranslatableText("must start with postgresql://, as in postgresql://USER@HOST:PORT/NAME")
+        )
+    options = dict(parse_qsl(parts.query, keep_blank_values=True))
+    if unknown := sorted(set(options) - {"host", "port", "sslmode"}):
         # The gateway will connect using its settings file, which has no fields for other options.
-        raise _wrong(
+        raise _usage_error(
             flag, f"{unknown[0]} isn't supported; set other libpq options with environment variables, such as PGSSLCERT"
         )
-    if "sslmode" in more and more["sslmode"] not in SSLMODES:
-        raise _wrong(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
+    if "sslmode" in options and options["sslmode"] not in SSLMODES:
+        raise _usage_error(flag, f"sslmode must be one of {', '.join(SSLMODES)}")
     if parts.fragment:
-        raise _wrong(flag, "contains #, which must be encoded as %23")
-    host = more.get("host") or parts.hostname or ""
+        raise _usage_error(flag, "contains #, which must be encoded as %23")
+    host = options.get("host") or parts.hostname or ""
     name = unquote(parts.path.removeprefix("/"))
     if not host:
-        raise _wrong(flag, "is missing a host; for a Unix socket, add ?host=/its/folder")
+        raise _usage_error(flag, "is missing a host; for a Unix socket, add ?host=/its/folder")
     if not name or "/" in name:
-        raise _wrong(flag, "must end with the database name, as in postgresql://USER@HOST:PORT/NAME")
-    if "port" in more and not (more["port"].isascii() and more["port"].isdigit() and 0 < int(more["port"]) < 1 << 16):
-        raise _wrong(flag, "has an invalid port")
-    port = int(more["port"]) if "port" in more else port
+        raise _usage_error(flag, "must end with the database name, as in postgresql://USER@HOST:PORT/NAME")
+    if "port" in options and not (
+        options["port"].isascii() and options["port"].isdigit() and 0 < int(options["port"]) < 1 << 16
+    ):
+        raise _usage_error(flag, "has an invalid port")
+    port = int(options["port"]) if "port" in options else port
     return DatabaseAddress(
         host,
-        port or USUAL_PORT,
+        port or DEFAULT_PORT,
         name,
         unquote(parts.username or ""),
         unquote(parts.password or ""),
-        more.get("sslmode", ""),
+        options.get("sslmode", ""),
     )
 
 
-def _wrong(flag: str, reason: str) -> UsageWrong:
-    return UsageWrong(reason=setting_fault(flag, reason))
+def _usage_error(flag: str, reason: str) -> UsageWrong:
+    return UsageWrong(reason=format_setting_error(flag, reason))

@@ -10,18 +10,18 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.database.backup_format import TableRows
-from cloudgrpc.core.files.paths import free_name, name_key
+from cloudgrpc.core.files.paths import find_free_name, name_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from cloudgrpc.core.database.backup_format import Header
+    from cloudgrpc.core.database.backup_format import BackupHeader
 
 
 class DuplicateNames:
     """Finds duplicate names in one pass over a backup. The first entry keeps its name; the rest get a number."""
 
-    def __init__(self, parts: Iterable[Header | TableRows]) -> None:
+    def __init__(self, parts: Iterable[BackupHeader | TableRows]) -> None:
         # Hashes use far less memory than a million names would. A collision only causes an unnecessary rename.
         self._taken = set[int]()
         self.entry_ids = set[str]()
@@ -32,24 +32,24 @@ class DuplicateNames:
                     self.entry_ids.add(entry["entry_id"])
                 self._taken.add(path_hash)
 
-    def rename(self, parts: Iterable[Header | TableRows]) -> Iterator[Header | TableRows]:
+    def rename(self, parts: Iterable[BackupHeader | TableRows]) -> Iterator[BackupHeader | TableRows]:
         """Yield the parts of the same backup, with the duplicates renamed."""
         for part in parts:
             for entry, row in _live_entries(part):
                 if entry["entry_id"] in self.entry_ids:
-                    name = self._take_free_name(entry["parent_id"], entry["name"])
+                    name = self._reserve_unique_name(entry["parent_id"], entry["name"])
                     # The restore fills in empty sort keys.
                     changes = {"name": name, "name_key": name_key(name), "sort_key": ""}
                     row[:] = [changes.get(column, value) for column, value in entry.items()]
             yield part
 
-    def _take_free_name(self, parent_id: str, name: str) -> str:
-        free = free_name(name, lambda other: hash((parent_id, name_key(other))) in self._taken)
-        self._taken.add(hash((parent_id, name_key(free))))
-        return free
+    def _reserve_unique_name(self, parent_id: str, name: str) -> str:
+        unique = find_free_name(name, lambda other: hash((parent_id, name_key(other))) in self._taken)
+        self._taken.add(hash((parent_id, name_key(unique))))
+        return unique
 
 
-def _live_entries(part: Header | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
+def _live_entries(part: BackupHeader | TableRows) -> Iterator[tuple[dict[str, Any], list[Any]]]:
     """Yield each entry that has a parent folder, both as a dict keyed by column name and as the raw row."""
     if isinstance(part, TableRows) and part.heading.table == "entry":
         for row in part.rows:

@@ -17,7 +17,7 @@ from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from cloudgrpc.core.database.backup_format import Header
+    from cloudgrpc.core.database.backup_format import BackupHeader
     from cloudgrpc.core.encryption.sealing import AccountKey, Keyring
 
 ACCOUNT = "account"
@@ -66,11 +66,11 @@ class KeyCheck:
     def damaged_count(self) -> int:
         return len(self._damaged) + len(self.replacements)
 
-    def offer(self, earlier_keys: Iterable[StoredKey]) -> None:
+    def find_replacements(self, earlier_keys: Iterable[StoredKey]) -> None:
         """Replace damaged keys with intact copies from an earlier restore point, where possible."""
         for earlier in earlier_keys:
             damaged = self._damaged.get((earlier.table, earlier.row_id))
-            if damaged and self._fits(damaged, earlier.wrapped):
+            if damaged and self._is_valid_replacement(damaged, earlier.wrapped):
                 self.replacements[damaged] = earlier.wrapped
                 del self._damaged[earlier.table, earlier.row_id]
 
@@ -93,19 +93,19 @@ class KeyCheck:
 
     def _check_version(self, key: StoredKey) -> None:
         if account_key := self._account_keys.get(key.owner_id):
-            if not _unwraps(account_key, key.wrapped):
+            if not _can_unwrap(account_key, key.wrapped):
                 self._damaged[VERSION, key.row_id] = key
         elif (ACCOUNT, key.owner_id) in self._damaged and len(self._samples[key.owner_id]) < SAMPLE_SIZE:
             self._samples[key.owner_id].append(key.wrapped)
 
-    def _fits(self, damaged: StoredKey, wrapped: str) -> bool:
+    def _is_valid_replacement(self, damaged: StoredKey, wrapped: str) -> bool:
         if damaged.table == VERSION:
-            return _unwraps(self._account_keys[damaged.owner_id], wrapped)
+            return _can_unwrap(self._account_keys[damaged.owner_id], wrapped)
         account_key = self._unwrap_account(wrapped)
         if account_key is None:
             return False
         samples = self._samples[damaged.row_id]
-        return not samples or any(_unwraps(account_key, sample) for sample in samples)
+        return not samples or any(_can_unwrap(account_key, sample) for sample in samples)
 
     def _unwrap_account(self, wrapped: str) -> AccountKey | None:
         try:
@@ -114,7 +114,7 @@ class KeyCheck:
             return None
 
 
-def keys_in(parts: Iterable[Header | TableRows]) -> Iterator[StoredKey]:
+def iter_keys(parts: Iterable[BackupHeader | TableRows]) -> Iterator[StoredKey]:
     """Yield the keys in a backup or segment, without reading on past the last key."""
     unseen_tables = {ACCOUNT, VERSION}
     for part in parts:
@@ -127,8 +127,8 @@ def keys_in(parts: Iterable[Header | TableRows]) -> Iterator[StoredKey]:
 
 
 def replace_keys(
-    parts: Iterable[Header | TableRows], replacements: dict[StoredKey, str]
-) -> Iterator[Header | TableRows]:
+    parts: Iterable[BackupHeader | TableRows], replacements: dict[StoredKey, str]
+) -> Iterator[BackupHeader | TableRows]:
     """Yield the parts of a backup with the given key replacements applied."""
     for part in parts:
         if isinstance(part, TableRows):
@@ -147,13 +147,13 @@ def _keyed_rows(part: TableRows) -> Iterator[tuple[StoredKey, list[object]]]:
     names = (f"{table}_id", "account_id" if table == ACCOUNT else "owner_id", "wrapped_key")
     if not set(names) <= set(columns):
         return
-    id_place, owner_place, key_place = map(columns.index, names)
+    id_index, owner_index, key_index = map(columns.index, names)
     for row in part.rows:
-        if row[key_place]:
-            yield StoredKey(table, row[id_place], row[owner_place], str(row[key_place])), row
+        if row[key_index]:
+            yield StoredKey(table, row[id_index], row[owner_index], str(row[key_index])), row
 
 
-def _unwraps(account_key: AccountKey, wrapped: str) -> bool:
+def _can_unwrap(account_key: AccountKey, wrapped: str) -> bool:
     try:
         account_key.unwrap(wrapped)
     except KeyDamaged:

@@ -25,20 +25,20 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc.core.database.retention import INTERVALS
-from cloudgrpc.core.encryption.sealing import Seal
+from cloudgrpc.core.database.retention import RETENTION_INTERVALS
+from cloudgrpc.core.encryption.sealing import ContentCipher
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
 # Chunk ID prefixes.
-BACKUPS = "fffffffffffe"
-JOURNALS = "fffffffffffd"
-MARKS = "fffffffffffc"
-SEGMENTS = "fffffffffffb"
+BACKUP_PREFIX = "fffffffffffe"
+JOURNAL_PREFIX = "fffffffffffd"
+MARK_PREFIX = "fffffffffffc"
+SEGMENT_PREFIX = "fffffffffffb"
 
 
-class Manifest(msgspec.Struct):
+class BackupManifest(msgspec.Struct):
     """Describes a backup or segment that is stored on the nodes.
 
     `node_ids`: the cluster's nodes at the time of writing. Any of them may have a later backup.
@@ -69,22 +69,22 @@ class Manifest(msgspec.Struct):
     history: dict[str, str] = {}
 
 
-def first_piece(manifest: Manifest, content: bytes) -> bytes:
+def encode_first_piece(manifest: BackupManifest, content: bytes) -> bytes:
     return msgspec.json.encode(manifest) + b"\n" + content
 
 
-def split_first_piece(data: bytes) -> tuple[Manifest, bytes]:
+def split_first_piece(data: bytes) -> tuple[BackupManifest, bytes]:
     line, _, content = data.partition(b"\n")
-    return msgspec.json.decode(line, type=Manifest), content
+    return msgspec.json.decode(line, type=BackupManifest), content
 
 
 def retention_s(backup_s: float, grace_s: float) -> float:
     """Return how long deleted data stays on the nodes and in automatic backups, as promised in the terms."""
-    return max(grace_s, backup_s * INTERVALS)
+    return max(grace_s, backup_s * RETENTION_INTERVALS)
 
 
 @dataclass(frozen=True)
-class Piece:
+class BackupPiece:
     prefix: str
     # The name of the backup that this piece belongs to. Later backups have names that sort higher.
     name: str
@@ -92,23 +92,23 @@ class Piece:
     position: int
 
     @classmethod
-    def of(cls, chunk_id: str) -> Piece:
+    def from_chunk_id(cls, chunk_id: str) -> BackupPiece:
         return cls(chunk_id[:12], chunk_id[12:-8], int(chunk_id[-8:-4], 16), int(chunk_id[-4:], 16))
 
     @property
     def chunk_id(self) -> str:
         return f"{self.prefix}{self.name}{self.count:04x}{self.position:04x}"
 
-    def seal(self, key: bytes) -> Seal:
+    def seal(self, key: bytes) -> ContentCipher:
         """Derive a separate key for this piece, because piece IDs share a prefix and so do their nonces."""
-        return Seal(hmac.digest(key, b"cloudgrpc backup " + self.chunk_id.encode(), "sha256"))
+        return ContentCipher(hmac.digest(key, b"cloudgrpc backup " + self.chunk_id.encode(), "sha256"))
 
 
 def is_piece(chunk_id: str) -> bool:
-    return chunk_id.startswith((BACKUPS, JOURNALS, MARKS, SEGMENTS))
+    return chunk_id.startswith((BACKUP_PREFIX, JOURNAL_PREFIX, MARK_PREFIX, SEGMENT_PREFIX))
 
 
-def without_pieces(chunk_ids: Iterable[str]) -> list[str]:
+def exclude_pieces(chunk_ids: Iterable[str]) -> list[str]:
     """Remove backup pieces from one page of a node's chunk list.
 
     Pieces sort last, so if any are removed, the later pages contain no regular chunks.
@@ -121,7 +121,7 @@ def next_name(last: str, now_s: int, random_digits: str) -> str:
     return f"{max(int(last[:8] or '0', 16) + 1, min(now_s, 0xF000_0000)):08x}{random_digits[:4]}"
 
 
-def serial_of(name: str) -> str:
+def get_serial(name: str) -> str:
     """Return a name without its random digits."""
     return name[:8]
 
@@ -133,10 +133,14 @@ def next_generation(last: int, now_us: int) -> int:
 
 def mark_id(generation: int, cluster_id: str, key: bytes) -> str:
     signature = hmac.digest(key, f"cloudgrpc mark {cluster_id} {generation}".encode(), "sha256")
-    return f"{MARKS}{generation:08x}{signature.hex()[:12]}"
+    return f"{MARK_PREFIX}{generation:08x}{signature.hex()[:12]}"
 
 
-def generation_of(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
+def latest_generation(chunk_ids: Iterable[str], cluster_id: str, keys: Sequence[bytes]) -> int:
     """Return the highest generation that has a validly signed mark, or 0 if there is none."""
-    claims = [(int(found[1], 16), one) for one in chunk_ids if (found := re.match(f"{MARKS}([0-9a-f]{{8}})", one))]
-    return max((number for number, one in claims for key in keys if one == mark_id(number, cluster_id, key)), default=0)
+    claims = [
+        (int(match[1], 16), mark) for mark in chunk_ids if (match := re.match(f"{MARK_PREFIX}([0-9a-f]{{8}})", mark))
+    ]
+    return max(
+        (number for number, mark in claims for key in keys if mark == mark_id(number, cluster_id, key)), default=0
+    )

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-KEPT_OF_EACH = 3
+KEPT_PER_STRIDE = 3
 
 # With hourly restore points, these strides cover the last few hours, the last day and the last week.
 STRIDES = (1, 8, 64)
 
 # The maximum number of intervals that permanently deleted data stays in the series.
-INTERVALS = KEPT_OF_EACH * STRIDES[-1]
+RETENTION_INTERVALS = KEPT_PER_STRIDE * STRIDES[-1]
 
 # The number of intervals between a permanent deletion and the next full backup. When the earlier backup has to be
 # removed, the series still goes back two of the longest strides.
@@ -31,10 +31,10 @@ MAX_RUNNING = 3
 
 
 @dataclass(frozen=True)
-class Moment:
+class RestorePointRecord:
     """A restore point: a full backup (`is_base`) or a log position. An unfinished backup has no number.
 
-    `is_expired`: whether it contains data that was permanently deleted more than `INTERVALS` intervals ago.
+    `is_expired`: whether it contains data that was permanently deleted more than `RETENTION_INTERVALS` intervals ago.
     """
 
     name: str
@@ -45,38 +45,38 @@ class Moment:
     is_expired: bool = False
 
 
-def kept_numbers(present: int) -> set[int]:
-    """Return the intervals whose final states are kept once the interval `present` has ended."""
-    numbers = {(present // stride - back) * stride for stride in STRIDES for back in range(KEPT_OF_EACH)}
+def kept_numbers(current: int) -> set[int]:
+    """Return the intervals whose final states are kept once the interval `current` has ended."""
+    numbers = {(current // stride - back) * stride for stride in STRIDES for back in range(KEPT_PER_STRIDE)}
     return {number for number in numbers if number >= 0}
 
 
-def obsolete(moments: Sequence[Moment], intervals_since: int) -> set[str]:
+def find_obsolete(points: Sequence[RestorePointRecord], intervals_since: int) -> set[str]:
     """Return the names of the restore points that are no longer needed.
 
     `intervals_since` is the number of intervals that have ended since the last restore point.
     """
-    by_number = {one.number: one for one in moments if one.number is not None}
-    bases = sorted((one for one in by_number.values() if one.is_base), key=lambda one: one.name)
-    good_bases = [one for one in bases if not one.has_failed]
+    by_number = {point.number: point for point in points if point.number is not None}
+    bases = sorted((point for point in by_number.values() if point.is_base), key=lambda point: point.name)
+    good_bases = [point for point in bases if not point.has_failed]
 
     # Keep the last attempt that ended, so that its failure can be reported, and later ones, which may still be running.
-    attempts = [one for one in moments if one.is_base]
-    last_ended = max((one.name for one in attempts if one.has_failed or one.number is not None), default="")
-    running = sorted(one.name for one in attempts if one.name > last_ended)[-MAX_RUNNING:]
-    staying = {one for one in attempts if one.name in {last_ended, *running}}
-    staying.update(bases[-1:], good_bases[-1:])
+    attempts = [point for point in points if point.is_base]
+    last_ended = max((point.name for point in attempts if point.has_failed or point.number is not None), default="")
+    running = sorted(point.name for point in attempts if point.name > last_ended)[-MAX_RUNNING:]
+    kept = {point for point in attempts if point.name in {last_ended, *running}}
+    kept.update(bases[-1:], good_bases[-1:])
     if not by_number:
-        return {one.name for one in moments if one not in staying}
+        return {point.name for point in points if point not in kept}
 
     # Keep the last restore point, because the numbering continues from it.
-    staying.add(by_number[max(by_number)])
+    kept.add(by_number[max(by_number)])
     for wanted in kept_numbers(max(by_number) + intervals_since):
         covering = [number for number in by_number if number >= wanted]
         if not covering:
             continue
-        moment = by_number[min(covering)]
-        base = next((one for one in reversed(bases) if one.position <= moment.position), None)
-        if base and (base in staying or not base.is_expired):
-            staying.update((moment, base))
-    return {one.name for one in moments if one not in staying}
+        covering_point = by_number[min(covering)]
+        base = next((point for point in reversed(bases) if point.position <= covering_point.position), None)
+        if base and (base in kept or not base.is_expired):
+            kept.update((covering_point, base))
+    return {point.name for point in points if point not in kept}

@@ -12,10 +12,10 @@ from enum import StrEnum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.files.link_terms import LinkTerms
+    from cloudgrpc.core.files.link_policy import LinkOptions
 
 
-class Kind(StrEnum):
+class RevocationKind(StrEnum):
     """What a revocation applies to. Summaries list the kinds in this order."""
 
     TAKEDOWN = "takedown"
@@ -32,7 +32,7 @@ class Kind(StrEnum):
     INVITATION = "invitation"
 
 
-# The permissions that each value of `LinkTerms.access` grants.
+# The permissions that each value of `LinkOptions.access` grants.
 RIGHTS = {
     "read": {"download"},
     "drop": {"upload"},
@@ -42,7 +42,7 @@ RIGHTS = {
 }
 
 
-def stricter_terms(restored: LinkTerms, later: LinkTerms) -> LinkTerms | None:
+def stricter_terms(restored: LinkOptions, later: LinkOptions) -> LinkOptions | None:
     """Return link terms that allow only what both sets of terms allow, or None if they have no overlap.
 
     `restored` is from the backup, and `later` is what the owner chose afterwards. A later password replaces the
@@ -61,7 +61,7 @@ def stricter_terms(restored: LinkTerms, later: LinkTerms) -> LinkTerms | None:
         password_hash=later.password_hash or restored.password_hash,
         max_downloads=min(download_limits, default=0),
         max_upload_bytes=min(restored.max_upload_bytes, later.max_upload_bytes),
-        until_at=earlier_end(restored.until_at, later.until_at),
+        until_at=earlier_expiry(restored.until_at, later.until_at),
         hide_position=restored.hide_position or later.hide_position,
     )
 
@@ -70,6 +70,6 @@ def stricter_permission(restored: str, later: str) -> str:
     return "read" if "read" in {restored, later} else "write"
 
 
-def earlier_end(restored_at: int | None, later_at: int | None) -> int | None:
+def earlier_expiry(restored_at: int | None, later_at: int | None) -> int | None:
     """Return the earlier of two expiry times. None means never."""
-    return min((moment for moment in (restored_at, later_at) if moment is not None), default=None)
+    return min((at for at in (restored_at, later_at) if at is not None), default=None)

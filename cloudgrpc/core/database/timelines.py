@@ -75,7 +75,7 @@ class LogFile(Protocol):
 
 
 @dataclass(frozen=True)
-class Divergence:
+class TimelineDivergence:
     """A timeline on the nodes that has changes missing from the database.
 
     `restore_name`: the timeline's newest restore point, or "" if none of the missing changes can be restored.
@@ -93,12 +93,12 @@ class Divergence:
     is_brief: bool
 
 
-def extended(history: History, writer: str, name: str) -> History:
+def extend_history(history: History, writer: str, name: str) -> History:
     """Return the history with `name` assigned to `writer`.
 
     If there are too many writers, the oldest is merged into `ANY_WRITER`.
     """
-    writers = {one: last for one, last in history.items() if one != ANY_WRITER} | {writer: name}
+    writers = {writer_id: last for writer_id, last in history.items() if writer_id != ANY_WRITER} | {writer: name}
     floor = history.get(ANY_WRITER, "")
     if len(writers) > MAX_WRITERS:
         oldest = min(writers, key=writers.__getitem__)
@@ -106,13 +106,13 @@ def extended(history: History, writer: str, name: str) -> History:
     return {ANY_WRITER: floor, **writers}
 
 
-def heads(points: Iterable[LogPoint]) -> list[LogPoint]:
+def find_heads(points: Iterable[LogPoint]) -> list[LogPoint]:
     """Return the points that no other point includes, latest first."""
-    found: list[LogPoint] = []
-    for point in sorted(points, key=lambda one: one.position, reverse=True):
-        if not any(head.includes(point) for head in found):
-            found.append(point)
-    return found
+    latest: list[LogPoint] = []
+    for point in sorted(points, key=lambda item: item.position, reverse=True):
+        if not any(head.includes(point) for head in latest):
+            latest.append(point)
+    return latest
 
 
 def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_since_at: int) -> bool:
@@ -127,7 +127,7 @@ def is_brief_loss(lost: Sequence[LogFile], known_positions: set[str], running_si
     if (
         not segments
         or segments[0].start not in known_positions
-        or any(one.name != one.point.position for one in segments)
+        or any(segment.name != segment.point.position for segment in segments)
     ):
         return False
     times = [file.made_at for file in lost]
@@ -144,7 +144,7 @@ def is_brief_failover(last: LogFile, history: History, shipped_at: int, running_
     return is_continuation and running_since_at <= shipped_at <= last.made_at <= shipped_at + FAILOVER_US
 
 
-def expiry(abandoned_at: int, noticed_at: int, grace_us: int, retention_us: int) -> int:
+def compute_expiry(abandoned_at: int, noticed_at: int, grace_us: int, retention_us: int) -> int:
     """Return when an abandoned timeline should be deleted.
 
     A timeline is normally kept for the grace period. However, it contains files that were deleted after it was

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 # 29 characters, omitting letters that are easily confused in handwriting.
-LETTERS = "0123456789ACDEFGHJKMNPQRTVWXY"
+ALPHABET = "0123456789ACDEFGHJKMNPQRTVWXY"
 LOOK_ALIKES = str.maketrans("OILZSBU", "011258V")
 
 GROUPS = 7
@@ -23,19 +23,19 @@ GROUP_LENGTH = 5
 LENGTH = GROUPS * GROUP_LENGTH
 
 
-def new(choose: Callable[[str], str]) -> str:
+def generate(choose: Callable[[str], str]) -> str:
     """Return a new code. `choose` picks a random character from the string it's given."""
-    letters = "".join(choose(LETTERS) for _ in range(LENGTH - GROUPS))
+    letters = "".join(choose(ALPHABET) for _ in range(LENGTH - GROUPS))
     groups = _split(letters, GROUP_LENGTH - 1)
     return "-".join(group + _check_character(number, group) for number, group in enumerate(groups, 1))
 
 
 def parsed(typed: str) -> str:
-    """Validate a typed code, and return it in the same format as `new`.
+    """Validate a typed code, and return it in the same format as `generate`.
 
     Raises: RecoveryCodeIncomplete, RecoveryCodeMistyped.
     """
-    letters = _normalized(typed)
+    letters = _normalize(typed)
     if len(letters) != LENGTH:
         raise RecoveryCodeIncomplete(typed=len(letters), expected=LENGTH)
     groups = _split(letters, GROUP_LENGTH)
@@ -45,23 +45,23 @@ def parsed(typed: str) -> str:
     return "-".join(groups)
 
 
-def is_group(code: str, number: int, typed: str) -> bool:
+def matches_group(code: str, number: int, typed: str) -> bool:
     """Return whether `typed` matches the given group of the code. Groups are numbered from 1."""
-    return _normalized(typed) == code.split("-")[number - 1]
+    return _normalize(typed) == code.split("-")[number - 1]
 
 
-def _normalized(typed: str) -> str:
+def _normalize(typed: str) -> str:
     letters = "".join(filter(str.isalnum, unicodedata.normalize("NFKC", typed)))
     return letters.upper().translate(LOOK_ALIKES)
 
 
 def _is_valid(number: int, group: str) -> bool:
-    return set(group) <= set(LETTERS) and group[-1] == _check_character(number, group[:-1])
+    return set(group) <= set(ALPHABET) and group[-1] == _check_character(number, group[:-1])
 
 
 def _check_character(number: int, letters: str) -> str:
-    weighted = sum(weight * LETTERS.index(letter) for weight, letter in enumerate(letters, 1))
-    return LETTERS[(number + weighted) % len(LETTERS)]
+    weighted = sum(weight * ALPHABET.index(letter) for weight, letter in enumerate(letters, 1))
+    return ALPHABET[(number + weighted) % len(ALPHABET)]
 
 
 def _split(letters: str, length: int) -> list[str]:

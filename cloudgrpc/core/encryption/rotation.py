@@ -18,9 +18,9 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 # The minimum length of a secret, the same as in the settings.
-SHORTEST = 16
+MIN_SECRET_LENGTH = 16
 
-MASTER_BYTES = 32
+MASTER_KEY_BYTES = 32
 FINGERPRINT_DIGITS = 8
 
 Lines = tuple[str, ...]
@@ -44,42 +44,44 @@ class MasterKeys:
     current: str
 
 
-def lines_of(text: str) -> Lines:
+def parse_lines(text: str) -> Lines:
     """Return the non-empty lines, in order and without duplicates."""
     return tuple(dict.fromkeys(line for line in map(str.strip, text.splitlines()) if line))
 
 
-def secret_lines(text: str, source: object) -> Lines:
+def parse_secrets(text: str, source: object) -> Lines:
     """Return the values in a secret file. `source` identifies the file in error messages.
 
     Raises: SettingsWrong, whose message never contains a secret.
     """
-    lines = lines_of(text)
-    if not lines or min(map(len, lines)) < SHORTEST:
+    lines = parse_lines(text)
+    if not lines or min(map(len, lines)) < MIN_SECRET_LENGTH:
         raise SettingsWrong(
-            faults=f"{source}: the contents are damaged; each line must be at least {SHORTEST} characters"
+            faults=f"{source}: the contents are damaged; each line must be at least {MIN_SECRET_LENGTH} characters"
         )
     return lines
 
 
-def master_keys(text: str, source: object) -> MasterKeys:
+def parse_master_keys(text: str, source: object) -> MasterKeys:
     """Parse the contents of a master key file. Raises: SettingsWrong, whose message never contains a key."""
-    lines = lines_of(text)
+    lines = parse_lines(text)
     if not lines:
         raise SettingsWrong(faults=f"{source}: the contents are damaged; no master key was found")
-    keys = [master_key(line, source) for line in lines]
+    keys = [decode_master_key(line, source) for line in lines]
     return MasterKeys({fingerprint(key): key for key in keys}, fingerprint(keys[0]))
 
 
-def master_key(line: str, source: object) -> bytes:
+def decode_master_key(line: str, source: object) -> bytes:
     """Decode one line of a master key file. `source` identifies the file in errors. Raises: SettingsWrong."""
     try:
         key = base64.b64decode(line, validate=True)
     except (binascii.Error, ValueError):
         key = b""
-    if len(key) != MASTER_BYTES:
+    if len(key) != MASTER_KEY_BYTES:
         raise SettingsWrong(
-            faults=f"{source}: the contents are damaged; a master key must be {MASTER_BYTES} bytes, encoded in base64"
+            faults=(
+                f"{source}: the contents are damaged; a master key must be {MASTER_KEY_BYTES} bytes, encoded in base64"
+            )
         )
     return key
 
@@ -89,26 +91,26 @@ def fingerprint(secret: bytes) -> str:
     return hashlib.sha256(secret).hexdigest()[:FINGERPRINT_DIGITS]
 
 
-def print_of(line: str, place: object, *, is_key: bool) -> str:
+def line_fingerprint(line: str, place: object, *, is_key: bool) -> str:
     """Return the fingerprint of the secret on a line. Set `is_key` for a master key. Raises: SettingsWrong."""
     if is_key:
-        return fingerprint(master_key(line, place))
-    return fingerprint(secret_lines(line, place)[0].encode())
+        return fingerprint(decode_master_key(line, place))
+    return fingerprint(parse_secrets(line, place)[0].encode())
 
 
-def place_of(prints: Sequence[str], wanted: str) -> int:
+def find_fingerprint(fingerprints: Sequence[str], wanted: str) -> int:
     """Return the index of the line with the given fingerprint. Raises: SecretUnknown."""
-    if wanted not in prints:
-        raise SecretUnknown(fingerprint=wanted, known=", ".join(prints) or "none")
-    return prints.index(wanted)
+    if wanted not in fingerprints:
+        raise SecretUnknown(fingerprint=wanted, known=", ".join(fingerprints) or "none")
+    return fingerprints.index(wanted)
 
 
-def made_first(lines: Lines, index: int) -> Lines:
+def move_to_front(lines: Lines, index: int) -> Lines:
     return (lines[index], *lines[:index], *lines[index + 1 :])
 
 
-def without(lines: Lines, index: int, prints: Sequence[str]) -> Lines:
+def remove_line(lines: Lines, index: int, fingerprints: Sequence[str]) -> Lines:
     """Return the lines without the one at `index`. Raises: SecretInUse for the first line, which is in use."""
     if index == 0:
-        raise SecretInUse(fingerprint=prints[index], reason="it's currently in use")
+        raise SecretInUse(fingerprint=fingerprints[index], reason="it's currently in use")
     return (*lines[:index], *lines[index + 1 :])

@@ -39,13 +39,13 @@ TAG_BYTES = 16
 # The codec name for compressed chunks.
 ZSTD = b"zstd"
 
-SEALED = "sealed:"
+SEALED_PREFIX = "sealed:"
 
 # How many recently used seals to cache. Clients often request the same content again straight away.
-SEALS = 128
+SEAL_CACHE_SIZE = 128
 
 # How many unwrapped account keys to cache.
-ACCOUNT_KEYS = 4096
+ACCOUNT_KEY_CACHE_SIZE = 4096
 
 _NONCE_BYTES = 12
 
@@ -60,7 +60,7 @@ _TAIL = b"tail"
 _THUMBNAIL = b"thumbnail"
 
 
-class Seal:
+class ContentCipher:
     """Encrypts and decrypts a content's chunks, digest and thumbnail with its data key."""
 
     def __init__(self, data_key: bytes) -> None:
@@ -79,12 +79,12 @@ class Seal:
         `parts` are the pieces of the chunk, in order. The length of `buffer` must equal the total length of the parts
         plus the tag. Never encrypt twice with the same chunk ID: that reuses the nonce, which breaks AES-GCM.
         """
-        nonce, bound = _nonce_and_bound(chunk_id, position, codec)
+        nonce, aad = _nonce_and_aad(chunk_id, position, codec)
         if len(parts) == 1:
-            self._chunks.encrypt_into(nonce, parts[0], bound, buffer)
+            self._chunk_cipher.encrypt_into(nonce, parts[0], aad, buffer)
             return
         encryptor = Cipher(algorithms.AES(self._key), modes.GCM(nonce)).encryptor()
-        encryptor.authenticate_additional_data(bound)
+        encryptor.authenticate_additional_data(aad)
         offset = 0
         for part in parts:
             offset += encryptor.update_into(part, buffer[offset:])
@@ -100,17 +100,17 @@ class Seal:
         Raises: ChunkCorrupt if the data wasn't encrypted with this key, chunk ID, position and codec. In that case, the
         contents of the buffers must not be used.
         """
-        nonce, bound = _nonce_and_bound(chunk_id, position, codec)
+        nonce, aad = _nonce_and_aad(chunk_id, position, codec)
         try:
             if len(buffers) == 1:
-                self._chunks.decrypt_into(nonce, data, bound, buffers[0])
+                self._chunk_cipher.decrypt_into(nonce, data, aad, buffers[0])
                 return
             sealed = memoryview(data)[:-TAG_BYTES]
             tag = bytes(data[-TAG_BYTES:])
             if len(tag) < TAG_BYTES:
                 raise ChunkCorrupt(chunk_id=chunk_id)
             decryptor = Cipher(algorithms.AES(self._key), modes.GCM(nonce)).decryptor()
-            decryptor.authenticate_additional_data(bound)
+            decryptor.authenticate_additional_data(aad)
             offset = 0
             for buffer in buffers:
                 offset += decryptor.update_into(sealed[offset : offset + len(buffer)], buffer)
@@ -118,45 +118,45 @@ class Seal:
         except InvalidTag as error:
             raise ChunkCorrupt(chunk_id=chunk_id) from error
 
-    def close_digest(self, digest: str) -> str:
-        return SEALED + _encoded(self._digests.encrypt(digest.encode(), None))
+    def encrypt_digest(self, digest: str) -> str:
+        return SEALED_PREFIX + _encode(self._digest_cipher.encrypt(digest.encode(), None))
 
-    def open_digest(self, text: str) -> str:
+    def decrypt_digest(self, text: str) -> str:
         """Decrypt a digest. Raises: KeyDamaged."""
-        if not text.startswith(SEALED):
+        if not text.startswith(SEALED_PREFIX):
             raise KeyDamaged(what="a digest")
         try:
-            return self._digests.decrypt(_decoded(text.removeprefix(SEALED), "a digest"), None).decode()
+            return self._digest_cipher.decrypt(_decode(text.removeprefix(SEALED_PREFIX), "a digest"), None).decode()
         except InvalidTag as error:
             raise KeyDamaged(what="a digest") from error
 
-    def close_thumbnail(self, picture: bytes) -> str:
-        return _encoded(self._digests.encrypt(picture, [_THUMBNAIL]))
+    def encrypt_thumbnail(self, picture: bytes) -> str:
+        return _encode(self._digest_cipher.encrypt(picture, [_THUMBNAIL]))
 
-    def open_thumbnail(self, text: str) -> bytes:
+    def decrypt_thumbnail(self, text: str) -> bytes:
         """Decrypt a thumbnail. Raises: KeyDamaged."""
         try:
-            return self._digests.decrypt(_decoded(text, "a thumbnail"), [_THUMBNAIL])
+            return self._digest_cipher.decrypt(_decode(text, "a thumbnail"), [_THUMBNAIL])
         except InvalidTag as error:
             raise KeyDamaged(what="a thumbnail") from error
 
-    def close_tail(self, offset: int, data: bytes) -> str:
+    def encrypt_tail(self, offset: int, data: bytes) -> str:
         """Encrypt the bytes of an unfinished upload from `offset`. They may be re-encrypted with more appended."""
-        return _encoded(self._digests.encrypt(data, [_TAIL, _POSITION.pack(offset)]))
+        return _encode(self._digest_cipher.encrypt(data, [_TAIL, _POSITION.pack(offset)]))
 
-    def open_tail(self, offset: int, text: str) -> bytes:
+    def decrypt_tail(self, offset: int, text: str) -> bytes:
         """Decrypt the tail of an unfinished upload. Raises: KeyDamaged."""
         try:
-            return self._digests.decrypt(_decoded(text, "an upload"), [_TAIL, _POSITION.pack(offset)])
+            return self._digest_cipher.decrypt(_decode(text, "an upload"), [_TAIL, _POSITION.pack(offset)])
         except InvalidTag as error:
             raise KeyDamaged(what="an upload") from error
 
     @functools.cached_property
-    def _chunks(self) -> AESGCM:
+    def _chunk_cipher(self) -> AESGCM:
         return AESGCM(self._key)
 
     @functools.cached_property
-    def _digests(self) -> AESSIV:
+    def _digest_cipher(self) -> AESSIV:
         """Return the cipher for digests and thumbnails.
 
         It has its own key and no nonce, so it can't weaken chunk encryption.
@@ -171,11 +171,11 @@ class AccountKey:
         self._key = key
 
     def wrap(self, data_key: bytes) -> str:
-        return _encoded(aes_key_wrap(self._key, data_key))
+        return _encode(aes_key_wrap(self._key, data_key))
 
     def unwrap(self, text: str) -> bytes:
         """Return the data key. Raises: KeyDamaged."""
-        return _unwrapped(self._key, text, "a file")
+        return _unwrap_key(self._key, text, "a file")
 
     def keyed_digest(self, text: str) -> str:
         """Return a digest for looking up `text`, which can't be computed without this key."""
@@ -188,22 +188,24 @@ class Keyring:
     def __init__(self, keys: Mapping[str, bytes], current: str) -> None:
         self._keys = dict(keys)
         self.current = current
-        self._opened = functools.lru_cache(ACCOUNT_KEYS)(lambda wrapped: AccountKey(self._unwrap(wrapped)))
-        self._seals = functools.lru_cache(SEALS)(lambda account, wrapped: Seal(self._opened(account).unwrap(wrapped)))
+        self._opened = functools.lru_cache(ACCOUNT_KEY_CACHE_SIZE)(lambda wrapped: AccountKey(self._unwrap(wrapped)))
+        self._seals = functools.lru_cache(SEAL_CACHE_SIZE)(
+            lambda account, wrapped: ContentCipher(self._opened(account).unwrap(wrapped))
+        )
 
     @property
     def ids(self) -> frozenset[str]:
         return frozenset(self._keys)
 
-    def make_account_key(self, fresh: bytes) -> str:
-        """Wrap a new account key with the current master key. `fresh` is the new key: 32 random bytes."""
-        return f"{self.current}:{_encoded(aes_key_wrap(self._keys[self.current], fresh))}"
+    def make_account_key(self, new_key: bytes) -> str:
+        """Wrap a new account key with the current master key. `new_key` is the new key: 32 random bytes."""
+        return f"{self.current}:{_encode(aes_key_wrap(self._keys[self.current], new_key))}"
 
     def account_key(self, wrapped: str) -> AccountKey:
         """Unwrap an account key. Raises: MasterKeyMissing, KeyDamaged."""
         return self._opened(wrapped)
 
-    def seal(self, account_wrapped: str, wrapped: str) -> Seal:
+    def seal(self, account_wrapped: str, wrapped: str) -> ContentCipher:
         """Unwrap a data key. Raises: MasterKeyMissing, KeyDamaged."""
         return self._seals(account_wrapped, wrapped)
 
@@ -215,18 +217,18 @@ class Keyring:
         key_id = master_id(wrapped)
         if key_id not in self._keys:
             raise MasterKeyMissing(key_id=key_id)
-        return _unwrapped(self._keys[key_id], wrapped.partition(":")[2], "an account")
+        return _unwrap_key(self._keys[key_id], wrapped.partition(":")[2], "an account")
 
 
-def close_text(secret: bytes, owner_id: str, text: str) -> str:
+def encrypt_text(secret: bytes, owner_id: str, text: str) -> str:
     """Encrypt a short, non-essential piece of account data, such as a phone number to suggest next time."""
-    return _encoded(AESSIV(hmac.digest(secret, _TEXTS, "sha512")).encrypt(text.encode(), [owner_id.encode()]))
+    return _encode(AESSIV(hmac.digest(secret, _TEXTS, "sha512")).encrypt(text.encode(), [owner_id.encode()]))
 
 
-def open_text(secret: bytes, owner_id: str, sealed: str) -> str:
+def decrypt_text(secret: bytes, owner_id: str, sealed: str) -> str:
     """Decrypt a text. Return "" if there is none or the secret has changed."""
     try:
-        return AESSIV(hmac.digest(secret, _TEXTS, "sha512")).decrypt(_decoded(sealed, ""), [owner_id.encode()]).decode()
+        return AESSIV(hmac.digest(secret, _TEXTS, "sha512")).decrypt(_decode(sealed, ""), [owner_id.encode()]).decode()
     except (InvalidTag, KeyDamaged, ValueError):
         return ""
 
@@ -236,24 +238,24 @@ def master_id(wrapped: str) -> str:
     return wrapped.partition(":")[0]
 
 
-def _nonce_and_bound(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
+def _nonce_and_aad(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
     """Return a chunk's nonce and the associated data that AES-GCM authenticates with it."""
-    whole = bytes.fromhex(chunk_id)
-    return whole[:_NONCE_BYTES], whole + _POSITION.pack(position) + codec
+    id_bytes = bytes.fromhex(chunk_id)
+    return id_bytes[:_NONCE_BYTES], id_bytes + _POSITION.pack(position) + codec
 
 
-def _unwrapped(key: bytes, text: str, what: str) -> bytes:
+def _unwrap_key(key: bytes, text: str, what: str) -> bytes:
     try:
-        return aes_key_unwrap(key, _decoded(text, what))
+        return aes_key_unwrap(key, _decode(text, what))
     except (InvalidUnwrap, ValueError) as error:
         raise KeyDamaged(what=what) from error
 
 
-def _encoded(data: bytes) -> str:
+def _encode(data: bytes) -> str:
     return base64.b64encode(data).decode()
 
 
-def _decoded(text: str, what: str) -> bytes:
+def _decode(text: str, what: str) -> bytes:
     try:
         return binascii.a2b_base64(text, strict_mode=True)
     except ValueError as error:

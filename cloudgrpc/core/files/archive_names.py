@@ -8,15 +8,15 @@ from __future__ import annotations
 
 import re
 
-from cloudgrpc.core.files.paths import free_name, name_key
+from cloudgrpc.core.files.paths import find_free_name, name_key
 
-REFUSED = re.compile(r'[\\:*?"<>|\x00-\x1f]|[. ]\Z')
-DEVICE = re.compile(r"\A(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORECASE)
+INVALID_CHARACTERS = re.compile(r'[\\:*?"<>|\x00-\x1f]|[. ]\Z')
+DEVICE_NAME = re.compile(r"\A(CON|PRN|AUX|NUL|COM[0-9]|LPT[0-9])(?=\.|\Z)", re.IGNORECASE)
 
 
-def portable(name: str) -> str:
+def make_portable(name: str) -> str:
     """Return the name with `_` in place of anything that some systems reject."""
-    return DEVICE.sub(r"_\1", REFUSED.sub("_", name), count=1) if name else "_"
+    return DEVICE_NAME.sub(r"_\1", INVALID_CHARACTERS.sub("_", name), count=1) if name else "_"
 
 
 class FolderNames:
@@ -27,9 +27,9 @@ class FolderNames:
 
     def add(self, name: str) -> str:
         """Return the name to store an entry under. Duplicate names are numbered."""
-        chosen = portable(name)
+        chosen = make_portable(name)
         if _key(chosen) in self._taken:
-            chosen = free_name(chosen, lambda candidate: _key(candidate) in self._taken)
+            chosen = find_free_name(chosen, lambda candidate: _key(candidate) in self._taken)
         self._taken.add(_key(chosen))
         return chosen
 

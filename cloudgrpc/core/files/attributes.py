@@ -21,11 +21,11 @@ MODE_BITS = 0o777
 TIME_RANGE_NS = range(-(1 << 63), 1 << 63)
 
 # The maximum length of a symlink target on macOS.
-LINK_BYTES = 1024
+MAX_LINK_TARGET_BYTES = 1024
 
 
 @dataclass(frozen=True)
-class Attributes:
+class FileAttributes:
     """The attributes that a client reported for a file or folder. None means not reported."""
 
     # Nanoseconds since 1970, by the client's clock.
@@ -38,11 +38,11 @@ class Attributes:
     # Seconds since 1970. Only reported by sync apps, which use it to recognise their own uploads.
     creation_s: int | None = None
 
-    def check(self) -> Attributes:
+    def check(self) -> FileAttributes:
         """Return the attributes if they are valid. Raises: InvalidField."""
         if self.mode is not None and self.mode & ~MODE_BITS:
             raise InvalidField(field="mode", reason=f"must be between 0 and {MODE_BITS:o} in octal")
-        if reason := link_fault(self.link_target):
+        if reason := link_target_error(self.link_target):
             raise InvalidField(field="link_target", reason=reason)
         return self
 
@@ -55,23 +55,23 @@ class Attributes:
         if target and (size_bytes != len(target) or digest not in {None, f"blake3:{blake3(target).hexdigest()}"}):
             raise InvalidField(field="link_target", reason="must match the file's contents")
 
-    def over(self, earlier: Attributes) -> Attributes:
+    def apply_to(self, earlier: FileAttributes) -> FileAttributes:
         """Return `earlier`, overridden with this time and mode where they're set."""
-        return Attributes(
+        return FileAttributes(
             earlier.modified_ns if self.modified_ns is None else self.modified_ns,
             earlier.mode if self.mode is None else self.mode,
             earlier.link_target,
         )
 
 
-NO_ATTRIBUTES = Attributes()
+NO_ATTRIBUTES = FileAttributes()
 
 
-def link_fault(target: str) -> str:
+def link_target_error(target: str) -> str:
     """Return the reason why a symlink target can't be stored, or "" if it can."""
-    if len(target.encode("utf-8", "surrogatepass")) > LINK_BYTES:
-        return f"must not be longer than {LINK_BYTES} bytes"
-    if any(unicodedata.category(letter) in {"Cc", "Cs"} for letter in target):
+    if len(target.encode("utf-8", "surrogatepass")) > MAX_LINK_TARGET_BYTES:
+        return f"must not be longer than {MAX_LINK_TARGET_BYTES} bytes"
+    if any(unicodedata.category(char) in {"Cc", "Cs"} for char in target):
         return "must be UTF-8 without control characters"
     return ""
 

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from cloudgrpc.core.files.temporary_names import is_temporary
 
 # The ID and name of each entry on a path, from the root folder down.
-Way = tuple[tuple[str, str], ...]
+EntryPath = tuple[tuple[str, str], ...]
 
 # The ID prefix length that's enough to tell the folders in one drive apart.
 ID_DIGITS = 12
 
-SENTENCES = {
+MESSAGES = {
     "added": "{path} was added",
     "changed": "{path} was changed",
     "renamed": "{before} was renamed to {path}",
@@ -29,45 +29,45 @@ SENTENCES = {
 
 
 @dataclass(frozen=True)
-class Change:
+class FolderHistoryChange:
     """A change to the entry at the end of `way`.
 
-    `action` is a key of `SENTENCES`. `before` is only set for "moved".
+    `action` is a key of `MESSAGES`. `before` is only set for "moved".
     """
 
     action: str
-    way: Way
-    before: Way = ()
+    way: EntryPath
+    before: EntryPath = ()
 
-    def without_temporary_files(self) -> Change | None:
+    def without_temporary_files(self) -> FolderHistoryChange | None:
         """Return the change as a user would see it, hiding the temporary files that programs use when saving."""
         if is_temporary(self.way[-1][1]):
             return None
-        return Change("changed", self.way) if self.before and is_temporary(self.before[-1][1]) else self
+        return FolderHistoryChange("changed", self.way) if self.before and is_temporary(self.before[-1][1]) else self
 
-    def stored(self) -> str:
+    def serialize(self) -> str:
         """Serialise the change for `Event.change`.
 
-        Names are never empty and never contain a slash, so a name can't be mistaken for a `mark`.
+        Names are never empty and never contain a slash, so a name can't be mistaken for a `entry_marker`.
         """
-        ways = ("".join(mark(entry_id) + name for entry_id, name in way) for way in (self.way, self.before))
+        ways = ("".join(entry_marker(entry_id) + name for entry_id, name in way) for way in (self.way, self.before))
         return "/".join([self.action, *ways])
 
 
 @dataclass(frozen=True)
-class Seen:
+class VisibleChange:
     """A change inside a folder, with paths relative to that folder."""
 
     action: str
     path: str
     before: str = ""
 
-    def sentence(self, folder_path: str) -> str:
+    def format_message(self, folder_path: str) -> str:
         top = folder_path.rstrip("/")
-        return SENTENCES[self.action].format(path=f"{top}/{self.path}", before=f"{top}/{self.before}")
+        return MESSAGES[self.action].format(path=f"{top}/{self.path}", before=f"{top}/{self.before}")
 
 
-def mark(entry_id: str) -> str:
+def entry_marker(entry_id: str) -> str:
     """Return the marker that a serialised change contains if it happened at or below the entry.
 
     An `entry_id` of "" means the root folder.
@@ -75,37 +75,38 @@ def mark(entry_id: str) -> str:
     return f"/{entry_id[:ID_DIGITS]}"
 
 
-def seen_from(folder_id: str, stored: str) -> Seen | None:
+def view_from_folder(folder_id: str, stored: str) -> VisibleChange | None:
     """Return a serialised change as seen from inside a folder, or None if nothing changed there.
 
-    `folder_id` is "" for the root folder. `stored` comes from `Change.stored`, and contains the action, the entry's
-    path and, for a move, its previous path. A move into or out of the folder only shows the path that's inside it. If
-    both paths are the same, the folder itself or one of its ancestors was moved, which changes nothing inside it.
+    `folder_id` is "" for the root folder. `stored` comes from `FolderHistoryChange.serialize`, and contains the action,
+    the entry's path and, for a move, its previous path. A move into or out of the folder only shows the path that's
+    inside it. If both paths are the same, the folder itself or one of its ancestors was moved, which changes nothing
+    inside it.
     """
     action, way, *earlier = stored.removesuffix("/").split("//")
-    path = _below(folder_id, way)
-    before = _below(folder_id, "".join(earlier))
+    path = _relative_path(folder_id, way)
+    before = _relative_path(folder_id, "".join(earlier))
     if path and before:
         if path == before:
             return None
         is_in_place = path.rpartition("/")[0] == before.rpartition("/")[0]
-        return Seen("renamed" if is_in_place else "moved", path, before)
+        return VisibleChange("renamed" if is_in_place else "moved", path, before)
     if before:
-        return Seen("moved_out", before)
+        return VisibleChange("moved_out", before)
     if path:
-        return Seen("moved_in" if earlier else action, path)
+        return VisibleChange("moved_in" if earlier else action, path)
     return None
 
 
 def was_within(outer_id: str, folder_id: str, stored: str) -> bool:
     """Return whether the folder was `outer_id`, or inside it, when the given change happened in the folder."""
-    way = next((f"/{way}" for way in stored.split("//")[1:] if mark(folder_id) in f"/{way}"), "")
-    return outer_id == folder_id or mark(outer_id) in way.partition(mark(folder_id))[0]
+    way = next((f"/{way}" for way in stored.split("//")[1:] if entry_marker(folder_id) in f"/{way}"), "")
+    return outer_id == folder_id or entry_marker(outer_id) in way.partition(entry_marker(folder_id))[0]
 
 
-def _below(folder_id: str, way: str) -> str:
+def _relative_path(folder_id: str, way: str) -> str:
     steps = way.split("/")
     if folder_id:
-        top = next((at for at, step in enumerate(steps) if step.startswith(folder_id[:ID_DIGITS])), len(steps))
+        top = next((index for index, step in enumerate(steps) if step.startswith(folder_id[:ID_DIGITS])), len(steps))
         steps = steps[top + 1 :]
     return "/".join(step[ID_DIGITS:] for step in steps)

@@ -12,14 +12,14 @@ from dataclasses import dataclass
 MAX_COPIES = 3
 
 # A browser may request the whole file, and then hand over to a download manager that requests it again.
-MAX_WHOLE_COPIES = 2
+MAX_FULL_COPIES = 2
 
 # An interrupted download never stops before this offset, because a single packet carries more than this.
 MIN_RESUMED_BYTES = 64
 
 
 @dataclass(frozen=True)
-class Portion:
+class DownloadPortion:
     """The byte range that a response will send, out of a total of `size_bytes`."""
 
     start: int
@@ -32,21 +32,21 @@ class Portion:
 
 
 # An archive's size isn't known until it's been sent, so each attempt counts as one full copy.
-ARCHIVE = Portion(0, 1, 1)
+ARCHIVE = DownloadPortion(0, 1, 1)
 
 
 @dataclass(frozen=True)
-class Sent:
+class VisitorDownloadCount:
     """A visitor's counted downloads of the same content, and the total bytes sent for them."""
 
     downloads: int
     sent_bytes: int
 
-    def has_left(self, more_bytes: int, size_bytes: int, copies: int = MAX_COPIES) -> bool:
+    def has_allowance(self, more_bytes: int, size_bytes: int, copies: int = MAX_COPIES) -> bool:
         return self.sent_bytes + more_bytes <= self.downloads * size_bytes * copies
 
 
-def is_continued(sent: Sent, portion: Portion, *, may_restart: bool) -> bool:
+def is_continuation(sent: VisitorDownloadCount, portion: DownloadPortion, *, may_restart: bool) -> bool:
     """Return whether a request is part of a download that the link has already counted.
 
     If so, it isn't counted again. `sent` contains the visitor's counted downloads and the bytes sent for them.
@@ -54,8 +54,8 @@ def is_continued(sent: Sent, portion: Portion, *, may_restart: bool) -> bool:
     it may start again from the first byte.
     """
     if portion.is_resumed or (may_restart and portion is ARCHIVE):
-        return sent.has_left(portion.length, portion.size_bytes)
+        return sent.has_allowance(portion.length, portion.size_bytes)
     if may_restart:
-        return sent.has_left(portion.length, portion.size_bytes, MAX_WHOLE_COPIES)
+        return sent.has_allowance(portion.length, portion.size_bytes, MAX_FULL_COPIES)
     # A download can only be resumed if it hasn't been sent in full.
-    return portion.start > 0 and sent.has_left(MIN_RESUMED_BYTES, portion.size_bytes, 1)
+    return portion.start > 0 and sent.has_allowance(MIN_RESUMED_BYTES, portion.size_bytes, 1)

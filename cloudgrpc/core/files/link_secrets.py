@@ -19,9 +19,9 @@ class LinkKey:
         self._sealing = hmac.digest(digest_key.encode(), b"link tokens", "sha256")
         self._signing = hmac.digest(digest_key.encode(), b"link visitors", "sha256")
 
-    def seal(self, fresh: bytes) -> str:
+    def encrypt_token(self, random_bytes: bytes) -> str:
         """Encrypt a token's random bytes for storage."""
-        return aes_key_wrap(self._sealing, fresh).hex()
+        return aes_key_wrap(self._sealing, random_bytes).hex()
 
     def token(self, sealed: str) -> str:
         """Return the decrypted token, or "" if it was encrypted with a different key."""
@@ -30,15 +30,15 @@ class LinkKey:
         except (InvalidUnwrap, ValueError):
             return ""
 
-    def review_token(self, link_id: str, until_at: int) -> str:
+    def make_review_token(self, link_id: str, until_at: int) -> str:
         """Return a token that lets an admin open a link. No other kind of token contains a dot."""
         return f"{link_id}.{until_at}.{self.sign('review', link_id, str(until_at))}"
 
-    def reviewed(self, token: str) -> tuple[str, int]:
-        """Return the link ID and expiry time from a `review_token`, or "" and 0 for any other token."""
+    def parse_review_token(self, token: str) -> tuple[str, int]:
+        """Return the link ID and expiry time from a `make_review_token`, or "" and 0 for any other token."""
         link_id, until_at, signature, *_ = f"{token}..".split(".")
-        is_ours = hmac.compare_digest(signature.encode(), self.sign("review", link_id, until_at).encode())
-        return (link_id, int(until_at)) if is_ours else ("", 0)
+        is_valid = hmac.compare_digest(signature.encode(), self.sign("review", link_id, until_at).encode())
+        return (link_id, int(until_at)) if is_valid else ("", 0)
 
     def sign(self, *parts: str) -> str:
         return hmac.digest(self._signing, ascii(parts).encode(), "sha256").hex()
@@ -52,16 +52,16 @@ def token_digest(token: str) -> str:
     return hashlib.sha256(token.encode(errors="replace")).hexdigest()
 
 
-def normalized(password: str) -> bytes:
+def normalize_password(password: str) -> bytes:
     # Strip surrounding spaces, because phone keyboards add them.
     return unicodedata.normalize("NFKC", password).strip().encode()
 
 
 def hash_password(password: str, salt: bytes) -> str:
     """Hash a password for storage. This takes 0.2 s and 16 MiB."""
-    typed = normalized(password)
-    return f"scrypt:{salt.hex()}:{hashlib.scrypt(typed, salt=salt, n=1 << 14, r=8, p=5, dklen=32).hex()}"
+    encoded = normalize_password(password)
+    return f"scrypt:{salt.hex()}:{hashlib.scrypt(encoded, salt=salt, n=1 << 14, r=8, p=5, dklen=32).hex()}"
 
 
-def is_password(password: str, stored: str) -> bool:
+def verify_password(password: str, stored: str) -> bool:
     return hmac.compare_digest(hash_password(password, bytes.fromhex(stored.split(":")[1])), stored)

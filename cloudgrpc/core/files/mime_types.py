@@ -5,7 +5,7 @@ from __future__ import annotations
 UNKNOWN_TYPE = "application/octet-stream"
 _OFFICE = "application/vnd.openxmlformats-officedocument"
 _OPEN_DOCUMENT = "application/vnd.oasis.opendocument"
-_ENDINGS = {
+_EXTENSIONS = {
     "image/avif": "avif",
     "image/bmp": "bmp",
     "image/gif": "gif",
@@ -114,22 +114,22 @@ _ALIASES = {
     "video/mp4": "video/x-m4v",
     "video/x-matroska": "video/matroska",
 }
-BY_ENDING = {ending: mime_type for mime_type, endings in _ENDINGS.items() for ending in endings.split()}
+BY_EXTENSION = {ending: mime_type for mime_type, endings in _EXTENSIONS.items() for ending in endings.split()}
 _BY_ALIAS = {alias: mime_type for mime_type, aliases in _ALIASES.items() for alias in aliases.split()}
 
 
 def type_by_name(name: str) -> str:
     """Return the MIME type for a name's file extension, or `UNKNOWN_TYPE`."""
-    _, dot, ending = name.rpartition(".")
-    return BY_ENDING.get(ending.lower(), UNKNOWN_TYPE) if dot else UNKNOWN_TYPE
+    _, dot, extension = name.rpartition(".")
+    return BY_EXTENSION.get(extension.lower(), UNKNOWN_TYPE) if dot else UNKNOWN_TYPE
 
 
 def type_to_store(name: str, reported: str) -> str:
     """Return the type that the client reported, falling back to the file extension if it didn't know."""
-    return type_by_name(name) if usual_type(reported) in {"", UNKNOWN_TYPE} else reported
+    return type_by_name(name) if canonical_type(reported) in {"", UNKNOWN_TYPE} else reported
 
 
-def usual_type(mime_type: str) -> str:
+def canonical_type(mime_type: str) -> str:
     """Return the canonical form of a MIME type, in lower case and without parameters."""
     bare = mime_type.partition(";")[0].strip().lower()
     return _BY_ALIAS.get(bare, bare)

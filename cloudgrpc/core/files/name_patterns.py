@@ -5,18 +5,18 @@ from __future__ import annotations
 import re
 from fnmatch import fnmatchcase
 
-from cloudgrpc.core import faults
-from cloudgrpc.core.files.paths import NAME_BYTES, loose_key
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.files.paths import MAX_NAME_BYTES, loose_key
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import fold, key_parts
 
-WILD = frozenset("*?[")
+WILDCARDS = frozenset("*?[")
 
 # Matches a character set such as [abc], the same way fnmatch parses it.
-_SET = re.compile(r"\[!?+\]?+[^\]]*\]")
+_CHARACTER_SET = re.compile(r"\[!?+\]?+[^\]]*\]")
 
 # Escapes the full-width forms of *, ? and [, because folding would turn them into wildcards.
-_WIDE = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})
+_FULL_WIDTH_ESCAPES = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})
 
 
 class NamePattern:
@@ -32,13 +32,13 @@ class NamePattern:
         has no wildcards and is matched as a substring.
         """
         # Check the length first, because normalising a megabyte of accents takes minutes.
-        if len(pattern.encode("utf-8", "surrogatepass")) > NAME_BYTES:
-            raise InvalidField(field=field, reason=faults.NameTooLong(maximum=NAME_BYTES))
+        if len(pattern.encode("utf-8", "surrogatepass")) > MAX_NAME_BYTES:
+            raise InvalidField(field=field, reason=field_errors.NameTooLong(maximum=MAX_NAME_BYTES))
         self._text = fold(pattern)
-        self._wild = "" if WILD.isdisjoint(pattern) else fold(pattern.translate(_WIDE))
+        self._wild = "" if WILDCARDS.isdisjoint(pattern) else fold(pattern.translate(_FULL_WIDTH_ESCAPES))
         # Substrings that appear in the sort key of every matching name, so the database can filter out most other
         # names.
-        self.key_parts = key_parts(_SET.sub("?", self._wild) or self._text)
+        self.key_parts = key_parts(_CHARACTER_SET.sub("?", self._wild) or self._text)
 
     def matches(self, name: str) -> bool:
         """Return whether a name matches, ignoring case and accents. Plain text is matched as a substring."""

@@ -10,7 +10,7 @@ from cloudgrpc.errors import FolderBusy
 MAX_PASSES = 5
 
 
-class Passes:
+class ListingPassTracker:
     """Decides whether to list a folder again, and tracks which entries have already been returned."""
 
     def __init__(self, name: str) -> None:

@@ -10,20 +10,20 @@ import re
 import unicodedata
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.letters import as_seen
+from cloudgrpc.text.invisible_characters import visible_form
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-NAME_BYTES = 255
-PATH_BYTES = 8192
+MAX_NAME_BYTES = 255
+MAX_PATH_BYTES = 8192
 
 # The maximum length of a file extension. Anything longer after the last dot isn't treated as one.
-ENDING_LETTERS = 16
+MAX_EXTENSION_LENGTH = 16
 
-TOO_LONG = faults.NameTooLong(maximum=NAME_BYTES)
+TOO_LONG = field_errors.NameTooLong(maximum=MAX_NAME_BYTES)
 # Unicode noncharacters. XML can't carry two of them, and the desktop app can't handle any.
 _NONCHARACTERS = "".join(f"{chr(plane << 16 | 0xFFFE)}{chr(plane << 16 | 0xFFFF)}" for plane in range(17))
 # The right-to-left override makes `gpj.exe` look like `exe.jpg`.
@@ -37,18 +37,18 @@ def name_key(name: str) -> str:
 
 def loose_key(name: str) -> str:
     """Return a key that ignores the kind of spaces and any direction marks, for matching typed names."""
-    return name_key(as_seen(name))
+    return name_key(visible_form(name))
 
 
 def check_name(name: str, field: str) -> str:
     """Return the name if it's valid. `field` is the request field to name in errors. Raises: InvalidField."""
-    reason = _fault(name)
+    reason = _find_name_error(name)
     if reason:
         raise InvalidField(field=field, reason=reason)
     return name
 
 
-def without_controls(name: str) -> str:
+def replace_control_chars(name: str) -> str:
     """Replace the characters that `check_name` rejects but that an earlier release may have stored."""
     return _CONTROL.sub("_", name)
 
@@ -60,58 +60,58 @@ def split_path(path: str, field: str = "path") -> list[str]:
     """
     if not path.startswith("/"):
         raise InvalidField(field=field, reason="must start with /")
-    if len(path.encode("utf-8", "surrogatepass")) > PATH_BYTES:
-        raise InvalidField(field=field, reason=f"is longer than {PATH_BYTES} bytes")
+    if len(path.encode("utf-8", "surrogatepass")) > MAX_PATH_BYTES:
+        raise InvalidField(field=field, reason=f"is longer than {MAX_PATH_BYTES} bytes")
     return [check_name(part, field) for part in path.split("/") if part]
 
 
-def free_name(name: str, is_taken: Callable[[str], bool]) -> str:
+def find_free_name(name: str, is_taken: Callable[[str], bool]) -> str:
     """Add a number to a name, as in "a (2).jpg", to make it unique.
 
     A binary search finds the number in a few steps. It's usually the lowest unused number, but not always.
     """
     free = 2
-    while is_taken(numbered(name, free)):
+    while is_taken(numbered_name(name, free)):
         free *= 2
     taken = free // 2
     while free - taken > 1:
         middle = (taken + free) // 2
-        if is_taken(numbered(name, middle)):
+        if is_taken(numbered_name(name, middle)):
             taken = middle
         else:
             free = middle
-    return numbered(name, free)
+    return numbered_name(name, free)
 
 
-def numbered(name: str, number: int) -> str:
+def numbered_name(name: str, number: int) -> str:
     """Insert a number before the file extension, shortening the name if it would be too long.
 
     For example, "a.jpg" becomes "a (2).jpg". A name whose only dot is at the start has no extension.
     """
-    stem, dot, ending = name.rpartition(".")
-    if not stem or len(ending) > ENDING_LETTERS:
+    stem, dot, extension = name.rpartition(".")
+    if not stem or len(extension) > MAX_EXTENSION_LENGTH:
         stem = name
         dot = ""
-        ending = ""
-    tail = f" ({number}){dot}{ending}"
-    while stem and _fault(stem + tail):
+        extension = ""
+    tail = f" ({number}){dot}{extension}"
+    while stem and _find_name_error(stem + tail):
         stem = stem[:-1]
     return stem + tail
 
 
-def _fault(name: str) -> faults.FieldFault | None:
+def _find_name_error(name: str) -> field_errors.FieldError | None:
     """Return the reason why a file or folder name is invalid, or None if it's valid."""
     if name in {"", ".", ".."}:
-        return faults.NameUnusable(rule=f"must not be {name or 'empty'}")
+        return field_errors.NameUnusable(rule=f"must not be {name or 'empty'}")
     if "/" in name:
-        return faults.NameWithSlash()
+        return field_errors.NameWithSlash()
     # Check the length first, because normalising a megabyte of accents takes minutes.
-    if len(name) > NAME_BYTES:
+    if len(name) > MAX_NAME_BYTES:
         return TOO_LONG
     # "Cs" is the category for surrogates, which represent bytes that weren't valid UTF-8.
     if not name.isprintable() and "Cs" in map(unicodedata.category, name):
-        return faults.NameUnusable(rule="isn't valid UTF-8")
+        return field_errors.NameUnusable(rule="isn't valid UTF-8")
     if _CONTROL.search(name):
-        return faults.NameUnusable(rule="must not contain control characters")
+        return field_errors.NameUnusable(rule="must not contain control characters")
     # The composed form must not be too long either, because the database stores it as well.
-    return TOO_LONG if max(len(name.encode()), len(name_key(name).encode())) > NAME_BYTES else None
+    return TOO_LONG if max(len(name.encode()), len(name_key(name).encode())) > MAX_NAME_BYTES else None

@@ -36,7 +36,7 @@ class StoredVersion:
     is_extra: bool
 
 
-def beyond_limit(newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()) -> list[StoredVersion]:
+def find_over_limit(newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()) -> list[StoredVersion]:
     """Return the versions that must stop counting towards the quota because there are more than `keep`.
 
     Two kinds of version are protected. The first is the owner's newest version, because anyone who can edit could
@@ -55,7 +55,7 @@ def _newest_before(newest_first: Sequence[StoredVersion], moment: int) -> Stored
     return next((version for version in newest_first if version.created_at < moment), None)
 
 
-def thin(
+def plan_pruning(
     newest_first: Sequence[StoredVersion], keep: int, holds: Sequence[int] = ()
 ) -> tuple[list[StoredVersion], list[StoredVersion]]:
     """Return the versions that become extra versions, and the versions to delete.
@@ -66,28 +66,28 @@ def thin(
     """
     history = set()
     if keep > 1:
-        daily = _last_of_each(newest_first, DAY_US, KEPT_DAYS)
-        weekly = _last_of_each(newest_first, 7 * DAY_US, KEPT_WEEKS)
+        daily = _last_per_period(newest_first, DAY_US, KEPT_DAYS)
+        weekly = _last_per_period(newest_first, 7 * DAY_US, KEPT_WEEKS)
         history = daily | weekly
 
-    no_longer_counted = beyond_limit(newest_first, keep, holds)
+    no_longer_counted = find_over_limit(newest_first, keep, holds)
     already_extra = [version for version in newest_first if version.is_extra]
     becoming_extra = [version for version in no_longer_counted if version in history]
     to_delete = [version for version in no_longer_counted + already_extra if version not in history]
     return becoming_extra, to_delete
 
 
-def _last_of_each(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:
-    periods = groupby(newest_first, lambda one: (one.created_at - MONDAY_US) // period_us)
+def _last_per_period(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:
+    periods = groupby(newest_first, lambda version: (version.created_at - MONDAY_US) // period_us)
     return {next(versions) for _, versions in islice(periods, count)}
 
 
-def first_since(made: Sequence[tuple[int, int]], moment: int) -> int:
+def first_current_since(versions: Sequence[tuple[int, int]], moment: int) -> int:
     """Return the lowest version number from which every version has been current since `moment`.
 
-    A version qualifies if it was current at any point in that time. `made` contains each version's number and creation
-    time. If there's a gap in the numbers, a deleted version may have been the current one.
+    A version qualifies if it was current at any point in that time. `versions` contains each version's number and
+    creation time. If there's a gap in the numbers, a deleted version may have been the current one.
     """
-    numbers = {number for number, _ in made}
-    last = max((number for number, created_at in made if created_at <= moment), default=0)
+    numbers = {number for number, _ in versions}
+    last = max((number for number, created_at in versions if created_at <= moment), default=0)
     return last if last + 1 in numbers or last == max(numbers, default=0) else last + 1

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from cloudgrpc.core.files.rewinding import Simulation
+    from cloudgrpc.core.files.rewind_planner import RewindSimulation
 
 Action = Literal["reverted", "restored", "moved", "trashed", "lost", "withheld", "kept"]
 
@@ -18,61 +18,61 @@ CHANGING_ACTIONS = frozenset({"reverted", "restored", "moved", "trashed"})
 
 
 @dataclass(frozen=True, slots=True)
-class Amount:
+class RewindAmount:
     file_count: int = 0
     size_bytes: int = 0
 
-    def __add__(self, other: Amount) -> Amount:
-        return Amount(self.file_count + other.file_count, self.size_bytes + other.size_bytes)
+    def __add__(self, other: RewindAmount) -> RewindAmount:
+        return RewindAmount(self.file_count + other.file_count, self.size_bytes + other.size_bytes)
 
 
 @dataclass(frozen=True, slots=True)
-class Change:
+class RewindChange:
     """One line of a preview. A folder's amount includes the contents that move with it."""
 
     action: Action
     entry_id: str
     path: str
     is_folder: bool
-    amount: Amount
+    amount: RewindAmount
     # The current path of an entry that will be moved.
     source: str = ""
 
 
-def changes_of(simulation: Simulation, unchanged: Mapping[str, Amount]) -> list[Change]:
+def list_changes(simulation: RewindSimulation, unchanged: Mapping[str, RewindAmount]) -> list[RewindChange]:
     """Return the lines of a rewind preview, sorted by path, each with its file count and total size.
 
     An entry that just moves along with a folder is counted in that folder's line. The simulation only contains files
     that have changed, so `unchanged` provides the totals for the other files in each folder.
     """
-    amounts = defaultdict[tuple[Action, str], Amount](Amount)
+    amounts = defaultdict[tuple[Action, str], RewindAmount](RewindAmount)
     for entry_id in simulation.after.states.keys() | simulation.left_out.keys():
-        for action, named_id in _effects(simulation, entry_id):
+        for action, listed_id in _iter_effects(simulation, entry_id):
             tree = simulation.target if action == "lost" else simulation.after
             state = tree.states[entry_id]
             if state.is_folder:
-                amounts[action, named_id] += unchanged.get(entry_id, Amount())
+                amounts[action, listed_id] += unchanged.get(entry_id, RewindAmount())
             else:
-                amounts[action, named_id] += Amount(1, state.size_bytes)
-    changes = [_change(simulation, action, entry_id, amount) for (action, entry_id), amount in amounts.items()]
+                amounts[action, listed_id] += RewindAmount(1, state.size_bytes)
+    changes = [_build_change(simulation, action, entry_id, amount) for (action, entry_id), amount in amounts.items()]
     return sorted(changes, key=lambda change: (change.path, change.action))
 
 
-def affected_states(simulation: Simulation) -> list[tuple[object, ...]]:
+def affected_states(simulation: RewindSimulation) -> list[tuple[object, ...]]:
     """Return the present state of each entry that a rewind changes, with the action, in a fixed order.
 
     Entries that stay as they are don't count, so a phone that is backing up photos doesn't outdate a preview.
     """
     affected: list[tuple[object, ...]] = []
     for entry_id in sorted(simulation.after.states):
-        for action, _ in _effects(simulation, entry_id):
+        for action, _ in _iter_effects(simulation, entry_id):
             if action in CHANGING_ACTIONS:
                 state = simulation.before.states[entry_id]
                 affected.append((entry_id, action, state.place, state.version_id))
     return affected
 
 
-def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, str]]:
+def _iter_effects(simulation: RewindSimulation, entry_id: str) -> Iterator[tuple[Action, str]]:
     """Yield each effect on an entry, with the ID that the preview lists it under: its own or an ancestor's.
 
     `before` and `after` are the drive before and after the rewind. `left_out` explains why an entry doesn't return to
@@ -95,19 +95,21 @@ def _effects(simulation: Simulation, entry_id: str) -> Iterator[tuple[Action, st
     if is_live and after.states[entry_id].version_id != before.states[entry_id].version_id:
         yield "reverted", entry_id
 
-    upwards = after.way(entry_id)[::-1]
-    if withheld_id := next((one for one in upwards if simulation.left_out.get(one) == "withheld"), None):
+    upwards = after.id_path(entry_id)[::-1]
+    if withheld_id := next((path_id for path_id in upwards if simulation.left_out.get(path_id) == "withheld"), None):
         yield "withheld", withheld_id
-    if placed_id := next((one for one in upwards if after.states[one].place != before.states[one].place), None):
+    if moved_id := next(
+        (path_id for path_id in upwards if after.states[path_id].place != before.states[path_id].place), None
+    ):
         if was_live and is_live:
-            yield "moved", placed_id
+            yield "moved", moved_id
         elif was_live:
-            yield "trashed", placed_id
+            yield "trashed", moved_id
         elif is_live:
-            yield "restored", placed_id
+            yield "restored", moved_id
 
 
-def _change(simulation: Simulation, action: Action, entry_id: str, amount: Amount) -> Change:
+def _build_change(simulation: RewindSimulation, action: Action, entry_id: str, amount: RewindAmount) -> RewindChange:
     """Return a preview line, using the path where the owner would look for the entry.
 
     This is its earlier path if it can't be restored, its current path if it's going to the trash, and otherwise its
@@ -120,4 +122,4 @@ def _change(simulation: Simulation, action: Action, entry_id: str, amount: Amoun
     else:
         tree = simulation.after
     source = simulation.before.path(entry_id) if action == "moved" else ""
-    return Change(action, entry_id, tree.path(entry_id), tree.states[entry_id].is_folder, amount, source)
+    return RewindChange(action, entry_id, tree.path(entry_id), tree.states[entry_id].is_folder, amount, source)

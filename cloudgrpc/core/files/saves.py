@@ -14,26 +14,26 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.core.files.temporary_names import is_temporary, locked_name
+from cloudgrpc.core.files.temporary_names import is_temporary, parse_lock_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 # The maximum time between a program vacating a name and writing to it. Mounts wait up to 10 s before uploading.
-STEP_US = 30_000_000
+MAX_STEP_GAP_US = 30_000_000
 
 # The maximum duration of a save, including all its steps.
-MOMENT_US = 120_000_000
+MAX_SAVE_DURATION_US = 120_000_000
 
 # How long a save waits for its upload to finish, or for an empty placeholder file to get its content.
 MAX_WAIT_US = DAY_US
 
 # The maximum age of a file that could have been created for the current save.
-FRESH_US = 3_600_000_000
+MAX_FRESH_AGE_US = 3_600_000_000
 
 
 @dataclass(frozen=True)
-class Left:
+class VacatingFile:
     """The old file, which vacated its name by being renamed or deleted. `name` is its current name.
 
     `is_retry` means that the program deleted the file because an upload to it had failed.
@@ -45,14 +45,14 @@ class Left:
 
 
 @dataclass(frozen=True)
-class Carrier:
+class ReplacementFile:
     """The new file, which carries the content to the document's name. `name` is its previous name."""
 
     name: str
     written_at: int
 
 
-class Leftover(Enum):
+class SaveLeftover(Enum):
     """Whether a temporary file is just left over from a save, and so can be deleted without going to the trash."""
 
     NO = auto()
@@ -63,7 +63,7 @@ class Leftover(Enum):
     IF_COPY = auto()
 
 
-def is_plain_version(sizes: Sequence[int]) -> bool:
+def is_ordinary_version(sizes: Sequence[int]) -> bool:
     """Return whether a new version is definitely an ordinary one, given the two newest versions' sizes.
 
     A version needs further checks if it's the file's first, follows an empty version, or may duplicate the previous
@@ -77,17 +77,17 @@ def is_plain_version(sizes: Sequence[int]) -> bool:
 
 def is_truncation(size_bytes: int, age_us: int, *, is_own_work: bool) -> bool:
     """Return whether the user has just emptied or created a file, as programs do before writing to it."""
-    return size_bytes == 0 and is_own_work and abs(age_us) < MOMENT_US
+    return size_bytes == 0 and is_own_work and abs(age_us) < MAX_SAVE_DURATION_US
 
 
 def may_carry_content(name: str, new_name: str, age_us: int) -> bool:
     """Return whether a file being renamed may have been created just to carry content to the new name."""
-    is_fresh = abs(age_us) < FRESH_US
+    is_fresh = abs(age_us) < MAX_FRESH_AGE_US
     is_set_aside = is_temporary(new_name) and not is_temporary(name)
     return is_fresh and not is_set_aside
 
 
-def is_one_save(name: str, left: Left, carrier: Carrier | None) -> bool:
+def is_same_save(name: str, old_file: VacatingFile, carrier: ReplacementFile | None) -> bool:
     """Return whether a new file is the next version of the file that just vacated its name.
 
     When a person deletes or renames a file and then reuses its name, they mean a different file, which must not inherit
@@ -97,21 +97,21 @@ def is_one_save(name: str, left: Left, carrier: Carrier | None) -> bool:
     """
     if carrier and not _is_named_by_program(carrier, name):
         return False
-    was_set_aside = is_temporary(left.name) and name_key(left.name) != name_key(name)
-    if was_set_aside or left.is_retry:
+    was_set_aside = is_temporary(old_file.name) and name_key(old_file.name) != name_key(name)
+    if was_set_aside or old_file.is_retry:
         return True
-    if carrier is None or left.trashed_at is None:
+    if carrier is None or old_file.trashed_at is None:
         return False
     # The replacement was already waiting if it was written before the old file was deleted.
-    return carrier.written_at <= left.trashed_at
+    return carrier.written_at <= old_file.trashed_at
 
 
-def _is_named_by_program(carrier: Carrier, document_name: str) -> bool:
+def _is_named_by_program(carrier: ReplacementFile, document_name: str) -> bool:
     """Return whether the new file's name was temporary or based on the document's, like ".notes.txt.x7Qa"."""
     return is_temporary(carrier.name) or carrier.name.lstrip(".").startswith(document_name)
 
 
-def moment_before(end_at: int, now: int, span_us: int = STEP_US) -> tuple[int, int]:
+def vacated_time_range(end_at: int, now: int, span_us: int = MAX_STEP_GAP_US) -> tuple[int, int]:
     """Return the earliest and latest times at which a name may have been vacated for a step at `end_at`."""
     earliest_at = max(end_at - span_us, now - MAX_WAIT_US)
     # Any time further in the future must have come from a wrong clock.
@@ -125,16 +125,16 @@ def inherits_mode(mode: int | None, link_target: str, earlier_link_target: str) 
     return mode is None and not involves_symlink
 
 
-def leftover(name: str, size_bytes: int, age_us: int, *, is_bare: bool) -> Leftover:
+def classify_leftover(name: str, size_bytes: int, age_us: int, *, is_bare: bool) -> SaveLeftover:
     """Decide whether a file that the same access key created under a temporary name is a leftover.
 
     `is_bare` means that the file has no previous versions, shares or links.
     """
-    if locked_name(name, size_bytes):
-        return Leftover.IF_DOCUMENT_IS_BESIDE
+    if parse_lock_name(name, size_bytes):
+        return SaveLeftover.IF_DOCUMENT_IS_BESIDE
     # Despite its name, a file that's old, shared or has been saved several times may be someone's work.
-    if abs(age_us) >= FRESH_US or not is_bare:
-        return Leftover.NO
+    if abs(age_us) >= MAX_FRESH_AGE_US or not is_bare:
+        return SaveLeftover.NO
     if size_bytes == 0:
-        return Leftover.YES
-    return Leftover.IF_COPY
+        return SaveLeftover.YES
+    return SaveLeftover.IF_COPY

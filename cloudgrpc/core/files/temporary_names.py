@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 # The names of the empty files that vim creates to test a folder.
-VIM_PROBES = range(4913, 10_000, 123)
+VIM_PROBE_NAMES = range(4913, 10_000, 123)
 
 # Lock files are small: they only contain a user, a machine and a time.
 MAX_LOCK_BYTES = 1024
@@ -37,19 +37,19 @@ _TEMPORARY = re.compile(
 def is_temporary(name: str) -> bool:
     """Return whether the name looks like a file that a program uses while editing or saving another file."""
     patterns = (_TEMPORARY, _BACKUP, _LOCK, _SWAP)
-    return any(one.fullmatch(name) for one in patterns) or (name.isdecimal() and int(name) in VIM_PROBES)
+    return any(pattern.fullmatch(name) for pattern in patterns) or (name.isdecimal() and int(name) in VIM_PROBE_NAMES)
 
 
-def locked_name(name: str, size_bytes: int) -> str:
+def parse_lock_name(name: str, size_bytes: int) -> str:
     """Return the document name contained in a lock or swap file's name, or "" for any other file.
 
     The result may be only the end of the document's name, because Office cuts off the beginning.
     """
-    found = _SWAP.fullmatch(name) or (size_bytes <= MAX_LOCK_BYTES and _LOCK.fullmatch(name))
-    return found[found.lastindex or 0] if found else ""
+    match = _SWAP.fullmatch(name) or (size_bytes <= MAX_LOCK_BYTES and _LOCK.fullmatch(name))
+    return match[match.lastindex or 0] if match else ""
 
 
-def backed_up_name(name: str) -> str:
+def parse_backup_name(name: str) -> str:
     """Return the document name contained in a backup file's name, or "" for any other file."""
-    found = _BACKUP.fullmatch(name)
-    return found[1] if found else ""
+    match = _BACKUP.fullmatch(name)
+    return match[1] if match else ""

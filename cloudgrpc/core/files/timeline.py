@@ -25,7 +25,7 @@ DELETED_VERSION = ""
 
 
 @dataclass(slots=True)
-class State:
+class EntryState:
     """The parent, name and content of a file or folder."""
 
     entry_id: str
@@ -47,17 +47,17 @@ class State:
 
 
 @dataclass(slots=True)
-class Former(State):
+class PreviousEntryState(EntryState):
     """A previous state of an entry, which ended when the entry was changed."""
 
     ended_at: int
     is_by_rewind: bool
 
 
-class Tree:
+class DriveTree:
     """A drive and its trash at one point in time. Use `put` to modify it."""
 
-    def __init__(self, root_id: str, states: Iterable[State]) -> None:
+    def __init__(self, root_id: str, states: Iterable[EntryState]) -> None:
         self.root_id = root_id
         self.states = {state.entry_id: state for state in states}
         self._ways: dict[str, tuple[str, ...]] = {}
@@ -77,7 +77,7 @@ class Tree:
     def _by_name(self) -> dict[tuple[str | None, str], str]:
         return {(state.parent_id, name_key(state.name)): state.entry_id for state in self.states.values()}
 
-    def put(self, state: State) -> None:
+    def put(self, state: EntryState) -> None:
         """Replace an entry's state, and keep the indexes and cached ID paths up to date.
 
         Moving a folder changes the paths of everything in it, so the whole path cache is cleared.
@@ -95,7 +95,7 @@ class Tree:
                 self._ways.pop(state.entry_id, None)
         self.states[state.entry_id] = state
 
-    def way(self, entry_id: str) -> tuple[str, ...]:
+    def id_path(self, entry_id: str) -> tuple[str, ...]:
         """Return the IDs from the entry's topmost ancestor down to the entry itself.
 
         The first ID may be unknown to the tree if that entry was purged.
@@ -105,68 +105,70 @@ class Tree:
             self._ways[entry_id] = (entry_id,)
             state = self.states.get(entry_id)
             if state and state.parent_id:
-                self._ways[entry_id] = (*self.way(state.parent_id), entry_id)
+                self._ways[entry_id] = (*self.id_path(state.parent_id), entry_id)
         return self._ways[entry_id]
 
     def path(self, entry_id: str) -> str:
-        return "".join(f"/{self.states[one].name}" for one in self.way(entry_id)[1:])
+        return "".join(f"/{self.states[path_id].name}" for path_id in self.id_path(entry_id)[1:])
 
     def is_live(self, entry_id: str) -> bool:
         """Return whether the entry is in the drive, rather than in the trash or permanently deleted."""
-        return self.way(entry_id)[0] == self.root_id
+        return self.id_path(entry_id)[0] == self.root_id
 
     def is_purged(self, entry_id: str) -> bool:
         """Return whether the entry or one of its ancestors was permanently deleted, and so has no state."""
-        return self.way(entry_id)[0] not in self.states
+        return self.id_path(entry_id)[0] not in self.states
 
     def child_id(self, folder_id: str, name: str) -> str | None:
         return self._by_name.get((folder_id, name_key(name)))
 
-    def below(self, folder_id: str) -> Iterator[str]:
+    def iter_descendants(self, folder_id: str) -> Iterator[str]:
         """Yield the IDs of everything in a folder, at any depth."""
-        waiting = list(self._children.get(folder_id, ()))
-        while waiting:
-            entry_id = waiting.pop()
+        stack = list(self._children.get(folder_id, ()))
+        while stack:
+            entry_id = stack.pop()
             yield entry_id
-            waiting.extend(self._children.get(entry_id, ()))
+            stack.extend(self._children.get(entry_id, ()))
 
 
-class Timeline:
+class DriveTimeline:
     """A drive's history from `start_at` until now.
 
     `former` contains the states that have ended since then, oldest first.
     """
 
-    def __init__(self, root_id: str, start_at: int, present: Iterable[State], former: Iterable[Former]) -> None:
+    def __init__(
+        self, root_id: str, start_at: int, present: Iterable[EntryState], former: Iterable[PreviousEntryState]
+    ) -> None:
         self.root_id = root_id
         self._start_at = start_at
 
         # The contents of a purged folder keep their rows for a while.
-        rows = Tree(root_id, present)
-        self.present: Mapping[str, State] = {
+        rows = DriveTree(root_id, present)
+        self.present: Mapping[str, EntryState] = {
             entry_id: state for entry_id, state in rows.states.items() if not rows.is_purged(entry_id)
         }
 
-        self.former: dict[str, list[Former]] = {}
+        self.former: dict[str, list[PreviousEntryState]] = {}
         for state in former:
             self.former.setdefault(state.entry_id, []).append(state)
 
-    def at(self, moment: int) -> Tree:
+    def tree_at(self, moment: int) -> DriveTree:
         """Return the drive as it was before the changes made at or after the given time.
 
         Each entry gets the first of its previous states that ended at or after that time. An entry that was created
         later stays in the tree but has no parent, so it doesn't count as part of the drive.
         """
         states = dict(self.present)
-        for entry_id, its_states in self.former.items():
-            if first := next((state for state in its_states if state.ended_at >= moment), None):
+        for entry_id, entry_states in self.former.items():
+            if first := next((state for state in entry_states if state.ended_at >= moment), None):
                 states[entry_id] = first
         for entry_id, state in states.items():
             if state.created_at >= moment:
                 states[entry_id] = replace(state, parent_id=None)
-        return Tree(self.root_id, states.values())
+        return DriveTree(self.root_id, states.values())
 
-    def has_shown(self, state: State, top_id: str, since_at: int) -> bool:
+    def was_visible(self, state: EntryState, top_id: str, since_at: int) -> bool:
         """Return whether people with access to `top_id` since `since_at` could see this name and this content.
 
         `top_id` is an entry with a link or share. The entry that `state` describes must have been inside `top_id`, or
@@ -174,21 +176,21 @@ class Timeline:
         necessarily at the same time. A rewind uses this to avoid revealing anything new.
         """
         since_at = max(since_at, self._start_at)
-        shown = [
-            its_state
-            for its_state, start_at, end_at in self._periods(state.entry_id, since_at, FOREVER)
-            if any(top_id in way for way in self._live_ways((state.entry_id,), its_state, start_at, end_at))
+        visible_states = [
+            past_state
+            for past_state, start_at, end_at in self._iter_periods(state.entry_id, since_at, FOREVER)
+            if any(top_id in path for path in self._iter_live_paths((state.entry_id,), past_state, start_at, end_at))
         ]
-        has_name = any(one.name == state.name for one in shown)
-        has_content = any(one.version_id == state.version_id for one in shown)
+        has_name = any(visible.name == state.name for visible in visible_states)
+        has_content = any(visible.version_id == state.version_id for visible in visible_states)
         return has_name and has_content
 
-    def _periods(self, entry_id: str, start_at: int, end_at: int) -> Iterator[tuple[State, int, int]]:
+    def _iter_periods(self, entry_id: str, start_at: int, end_at: int) -> Iterator[tuple[EntryState, int, int]]:
         """Yield the states that an entry had between two timestamps, each with the part of the range it covers.
 
         Each state starts just after the previous one ends, and the current state never ends.
         """
-        ends: list[tuple[State, int]] = [(state, state.ended_at) for state in self.former.get(entry_id, ())]
+        ends: list[tuple[EntryState, int]] = [(state, state.ended_at) for state in self.former.get(entry_id, ())]
         if entry_id in self.present:
             ends.append((self.present[entry_id], FOREVER))
         for state, ended_at in ends:
@@ -197,10 +199,12 @@ class Timeline:
                 yield state, start_at, min(ended_at, end_at)
             start_at = max(start_at, ended_at + 1)
 
-    def _live_ways(self, way: tuple[str, ...], top: State, start_at: int, end_at: int) -> Iterator[tuple[str, ...]]:
+    def _iter_live_paths(
+        self, way: tuple[str, ...], top: EntryState, start_at: int, end_at: int
+    ) -> Iterator[tuple[str, ...]]:
         """Extend an ID path upwards from `top`, and yield each path to the root that existed during the period."""
         if top.parent_id == self.root_id:
             yield way
         elif top.parent_id and top.parent_id not in way:
-            for parent, its_start_at, its_end_at in self._periods(top.parent_id, start_at, end_at):
-                yield from self._live_ways((top.parent_id, *way), parent, its_start_at, its_end_at)
+            for parent, parent_start_at, parent_end_at in self._iter_periods(top.parent_id, start_at, end_at):
+                yield from self._iter_live_paths((top.parent_id, *way), parent, parent_start_at, parent_end_at)

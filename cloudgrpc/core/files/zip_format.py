@@ -21,8 +21,8 @@ UNIX = 3
 WINDOWS = 0
 
 # The format's standard (DOS) date only covers the years 1980 to 2107.
-FIRST_S = 315_532_800
-LAST_S = 4_354_819_198
+MIN_DOS_TIME_S = 315_532_800
+MAX_DOS_TIME_S = 4_354_819_198
 
 # The range is wider than 32 bits because readers can tell from the DOS date whether the number is signed.
 UTC_RANGE_S = range(-(1 << 31), 1 << 32)
@@ -40,16 +40,16 @@ _VERSION = 20
 _VERSION_64 = 45
 
 # Fields: version, flags, method, date, CRC, stored size, original size, name length and extra field length.
-_FACTS = struct.Struct("<HHHIIIIHH")
+_COMMON_FIELDS = struct.Struct("<HHHIIIIHH")
 
 # Fields: comment length, disk number, internal attributes, external attributes and offset.
-_PLACE = struct.Struct("<HHHII")
+_DIRECTORY_FIELDS = struct.Struct("<HHHII")
 
 # Fields: last-block flag, block length and the complement of that length.
-_BLOCK = struct.Struct("<BHH")
+_BLOCK_HEADER = struct.Struct("<BHH")
 
 # Fields: type, length, flags for the timestamps that follow, and seconds since 1970.
-_UTC = struct.Struct("<HHBI")
+_UTC_FIELD = struct.Struct("<HHBI")
 
 _END_64 = struct.Struct("<4sQHHIIQQQQ")
 _END_64_LOCATOR = struct.Struct("<4sIQI")
@@ -68,7 +68,7 @@ class ZipEntry:
 
 
 @dataclass
-class _Record:
+class _ZipRecord:
     entry: ZipEntry
     offset: int
     size_bytes: int
@@ -77,7 +77,7 @@ class _Record:
     crc: int = 0
 
     @property
-    def is_long(self) -> bool:
+    def needs_zip64(self) -> bool:
         return self.stored_bytes >= _MAX_32
 
 
@@ -99,22 +99,22 @@ class ZipWriter:
         # The central directory is compressed in memory, because each entry repeats its folder's path of up to 4 KiB.
         self._packer = zlib.compressobj(memLevel=4)
         self._directory: list[bytes] = []
-        self._streamed: _Record
+        self._streamed: _ZipRecord
 
     def add_entry(self, entry: ZipEntry, content: bytes) -> bytes:
         """Add a folder or a small file."""
-        record = _Record(entry, self._offset, len(content), len(content), is_streamed=False, crc=zlib.crc32(content))
-        self._list(record)
-        return self._joined(self._header(record), content)
+        record = _ZipRecord(entry, self._offset, len(content), len(content), is_streamed=False, crc=zlib.crc32(content))
+        self._add_to_directory(record)
+        return self._emit(self._build_local_header(record), content)
 
     def begin(self, entry: ZipEntry, size_bytes: int) -> bytes:
         """Start streaming a file. Pass exactly `size_bytes` bytes to `add` before calling `end`."""
-        stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK.size
+        stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK_HEADER.size
         # Readers disagree on whether this exact length needs zip64, so add padding to avoid it.
-        padding = _block(0) if stored_bytes == _MAX_32 else b""
-        self._streamed = _Record(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
+        padding = _block_header(0) if stored_bytes == _MAX_32 else b""
+        self._streamed = _ZipRecord(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
         self._streamed_bytes = 0
-        return self._joined(self._header(self._streamed), padding)
+        return self._emit(self._build_local_header(self._streamed), padding)
 
     def add(self, piece: memoryview) -> bytes:
         """Return the next piece of the current file, framed as uncompressed deflate blocks.
@@ -127,17 +127,19 @@ class ZipWriter:
         while piece:
             filled = self._streamed_bytes % BLOCK_BYTES
             if not filled:
-                parts.append(_block(min(BLOCK_BYTES, self._streamed.size_bytes - self._streamed_bytes)))
+                parts.append(_block_header(min(BLOCK_BYTES, self._streamed.size_bytes - self._streamed_bytes)))
             parts.append(piece[: BLOCK_BYTES - filled])
             self._streamed_bytes += len(parts[-1])
             piece = piece[len(parts[-1]) :]
-        return self._joined(*parts)
+        return self._emit(*parts)
 
     def end(self) -> bytes:
         record = self._streamed
-        self._list(record)
-        lengths = struct.pack("<IQQ" if record.is_long else "<III", record.crc, record.stored_bytes, record.size_bytes)
-        return self._joined(_block(0, is_last=True), b"PK\x07\x08", lengths)
+        self._add_to_directory(record)
+        lengths = struct.pack(
+            "<IQQ" if record.needs_zip64 else "<III", record.crc, record.stored_bytes, record.size_bytes
+        )
+        return self._emit(_block_header(0, is_last=True), b"PK\x07\x08", lengths)
 
     def finish(self, piece_bytes: int) -> Iterator[bytes]:
         """Yield the central directory and the end records, which complete the archive.
@@ -145,12 +147,12 @@ class ZipWriter:
         The directory was kept compressed to save memory, and is decompressed here in pieces of up to `piece_bytes`. The
         zip64 end records are only added if a count or an offset doesn't fit in the classic end record.
         """
-        unpacker = zlib.decompressobj()
+        decompressor = zlib.decompressobj()
         self._directory.append(self._packer.flush())
         for packed in self._directory:
-            while piece := unpacker.decompress(packed, piece_bytes):
+            while piece := decompressor.decompress(packed, piece_bytes):
                 yield piece
-                packed = unpacker.unconsumed_tail  # noqa: PLW2901 - the rest of it
+                packed = decompressor.unconsumed_tail  # noqa: PLW2901 - the rest of it
         count = self._count
         length = self._directory_bytes
         start = self._offset
@@ -162,61 +164,65 @@ class ZipWriter:
         count = min(count, _MAX_16)
         yield _END.pack(b"PK\x05\x06", 0, 0, count, count, min(length, _MAX_32), min(start, _MAX_32), 0)
 
-    def _joined(self, *parts: bytes | memoryview) -> bytes:
+    def _emit(self, *parts: bytes | memoryview) -> bytes:
         data = b"".join(parts)
         self._offset += len(data)
         return data
 
-    def _header(self, record: _Record) -> bytes:
-        if record.is_long:
-            return b"PK\x03\x04" + b"".join(self._described(record, _MAX_32, _MAX_32, [0, 0]))
+    def _build_local_header(self, record: _ZipRecord) -> bytes:
+        if record.needs_zip64:
+            return b"PK\x03\x04" + b"".join(self._pack_fields(record, _MAX_32, _MAX_32, [0, 0]))
         length = 0 if record.is_streamed else record.size_bytes
-        return b"PK\x03\x04" + b"".join(self._described(record, length, length, []))
+        return b"PK\x03\x04" + b"".join(self._pack_fields(record, length, length, []))
 
-    def _list(self, record: _Record) -> None:
+    def _add_to_directory(self, record: _ZipRecord) -> None:
         """Add a finished entry to the central directory, which is kept compressed until `finish` writes it.
 
         Values that go in the 64-bit zip64 field have _MAX_32 as a marker in their 32-bit fields.
         """
         lengths = (record.stored_bytes, record.size_bytes)
-        wide = []
+        zip64 = []
         # Always write the lengths along with the offset, because unzip misreads a lone offset after certain lengths.
-        if record.is_long or record.offset >= _MAX_32:
+        if record.needs_zip64 or record.offset >= _MAX_32:
             lengths = (_MAX_32, _MAX_32)
-            wide = [record.size_bytes, record.stored_bytes, record.offset]
-        facts, names = self._described(record, *lengths, wide)
-        place = _PLACE.pack(0, 0, 0, record.entry.attributes, _MAX_32 if wide else record.offset)
-        listed = b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
-        if packed := self._packer.compress(listed):
+            zip64 = [record.size_bytes, record.stored_bytes, record.offset]
+        fields, names = self._pack_fields(record, *lengths, zip64)
+        directory_fields = _DIRECTORY_FIELDS.pack(0, 0, 0, record.entry.attributes, _MAX_32 if zip64 else record.offset)
+        header = b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + fields + directory_fields + names
+        if packed := self._packer.compress(header):
             self._directory.append(packed)
-        self._directory_bytes += len(listed)
+        self._directory_bytes += len(header)
         self._count += 1
 
-    def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:
+    def _pack_fields(
+        self, record: _ZipRecord, stored_bytes: int, size_bytes: int, zip64: list[int]
+    ) -> tuple[bytes, bytes]:
         """Return the parts that an entry's local header and its central directory record have in common.
 
-        The first part is the fixed fields, and the second is the name followed by the extra fields. `wide` contains the
-        64-bit values for the zip64 extra field (type 1), or is empty. Extra field 0x5455 stores the time in UTC,
+        The first part is the fixed fields, and the second is the name followed by the extra fields. `zip64` contains
+        the 64-bit values for the zip64 extra field (type 1), or is empty. Extra field 0x5455 stores the time in UTC,
         because the DOS date has no time zone.
         """
         name = record.entry.path.encode()
         seconds = record.entry.modified_s
-        extra = struct.pack(f"<HH{len(wide)}Q", 1, 8 * len(wide), *wide) if wide else b""
+        extra = struct.pack(f"<HH{len(zip64)}Q", 1, 8 * len(zip64), *zip64) if zip64 else b""
         if seconds in UTC_RANGE_S:
-            extra += _UTC.pack(0x5455, _UTC.size - 4, 1, seconds % (1 << 32))
+            extra += _UTC_FIELD.pack(0x5455, _UTC_FIELD.size - 4, 1, seconds % (1 << 32))
         flags, method = (_IS_UTF8 | _HAS_DESCRIPTOR, _DEFLATED) if record.is_streamed else (_IS_UTF8, _STORED)
-        version = _VERSION_64 if wide else _VERSION
-        date = _usual_date(seconds + self._utc_offset_s)
-        facts = _FACTS.pack(version, flags, method, date, record.crc, stored_bytes, size_bytes, len(name), len(extra))
-        return facts, name + extra
+        version = _VERSION_64 if zip64 else _VERSION
+        date = _to_dos_date(seconds + self._utc_offset_s)
+        fields = _COMMON_FIELDS.pack(
+            version, flags, method, date, record.crc, stored_bytes, size_bytes, len(name), len(extra)
+        )
+        return fields, name + extra
 
 
-def _block(length: int, *, is_last: bool = False) -> bytes:
-    return _BLOCK.pack(is_last, length, length ^ 0xFFFF)
+def _block_header(length: int, *, is_last: bool = False) -> bytes:
+    return _BLOCK_HEADER.pack(is_last, length, length ^ 0xFFFF)
 
 
-def _usual_date(seconds: int) -> int:
+def _to_dos_date(seconds: int) -> int:
     year, month, day, hour, minute, second = datetime.fromtimestamp(
-        min(max(seconds, FIRST_S), LAST_S), UTC
+        min(max(seconds, MIN_DOS_TIME_S), MAX_DOS_TIME_S), UTC
     ).timetuple()[:6]
     return (year - 1980) << 25 | month << 21 | day << 16 | hour << 11 | minute << 5 | second // 2

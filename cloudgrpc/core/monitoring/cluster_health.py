@@ -6,39 +6,39 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring import concerns
+from cloudgrpc.core.monitoring import admin_warnings
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.replication.pool import DiskUse, outgrown_node_ids
-from cloudgrpc.core.units import percent
-from cloudgrpc.languages import Message
+from cloudgrpc.core.replication.pool import PoolUsage, outgrown_node_ids
+from cloudgrpc.core.units import format_percent
+from cloudgrpc.languages import TranslatableText
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.core.monitoring.concerns import Concern
-    from cloudgrpc.core.nodes.certificate_expiry import Ending
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.core.nodes.certificate_expiry import ExpiringCertificate
     from cloudgrpc.core.nodes.problems import NodeProblem
 
 # Warn when more than this fraction of a capacity or limit is used.
-NEARLY = 0.9
+NEARLY_FULL_RATIO = 0.9
 
 # Warn when a node's health score is below this value.
-UNWELL = 0.5
+MIN_HEALTHY_SCORE = 0.5
 
 
-class Risk(StrEnum):
+class AcceptedRisk(StrEnum):
     """The smallest loss that the cluster wouldn't survive. The admin has accepted this risk, so it isn't a warning."""
 
     DISK = "disk"
     MACHINE = "machine"
 
 
-RISK_WORDS: dict[str, str] = {
-    Risk.DISK: Message(
+RISK_MESSAGES: dict[str, str] = {
+    AcceptedRisk.DISK: TranslatableText(
         "Each file is stored on only one disk and will be lost if that disk fails. Add a remote node in another home "
         "to keep an extra copy."
     ),
-    Risk.MACHINE: Message(
+    AcceptedRisk.MACHINE: TranslatableText(
         "Your files will survive a disk failure, but not fire or theft. Add a remote node in another home to protect "
         "them."
     ),
@@ -54,7 +54,7 @@ class LocalDisk:
 
 
 @dataclass(frozen=True)
-class NodeFacts:
+class NodeHealthInputs:
     """The parts of a node's state that warnings depend on."""
 
     node_id: str
@@ -85,7 +85,7 @@ class NodeFacts:
 
 
 @dataclass(frozen=True)
-class Facts:
+class ClusterHealthInputs:
     """The parts of the cluster's state that warnings depend on."""
 
     # The number of chunks that have all their copies.
@@ -103,12 +103,12 @@ class Facts:
     restored_at: int | None
     # The master key exists only on this machine, without a backup.
     is_key_unsaved: bool
-    endings: Sequence[Ending]
-    nodes: Sequence[NodeFacts]
+    endings: Sequence[ExpiringCertificate]
+    nodes: Sequence[NodeHealthInputs]
     # Warnings reported by other components.
-    others: Sequence[Concern] = ()
+    others: Sequence[AdminWarning] = ()
     awaits_backup: bool = False
-    disk: DiskUse = field(default_factory=DiskUse)
+    disk: PoolUsage = field(default_factory=PoolUsage)
     # The current target number of copies. Lower than `copies_promised` while there are too few nodes.
     copies_wanted: int = 1
     copies_promised: int = 1
@@ -132,15 +132,15 @@ class Facts:
         return max(self.disk.total_bytes, sum(node.used_bytes for node in self.nodes))
 
     @property
-    def takers(self) -> int:
+    def writable_node_count(self) -> int:
         return sum(node.takes_chunks for node in self.nodes)
 
     @property
     def can_write(self) -> bool:
-        return self.takers >= self.quorum
+        return self.writable_node_count >= self.quorum
 
 
-def health(facts: Facts) -> float:
+def compute_score(facts: ClusterHealthInputs) -> float:
     """Return the cluster's health score, from 0 to 1.
 
     The score is the fraction of chunks that have all their copies, or the mean node score if that is lower. It's 0 if
@@ -154,29 +154,31 @@ def health(facts: Facts) -> float:
     return min(share, sum(node.score for node in facts.nodes) / len(facts.nodes))
 
 
-def accepted_risk(facts: Facts) -> Risk | None:
+def get_accepted_risk(facts: ClusterHealthInputs) -> AcceptedRisk | None:
     """Return the risk the admin accepted by setting `accepted_copies`, or None if losing a zone is survivable."""
     if not facts.copies_accepted or not facts.nodes:
         return None
     if facts.copies_wanted == 1:
-        return Risk.DISK
+        return AcceptedRisk.DISK
     # An unsaved master key would be lost with the system disk. That's a warning rather than an accepted risk.
-    return Risk.MACHINE if facts.zones <= 1 and not facts.is_key_unsaved else None
+    return AcceptedRisk.MACHINE if facts.zones <= 1 and not facts.is_key_unsaved else None
 
 
-def warnings(facts: Facts) -> list[Concern]:
+def list_warnings(facts: ClusterHealthInputs) -> list[AdminWarning]:
     """Return all warnings about the cluster, most severe first."""
-    return sorted(_warnings(facts), key=_rank)
+    return sorted(_iter_warnings(facts), key=_rank)
 
 
-def _rank(concern: Concern) -> int:
+def _rank(warning: AdminWarning) -> int:
     # A disk problem ranks before its consequences, because its warning says what to do.
-    if isinstance(concern, concerns.DiskFull | concerns.DataLost | concerns.NodeDiskFailed):
+    if isinstance(
+        warning, admin_warnings.ServerDiskFull | admin_warnings.DataLostWarning | admin_warnings.NodeDiskFailed
+    ):
         return 0
-    return 1 if concern.gravity == "critical" else 2
+    return 1 if warning.gravity == "critical" else 2
 
 
-def _warnings(facts: Facts) -> Iterator[Concern]:
+def _iter_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield all warnings about the cluster, starting with those about lost or unreadable data.
 
     `copies_promised` is the number of copies in a healthy cluster, and `copies_wanted` is lower while there are too few
@@ -184,97 +186,103 @@ def _warnings(facts: Facts) -> Iterator[Concern]:
     quotas, and `promisable_bytes` is the limit on that sum. `endings` lists the certificates that expire soon.
     """
     # A full disk comes first: it stops heartbeats from being recorded, so the nodes only appear to be failing.
-    yield from (one for one in facts.others if isinstance(one, concerns.DiskFull))
-    yield from _of_data(facts)
+    yield from (warning for warning in facts.others if isinstance(warning, admin_warnings.ServerDiskFull))
+    yield from _iter_data_warnings(facts)
     for node in facts.nodes:
-        yield from _of_node(node, facts)
+        yield from _iter_node_warnings(node, facts)
     if facts.nodes and facts.copies_wanted < facts.copies_promised:
-        yield concerns.FewNodes(copies=facts.copies_wanted, promised=facts.copies_promised)
-    yield from _of_small_nodes(facts)
+        yield admin_warnings.TooFewNodes(copies=facts.copies_wanted, promised=facts.copies_promised)
+    yield from _iter_small_node_warnings(facts)
     if 0 < facts.zones < facts.copies_wanted and not facts.copies_accepted:
-        yield concerns.FewZones(zones=facts.zones, copies=facts.copies_wanted)
+        yield admin_warnings.TooFewZones(zones=facts.zones, copies=facts.copies_wanted)
     if facts.together:
-        yield concerns.CopiesTogether(count=facts.together)
+        yield admin_warnings.CopiesInSameZone(count=facts.together)
     if facts.missing:
-        yield concerns.CopiesMissing(count=facts.missing, copies=facts.copies_missing, size_bytes=facts.bytes_missing)
-    yield from (one for one in facts.others if not isinstance(one, concerns.DiskFull))
+        yield admin_warnings.CopiesMissingWarning(
+            count=facts.missing, copies=facts.copies_missing, size_bytes=facts.bytes_missing
+        )
+    yield from (warning for warning in facts.others if not isinstance(warning, admin_warnings.ServerDiskFull))
     if facts.is_key_unsaved:
-        yield concerns.KeyUnsaved()
-    yield from map(concerns.of_ending, facts.endings)
+        yield admin_warnings.MasterKeyNotBackedUp()
+    yield from map(admin_warnings.from_certificate_expiry, facts.endings)
     used = facts.used_bytes
     capacity = sum(node.capacity_bytes for node in facts.nodes)
-    if capacity and used / capacity > NEARLY:
-        yield concerns.PoolFull(share=percent(used, capacity), deleted_bytes=facts.disk.deleted_bytes)
-    yield from _of_quotas(facts)
+    if capacity and used / capacity > NEARLY_FULL_RATIO:
+        yield admin_warnings.PoolFullWarning(
+            share=format_percent(used, capacity), deleted_bytes=facts.disk.deleted_bytes
+        )
+    yield from _iter_quota_warnings(facts)
     if facts.payments_attention:
-        yield concerns.PaymentsWaiting(count=facts.payments_attention)
+        yield admin_warnings.PaymentsWaiting(count=facts.payments_attention)
 
 
-def _of_quotas(facts: Facts) -> Iterator[Concern]:
+def _iter_quota_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     if facts.sells and facts.has_shared_quotas:
-        yield concerns.SellsSharedQuotas()
+        yield admin_warnings.SellsSharedQuotas()
     # A server that doesn't sell storage may allocate all of it.
-    promisable_share = NEARLY if facts.sells else 1
+    promisable_share = NEARLY_FULL_RATIO if facts.sells else 1
     if not facts.has_shared_quotas and facts.promised_bytes > facts.promisable_bytes * promisable_share:
-        yield concerns.PoolPromised(promised_bytes=facts.promised_bytes, limit_bytes=facts.promisable_bytes)
+        yield admin_warnings.PoolOvercommitted(promised_bytes=facts.promised_bytes, limit_bytes=facts.promisable_bytes)
 
 
-def _of_small_nodes(facts: Facts) -> Iterator[Concern]:
+def _iter_small_node_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield a warning for each undersized node that has filled up, leaving new chunks with one less copy."""
-    staying = sorted((node for node in facts.nodes if not node.is_draining), key=lambda node: node.registered_at)
-    usage = {node.node_id: (node.used_bytes, node.capacity_bytes) for node in staying}
+    remaining = sorted((node for node in facts.nodes if not node.is_draining), key=lambda node: node.registered_at)
+    usage = {node.node_id: (node.used_bytes, node.capacity_bytes) for node in remaining}
     for node_id in outgrown_node_ids(usage, facts.copies_promised, facts.copies_accepted):
-        yield concerns.NodeTooSmall(node_id=node_id)
+        yield admin_warnings.NodeTooSmall(node_id=node_id)
 
 
-def _of_data(facts: Facts) -> Iterator[Concern]:
+def _iter_data_warnings(facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield warnings about lost or unreadable files, and about the cluster not accepting new files.
 
-    `lost` and `unreachable` count chunks. `takers` counts the nodes that accept new chunks. `awaits_backup` means that
-    the database is empty although the nodes store files. `restored_at` is set while a restored server is still
-    read-only.
+    `lost` and `unreachable` count chunks. `writable_node_count` counts the nodes that accept new chunks.
+    `awaits_backup` means that the database is empty although the nodes store files. `restored_at` is set while a
+    restored server is still read-only.
     """
     if facts.lost:
-        yield concerns.DataLost(count=facts.lost)
+        yield admin_warnings.DataLostWarning(count=facts.lost)
     if facts.unreachable:
-        yield concerns.Unreadable(count=facts.unreachable)
+        yield admin_warnings.FilesUnreadable(count=facts.unreachable)
     if not facts.can_write:
-        yield concerns.NoWrites(takers=facts.takers, quorum=facts.quorum)
+        yield admin_warnings.WriteQuorumLost(takers=facts.writable_node_count, quorum=facts.quorum)
     if facts.awaits_backup:
-        yield concerns.DatabaseEmpty()
-    elif facts.restored_at is not None and not any(isinstance(one, concerns.DatabaseBehind) for one in facts.others):
-        yield concerns.Restored(restored_at=facts.restored_at)
+        yield admin_warnings.DatabaseEmpty()
+    elif facts.restored_at is not None and not any(
+        isinstance(warning, admin_warnings.DatabaseBehind) for warning in facts.others
+    ):
+        yield admin_warnings.ReadOnlyAfterRestore(restored_at=facts.restored_at)
 
 
-def _of_local_disk(node: NodeFacts) -> concerns.Diagnosis | None:
+def _diagnose_local_disk(node: NodeHealthInputs) -> admin_warnings.RootCauseWarning | None:
     """Return a warning with the folder of a local disk that has failed or whose node has stopped, or None."""
     disk = node.disk
     if disk is None:
         return None
     is_silent = node.is_unreachable or not node.is_online
     if is_silent and disk.is_readable:
-        return concerns.NodeStopped(node_id=node.node_id, folder=disk.folder)
+        return admin_warnings.NodeStopped(node_id=node.node_id, folder=disk.folder)
     if is_silent or disk.is_readable is False or isinstance(node.problem, problems.UNWRITABLE):
-        return concerns.NodeDiskFailed(node_id=node.node_id, folder=disk.folder)
+        return admin_warnings.NodeDiskFailed(node_id=node.node_id, folder=disk.folder)
     return None
 
 
-def _of_node(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
+def _iter_node_warnings(node: NodeHealthInputs, facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield a node's most severe warning, plus another if garbage collection has stopped on the node.
 
     Garbage collection stops when a node has too many files that aren't in the database.
     """
-    symptom = next(_symptom_of(node, facts), None)
-    diagnosis = _of_local_disk(node)
+    symptom = next(_iter_node_symptoms(node, facts), None)
+    diagnosis = _diagnose_local_disk(node)
     if diagnosis and symptom:
-        diagnosis.explain(symptom)
+        diagnosis.set_symptom(symptom)
     if warning := diagnosis or symptom:
         yield warning
     if not node.is_collecting:
-        yield concerns.Strays(node_id=node.node_id)
+        yield admin_warnings.TooManyStrayFiles(node_id=node.node_id)
 
 
-def _symptom_of(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
+def _iter_node_symptoms(node: NodeHealthInputs, facts: ClusterHealthInputs) -> Iterator[AdminWarning]:
     """Yield the most severe warning about a node's observed behaviour, if there is one.
 
     `is_unreachable` means that the node is sending heartbeats, but this gateway can't read from it. The node still
@@ -283,20 +291,24 @@ def _symptom_of(node: NodeFacts, facts: Facts) -> Iterator[Concern]:
     """
     if node.is_unreachable:
         may_be_read_elsewhere = node.is_online and facts.has_other_gateways
-        yield (concerns.NodeCutOff if may_be_read_elsewhere else concerns.NodeUnreachable)(node_id=node.node_id)
+        yield (admin_warnings.NodeCutOff if may_be_read_elsewhere else admin_warnings.NodeUnreachableWarning)(
+            node_id=node.node_id
+        )
     elif not node.is_online:
         # `lost_id` adds the advice to remove the node as lost. Omit it if no node is online, because the nodes may all
         # be working for a server that has replaced this one.
-        is_any_online = any(one.is_online for one in facts.nodes)
+        is_any_online = any(other.is_online for other in facts.nodes)
         lost_id = node.node_id if node.is_long_gone and is_any_online else ""
-        yield concerns.NodeOffline(node_id=node.node_id, lost_id=lost_id)
+        yield admin_warnings.NodeOfflineWarning(node_id=node.node_id, lost_id=lost_id)
     elif node.is_distrusted:
-        yield concerns.NodeDistrusted(node_id=node.node_id)
+        yield admin_warnings.NodeDistrustedWarning(node_id=node.node_id)
     elif node.is_unproven:
-        yield concerns.NodeUnproven(node_id=node.node_id)
+        yield admin_warnings.NodeUnproven(node_id=node.node_id)
     elif not node.takes_chunks and not node.is_draining:
-        yield concerns.NodeRefusing(node_id=node.node_id, problem=node.problem)
-    elif node.score < UNWELL:
-        yield concerns.NodeUnwell(node_id=node.node_id, problem=node.problem or problems.LowScore(score=node.score))
-    elif node.fill > NEARLY:
-        yield concerns.NodeFull(node_id=node.node_id, percent=round(node.fill * 100))
+        yield admin_warnings.NodeRejectingChunks(node_id=node.node_id, problem=node.problem)
+    elif node.score < MIN_HEALTHY_SCORE:
+        yield admin_warnings.NodeUnhealthy(
+            node_id=node.node_id, problem=node.problem or problems.LowScore(score=node.score)
+        )
+    elif node.fill > NEARLY_FULL_RATIO:
+        yield admin_warnings.NodeFull(node_id=node.node_id, percent=round(node.fill * 100))

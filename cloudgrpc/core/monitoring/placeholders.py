@@ -9,46 +9,46 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring import concerns
+from cloudgrpc.core.monitoring import admin_warnings
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 
 # Words used in English and French templates.
-PROMPTS = "your|here|change|replace|insert|example|sample|placeholder|default|todo|votre|ici|changez|remplacez"
-FILLERS = (
+PROMPT_WORDS = "your|here|change|replace|insert|example|sample|placeholder|default|todo|votre|ici|changez|remplacez"
+FILLER_WORDS = (
     "admin|cluster|digest|gateway|cloudgrpc|api|key|secret|password|token|string|value|secure|strong|long|random|super"
     "|very|own|new|a|the|this|me|it|in|to|with|before|production|goes|put|enter|please"
     "|cl[eé]|secr[eè]te|motdepasse|moi"
 )
 
 # A few trailing digits, as in changeme123, don't turn a placeholder into a secret.
-TEMPLATE_WORDS = re.compile(rf"(?:{PROMPTS}|{FILLERS})+\d{{0,6}}")
+TEMPLATE_PATTERN = re.compile(rf"(?:{PROMPT_WORDS}|{FILLER_WORDS})+\d{{0,6}}")
 
 # A description in angle brackets, an unexpanded variable, or a run of the letter x.
-BLANK = re.compile(r"<[^\W\d][\w -]*>|\$\{\w+\}|x[x_-]+")
+BLANK_PATTERN = re.compile(r"<[^\W\d][\w -]*>|\$\{\w+\}|x[x_-]+")
 
 
 def is_placeholder(secret: str) -> bool:
     lowered = secret.strip().lower()
-    if BLANK.fullmatch(lowered):
+    if BLANK_PATTERN.fullmatch(lowered):
         return True
     joined = re.sub(r"[\W_]", "", lowered)
-    return bool(re.search(PROMPTS, joined) and TEMPLATE_WORDS.fullmatch(joined))
+    return bool(re.search(PROMPT_WORDS, joined) and TEMPLATE_PATTERN.fullmatch(joined))
 
 
-def warnings(*, admin_key: str, cluster_secrets: Iterable[str], digest_key: str) -> list[Concern]:
+def list_warnings(*, admin_key: str, cluster_secrets: Iterable[str], digest_key: str) -> list[AdminWarning]:
     """Return a warning for each of the server's own secrets that is a placeholder.
 
     Passwords for other services aren't checked: those services reject a placeholder, and that failure is reported.
     """
-    found: list[Concern] = []
+    results: list[AdminWarning] = []
     if is_placeholder(admin_key):
-        found.append(concerns.PlaceholderAdminKey())
+        results.append(admin_warnings.PlaceholderAdminKey())
     if any(is_placeholder(secret) for secret in cluster_secrets):
-        found.append(concerns.PlaceholderClusterSecret())
+        results.append(admin_warnings.PlaceholderClusterSecret())
     if is_placeholder(digest_key):
-        found.append(concerns.PlaceholderDigestKey())
-    return found
+        results.append(admin_warnings.PlaceholderDigestKey())
+    return results

@@ -16,24 +16,24 @@ UNKNOWN = -1.0
 
 
 @dataclass(frozen=True)
-class Sample:
+class ProgressSample:
     """The amount of work remaining at a point in time."""
 
     at_s: float
     left: float
 
 
-def recent(samples: Sequence[Sample], latest: Sample) -> list[Sample]:
+def add_sample(samples: Sequence[ProgressSample], latest: ProgressSample) -> list[ProgressSample]:
     """Return the samples worth keeping, with `latest` appended.
 
     At least one earlier sample is kept, however old. Once no work remains, all earlier samples are dropped, because
     they don't apply to work that starts later.
     """
-    kept = [one for one in samples if latest.at_s - WINDOW_S <= one.at_s] or list(samples[-1:])
+    kept = [sample for sample in samples if latest.at_s - WINDOW_S <= sample.at_s] or list(samples[-1:])
     return [*kept, latest] if latest.left > 0 else [latest]
 
 
-def rate(samples: Sequence[Sample]) -> float:
+def rate(samples: Sequence[ProgressSample]) -> float:
     """Return the work done per second since progress began, or 0 if there has been no progress.
 
     An interval in which the remaining work grew counts as no progress.
@@ -47,7 +47,7 @@ def rate(samples: Sequence[Sample]) -> float:
     return done / (steps[-1][1].at_s - steps[0][0].at_s)
 
 
-def seconds_left(samples: Sequence[Sample]) -> float:
+def seconds_left(samples: Sequence[ProgressSample]) -> float:
     """Estimate the seconds until the work is done. Return `UNKNOWN` if there has been no progress yet."""
     if not samples or samples[-1].left <= 0:
         return 0.0

@@ -12,7 +12,7 @@ from cloudgrpc.core.clock import DAY_US, MINUTE_US
 LONG_ABSENCE_US = 5 * MINUTE_US
 
 # Just over a week, to cover a remote node that is only switched off on Sundays.
-REMEMBERED_US = 8 * DAY_US
+ABSENCE_MEMORY_US = 8 * DAY_US
 
 # How long to expect a node to come back if it's often offline.
 EXPECTED_BACK_US = DAY_US
@@ -20,4 +20,4 @@ EXPECTED_BACK_US = DAY_US
 
 def is_often_away(absence_ended_at: int, moment: int) -> bool:
     """Return whether a node's last long absence is recent enough to expect another one."""
-    return moment - absence_ended_at < REMEMBERED_US
+    return moment - absence_ended_at < ABSENCE_MEMORY_US

@@ -13,20 +13,20 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.problems import NodeProblem
 
 # Heartbeat intervals without a heartbeat before the score drops. This allows for a single lost heartbeat.
-BEATS = 2
+HEARTBEAT_GRACE_INTERVALS = 2
 
 # The score drops when less than this fraction of the node's capacity is free.
-AMPLE_SHARE = 0.1
+LOW_SPACE_FRACTION = 0.1
 
 # The score drops when a probe (a small request that uses the network and the node's disk) takes longer than this.
-PROMPT_S = 0.1
+GOOD_LATENCY_S = 0.1
 
 # The minimum latency factor. It's above the default `least_health`, so nodes that are merely busy still accept writes.
-SLOWEST = 0.4
+MIN_LATENCY_FACTOR = 0.4
 
 
 @dataclass(frozen=True)
-class Vitals:
+class NodeVitals:
     """The measurements used to score a node's health.
 
     `heartbeat_age_s` is the time since the last heartbeat. `silence_s` is the part of that time when this gateway was
@@ -44,7 +44,7 @@ class Vitals:
 
 
 @dataclass(frozen=True)
-class Health:
+class NodeHealth:
     """A node's health. `score` ranges from 0 (dead) to 1 (perfect).
 
     `problem` is the reason the node isn't accepting new chunks, or None if it is accepting them. `is_unwell` means that
@@ -65,7 +65,7 @@ class Health:
         return str(self.problem or "")
 
 
-def examine(vitals: Vitals, settings: Cluster, barred: NodeProblem | None = None) -> Health:
+def evaluate(vitals: NodeVitals, settings: Cluster, barred: NodeProblem | None = None) -> NodeHealth:
     """Score an online node's health.
 
     The score is the product of four factors, each from 0 to 1:
@@ -81,47 +81,51 @@ def examine(vitals: Vitals, settings: Cluster, barred: NodeProblem | None = None
     """
     # Heartbeats are still arriving, but all of this gateway's probes have failed for at least the offline timeout.
     if vitals.failing_s >= settings.offline_after_s > vitals.heartbeat_age_s:
-        return replace(absent(vitals), problem=barred or problems.CutOff(), is_unwell=not barred, is_unreachable=True)
-    space = problems.AlmostFull(free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes)
+        return replace(
+            offline(vitals), problem=barred or problems.CutOffProblem(), is_unwell=not barred, is_unreachable=True
+        )
+    space = problems.CapacityNearlyReached(free_bytes=max(0, vitals.free_bytes), capacity_bytes=vitals.capacity_bytes)
     factors = {
-        problems.FailingCalls(percent=round(vitals.error_rate * 100)): 1 - vitals.error_rate,
-        problems.Slow(latency_s=round(vitals.latency_s or 0.0, 1)): _latency(vitals.latency_s, settings.node_timeout_s),
-        space: _space(vitals),
-        problems.LateHeartbeat(age_s=vitals.heartbeat_age_s): _heartbeat(vitals.silence_s, settings),
+        problems.FailingRequests(percent=round(vitals.error_rate * 100)): 1 - vitals.error_rate,
+        problems.HighLatency(latency_s=round(vitals.latency_s or 0.0, 1)): _latency_factor(
+            vitals.latency_s, settings.node_timeout_s
+        ),
+        space: _space_factor(vitals),
+        problems.LateHeartbeat(age_s=vitals.heartbeat_age_s): _heartbeat_factor(vitals.silence_s, settings),
     }
     score = math.prod(factors.values())
     worst = None if barred or score >= settings.least_health else min(factors, key=factors.__getitem__)
     # A full disk doesn't mean that the node is faulty.
     is_unwell = worst is not None and worst is not space
-    return Health(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_unwell)
+    return NodeHealth(score, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, worst or barred, is_unwell)
 
 
-def absent(vitals: Vitals) -> Health:
+def offline(vitals: NodeVitals) -> NodeHealth:
     """Return the health of an offline node."""
-    problem = problems.Offline(age_s=vitals.heartbeat_age_s)
-    return Health(0.0, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, problem)
+    problem = problems.OfflineProblem(age_s=vitals.heartbeat_age_s)
+    return NodeHealth(0.0, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, problem)
 
 
-def unreachable(vitals: Vitals) -> Health:
+def unreachable(vitals: NodeVitals) -> NodeHealth:
     """Return the health of a node that is marked offline even though it's sending heartbeats."""
-    return replace(absent(vitals), problem=problems.Unreachable(), is_unreachable=True)
+    return replace(offline(vitals), problem=problems.UnreachableProblem(), is_unreachable=True)
 
 
-def _heartbeat(silence_s: float, settings: Cluster) -> float:
+def _heartbeat_factor(silence_s: float, settings: Cluster) -> float:
     end = settings.offline_after_s
-    start = min(BEATS * settings.heartbeat_s, end)
+    start = min(HEARTBEAT_GRACE_INTERVALS * settings.heartbeat_s, end)
     if silence_s <= start:
         return 1.0
     return max(0.0, (end - silence_s) / (end - start)) if end > start else 0.0
 
 
-def _space(vitals: Vitals) -> float:
-    return min(1.0, max(0, vitals.free_bytes) / (AMPLE_SHARE * vitals.capacity_bytes))
+def _space_factor(vitals: NodeVitals) -> float:
+    return min(1.0, max(0, vitals.free_bytes) / (LOW_SPACE_FRACTION * vitals.capacity_bytes))
 
 
-def _latency(latency_s: float | None, timeout_s: float) -> float:
-    if latency_s is None or latency_s <= PROMPT_S:
+def _latency_factor(latency_s: float | None, timeout_s: float) -> float:
+    if latency_s is None or latency_s <= GOOD_LATENCY_S:
         return 1.0
     if latency_s >= timeout_s:
-        return SLOWEST
-    return 1 - (1 - SLOWEST) * math.log(latency_s / PROMPT_S) / math.log(timeout_s / PROMPT_S)
+        return MIN_LATENCY_FACTOR
+    return 1 - (1 - MIN_LATENCY_FACTOR) * math.log(latency_s / GOOD_LATENCY_S) / math.log(timeout_s / GOOD_LATENCY_S)

@@ -15,14 +15,14 @@ import msgspec
 from msgspec import Struct
 
 from cloudgrpc.errors import JoinCodeUnreadable
-from cloudgrpc.languages import Message, Phrase
+from cloudgrpc.languages import Phrase, TranslatableText
 
-MARK = "join1-"
+PREFIX = "join1-"
 
 # The length of the checksum that detects incompletely copied codes.
-CHECK_BYTES = 4
+CHECKSUM_BYTES = 4
 
-MAX_LETTERS = 16_384
+MAX_LENGTH = 16_384
 
 
 class JoinCode(Struct, frozen=True, array_like=True):
@@ -47,31 +47,31 @@ class JoinCode(Struct, frozen=True, array_like=True):
         return f"JoinCode({self.node_id!r}, {self.host!r}, {self.port})"
 
 
-def encoded(code: JoinCode) -> str:
+def encode(code: JoinCode) -> str:
     packed = msgspec.msgpack.encode(code)
-    return MARK + base64.urlsafe_b64encode(_check(packed) + packed).decode().rstrip("=")
+    return PREFIX + base64.urlsafe_b64encode(_checksum(packed) + packed).decode().rstrip("=")
 
 
-def decoded(typed: str) -> JoinCode:
+def decode(raw_code: str) -> JoinCode:
     """Decode a typed or pasted code, which may contain line breaks. Raises: JoinCodeUnreadable.
 
-    The first `CHECK_BYTES` bytes are a checksum of the rest. It detects incompletely copied codes, but it isn't a
+    The first `CHECKSUM_BYTES` bytes are a checksum of the rest. It detects incompletely copied codes, but it isn't a
     signature.
     """
-    text = "".join(typed.split())
+    text = "".join(raw_code.split())
     if not text:
-        raise JoinCodeUnreadable(reason=Message("it's empty"))
-    if not text.startswith(MARK) or len(text) > MAX_LETTERS:
-        raise JoinCodeUnreadable(reason=Phrase("it doesn't start with {prefix}", prefix=MARK))
-    rest = text.removeprefix(MARK)
+        raise JoinCodeUnreadable(reason=TranslatableText("it's empty"))
+    if not text.startswith(PREFIX) or len(text) > MAX_LENGTH:
+        raise JoinCodeUnreadable(reason=Phrase("it doesn't start with {prefix}", prefix=PREFIX))
+    rest = text.removeprefix(PREFIX)
     try:
         packed = base64.b64decode(rest + "=" * (-len(rest) % 4), altchars="-_", validate=True)
-        if _check(packed[CHECK_BYTES:]) != packed[:CHECK_BYTES]:
-            raise JoinCodeUnreadable(reason=Message("part of it is missing or mistyped"))
-        return msgspec.msgpack.decode(packed[CHECK_BYTES:], type=JoinCode)
+        if _checksum(packed[CHECKSUM_BYTES:]) != packed[:CHECKSUM_BYTES]:
+            raise JoinCodeUnreadable(reason=TranslatableText("part of it is missing or mistyped"))
+        return msgspec.msgpack.decode(packed[CHECKSUM_BYTES:], type=JoinCode)
     except (binascii.Error, ValueError, msgspec.MsgspecError) as error:
-        raise JoinCodeUnreadable(reason=Message("part of it is missing or mistyped")) from error
+        raise JoinCodeUnreadable(reason=TranslatableText("part of it is missing or mistyped")) from error
 
 
-def _check(packed: bytes) -> bytes:
-    return hashlib.sha256(packed).digest()[:CHECK_BYTES]
+def _checksum(packed: bytes) -> bytes:
+    return hashlib.sha256(packed).digest()[:CHECKSUM_BYTES]

@@ -51,7 +51,7 @@ class NodeRegistration:
     way: str = INBOUND
 
 
-def check_introduction(
+def validate_registration(
     *,
     node_id: str,
     instance_id: str,
@@ -70,7 +70,7 @@ def check_introduction(
     """Validate a registering node's details and return them. Raises: InvalidField.
 
     `instance_id` identifies the node's data folder. `zone` names a group of nodes that can fail together, and `machine`
-    is the same for all nodes on one computer. Free-text fields are never rejected; `reason_line` reduces them to one
+    is the same for all nodes on one computer. Free-text fields are never rejected; `sanitise_line` reduces them to one
     printable line. Errors use the protocol's field names.
     """
     rules = [
@@ -88,8 +88,8 @@ def check_introduction(
         (ZONE.match(zone), "zone", f"{ZONE_RULE}, or be empty"),
         (ADDRESS.match(metrics_address), "metrics_address", "must be in the format HOST:PORT"),
     ]
-    for holds, field, reason in rules:
-        if not holds:
+    for is_valid, field, reason in rules:
+        if not is_valid:
             raise InvalidField(field=field, reason=reason)
     return NodeRegistration(
         node_id=node_id,
@@ -101,25 +101,25 @@ def check_introduction(
         chunk_count=chunk_count,
         cpu_cores=max(1, cpu_cores),
         is_read_only=is_read_only,
-        read_only_reason=reason_line(read_only_reason) if is_read_only else "",
+        read_only_reason=sanitise_line(read_only_reason) if is_read_only else "",
         zone=zone,
         metrics_address=metrics_address,
-        machine=reason_line(machine),
+        machine=sanitise_line(machine),
     )
 
 
-def check_limit(limit_bytes: int) -> None:
+def check_capacity_limit(limit_bytes: int) -> None:
     """Validate a node capacity limit set by an admin. Raises: InvalidField."""
     if not 0 <= limit_bytes <= MAX_BYTES:
         raise InvalidField(field="limit_bytes", reason="must be between 0 and 1 PiB")
 
 
-def reason_line(text: str) -> str:
+def sanitise_line(text: str) -> str:
     """Reduce text from a node to one line that is safe for terminals and PostgreSQL (which rejects NUL)."""
-    return "".join(letter if letter.isprintable() else "?" for letter in text[:MAX_REASON_LENGTH])
+    return "".join(char if char.isprintable() else "?" for char in text[:MAX_REASON_LENGTH])
 
 
-def could_be_a_node(node_id: str, instance_id: str) -> bool:
+def has_valid_ids(node_id: str, instance_id: str) -> bool:
     """Return whether both IDs are well formed, which is true for every registered node.
 
     Call this before looking up the node in the database, because PostgreSQL rejects strings that contain NUL.

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 from functools import lru_cache
 from urllib.parse import unquote
 
-CLIENT_LETTERS = 100
+MAX_CLIENT_CHARS = 100
 
 
 @dataclass(frozen=True)
-class Visitor:
+class PeerInfo:
     """The client that made a request.
 
     `connection` is its address and port, or "" behind a proxy. `host` is the address used for rate limiting, or "" if
@@ -41,25 +41,25 @@ def email_mark(device: str, email: str) -> str:
 
 
 # The client that made the current request. Set at the very start of each request.
-VISITOR: ContextVar[Visitor] = ContextVar("visitor", default=Visitor())  # noqa: B039 - the default is immutable
+VISITOR: ContextVar[PeerInfo] = ContextVar("visitor", default=PeerInfo())  # noqa: B039 - the default is immutable
 
 
-def visitor_of(peer: str, forwarded: str, client: str, *, behind_proxy: bool) -> Visitor:
+def identify_visitor(peer: str, forwarded: str, client: str, *, behind_proxy: bool) -> PeerInfo:
     """Identify a request's client. `peer` is its address in gRPC's format, such as ipv4:127.0.0.1:40000.
 
     `forwarded` is the proxy's x-forwarded-for header. Only the last address in it was added by the proxy; the client
     may have forged the others.
     """
-    program = "".join(letter for letter in client[:CLIENT_LETTERS] if letter.isprintable())
+    program = "".join(char for char in client[:MAX_CLIENT_CHARS] if char.isprintable())
     if behind_proxy:
-        return Visitor("", _network(forwarded.rpartition(",")[2].strip()[:CLIENT_LETTERS]), program)
+        return PeerInfo("", _rate_limit_address(forwarded.rpartition(",")[2].strip()[:MAX_CLIENT_CHARS]), program)
     kind, _, rest = unquote(peer).partition(":")
     host = rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest
-    return Visitor(peer, _network(host.strip("[]")), program)
+    return PeerInfo(peer, _rate_limit_address(host.strip("[]")), program)
 
 
 @lru_cache(1024)
-def _network(host: str) -> str:
+def _rate_limit_address(host: str) -> str:
     """Return the address to use for rate limiting.
 
     For IPv6 this is the /64 network, which usually belongs to one customer. IPv4-mapped IPv6 addresses are treated as
@@ -68,7 +68,7 @@ def _network(host: str) -> str:
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        return host[:CLIENT_LETTERS]
+        return host[:MAX_CLIENT_CHARS]
     if isinstance(address, ipaddress.IPv6Address) and address.ipv4_mapped:
         return str(address.ipv4_mapped)
     if address.version == 6 and not address.is_loopback:

@@ -9,49 +9,49 @@ import msgspec
 
 from cloudgrpc.catalogue import Entry, Shown
 from cloudgrpc.core import units
-from cloudgrpc.core.nodes.node_registration import reason_line
+from cloudgrpc.core.nodes.node_registration import sanitise_line
 
 
-def _age(age_s: float) -> str:
+def _format_age(age_s: float) -> str:
     """Format an age using the largest unit that gives a value of at least 2."""
-    for length_s, word in ((86400, "days"), (3600, "hours"), (60, "min")):
+    for length_s, unit in ((86400, "days"), (3600, "hours"), (60, "min")):
         if age_s >= 2 * length_s:
-            return f"{age_s / length_s:.0f} {word}"
+            return f"{age_s / length_s:.0f} {unit}"
     return f"{age_s:.0f} s"
 
 
 class NodeProblem(Entry):
-    formats = units.FORMATS | {"duration": _age}
+    formats = units.FORMATS | {"duration": _format_age}
     shown_in = Shown.CONSOLE
 
 
-class Offline(NodeProblem):
+class OfflineProblem(NodeProblem):
     code = "offline"
     words = "offline: its last heartbeat was {age_s:duration} ago"
     age_s: float
 
 
-class Unreachable(NodeProblem):
+class UnreachableProblem(NodeProblem):
     code = "unreachable"
     words = "unreachable: it's sending heartbeats, but no gateway can read from it"
 
 
-class CutOff(NodeProblem):
+class CutOffProblem(NodeProblem):
     code = "cut_off"
     words = "this gateway can't read from the node"
 
 
-class Draining(NodeProblem):
+class DrainInProgress(NodeProblem):
     code = "draining"
     words = "draining: its copies are being moved to other nodes"
 
 
-class Distrusted(NodeProblem):
+class DistrustedProblem(NodeProblem):
     code = "distrusted"
     words = "distrusted: it couldn't return chunks it should have stored"
 
 
-class Stalling(NodeProblem):
+class StalledReads(NodeProblem):
     code = "stalling"
     words = (
         "distrusted: it didn't return chunks in time, so it will only receive new chunks if there aren't enough other "
@@ -65,20 +65,20 @@ class LateHeartbeat(NodeProblem):
     age_s: float
 
 
-class AlmostFull(NodeProblem):
+class CapacityNearlyReached(NodeProblem):
     code = "almost_full"
     words = "almost full: {free_bytes:size} of {capacity_bytes:size} free"
     free_bytes: int
     capacity_bytes: int
 
 
-class FailingCalls(NodeProblem):
+class FailingRequests(NodeProblem):
     code = "failing_calls"
     words = "{percent}% of recent requests to the node failed"
     percent: int
 
 
-class Slow(NodeProblem):
+class HighLatency(NodeProblem):
     code = "slow"
     words = "it takes {latency_s:.1f} s to respond to a small request"
     latency_s: float
@@ -90,7 +90,7 @@ class LowScore(NodeProblem):
     score: float
 
 
-class Full(NodeProblem):
+class CapacityReached(NodeProblem):
     code = "full"
     words = "full: {used_bytes:size} of {capacity_bytes:size} used"
     used_bytes: int
@@ -116,7 +116,7 @@ class ReadFailed(NodeProblem):
     error: str
 
 
-class MountedReadOnly(NodeProblem):
+class ReadOnlyMount(NodeProblem):
     code = "mounted_read_only"
     words = "its file system is mounted read-only"
 
@@ -135,18 +135,18 @@ class NoSpace(NodeProblem):
     age_s: int
 
 
-class StoreRefuses(NodeProblem):
+class StoreRejectsWrites(NodeProblem):
     code = "store_refuses"
     words = "its object store is rejecting writes: {error}"
     error: str
 
 
-class ReadOnly(NodeProblem):
+class ReadOnlyProblem(NodeProblem):
     code = "read_only"
     words = "the node reports that it's read-only"
 
 
-class Reported(NodeProblem):
+class ReportedProblem(NodeProblem):
     """The node sent only a message (as nodes before 0.4.0 do), or a code that this version doesn't recognise."""
 
     code = "reported"
@@ -155,7 +155,7 @@ class Reported(NodeProblem):
 
 
 # Problems that prevent a node from writing even if it has free space.
-UNWRITABLE = (MountedReadOnly, ReadFailed, SpaceUnknown, StoreRefuses, WriteFailed)
+UNWRITABLE = (ReadOnlyMount, ReadFailed, SpaceUnknown, StoreRejectsWrites, WriteFailed)
 
 
 def dump(code: str, facts: str, sentence: str) -> str:
@@ -164,10 +164,10 @@ def dump(code: str, facts: str, sentence: str) -> str:
     The result is the problem's code followed by its parameters as JSON. If this version can't parse those, the node's
     own message is stored instead.
     """
-    coded = reason_line(f"{code} {facts}")
-    if isinstance(load(coded), Reported):
-        return reason_line(sentence)
-    return coded
+    encoded = sanitise_line(f"{code} {facts}")
+    if isinstance(load(encoded), ReportedProblem):
+        return sanitise_line(sentence)
+    return encoded
 
 
 # Cached because every chunk placement looks up the problem of each read-only node.
@@ -175,8 +175,8 @@ def dump(code: str, facts: str, sentence: str) -> str:
 def load(stored: str) -> NodeProblem:
     """Deserialise a problem that was written by `dump`."""
     if not stored:
-        return ReadOnly()
-    return _decode(stored) or Reported(sentence=stored)
+        return ReadOnlyProblem()
+    return _decode(stored) or ReportedProblem(sentence=stored)
 
 
 def _decode(stored: str) -> NodeProblem | None:
@@ -190,7 +190,7 @@ def _decode(stored: str) -> NodeProblem | None:
         kind = NodeProblem.entries()[code]
         facts = msgspec.json.decode(facts_json, type=dict[str, int | str])
         problem = kind(**{name: facts[name] for name in kind.fact_names})
-        sentence = str(problem)
+        message = str(problem)
     except (KeyError, TypeError, ValueError, msgspec.DecodeError):
         return None
-    return problem if sentence.isprintable() else None
+    return problem if message.isprintable() else None

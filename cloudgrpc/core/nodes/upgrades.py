@@ -21,9 +21,9 @@ from typing import Protocol
 
 from cloudgrpc import __version__
 
-# States used both in node reports and in the gateway's records. `BY_HAND` applies to a node that is too old or isn't
+# States used both in node reports and in the gateway's records. `MANUAL` applies to a node that is too old or isn't
 # managed by `setup`. The node's owner chooses between `REFUSED` and `ALLOWED`.
-BY_HAND = ""
+MANUAL = ""
 REFUSED = "refused"
 ALLOWED = "allowed"
 FAILED = "failed"
@@ -44,20 +44,20 @@ SWITCH = "switch"
 KEEP = "keep"
 
 # The time limit for testing a new version, as a multiple of `[cluster] offline_after_s`.
-TRIAL_SILENCES = 20
+TEST_TIMEOUT_FACTOR = 20
 
 
 @dataclass(frozen=True)
-class Report:
+class UpgradeReport:
     """The version and upgrade status that a node sends in each heartbeat. `reason` explains a failed upgrade."""
 
     version: str = __version__
-    stage: str = BY_HAND
+    stage: str = MANUAL
     reason: str = ""
 
 
 @dataclass(frozen=True)
-class Order:
+class UpgradeInstruction:
     """The gateway's upgrade instruction to a node.
 
     `step` is "" if there is nothing to do. `command` downloads the release's install script.
@@ -71,26 +71,26 @@ class Order:
 class Upgrader(Protocol):
     """The node's side of an upgrade."""
 
-    report: Report
+    report: UpgradeReport
 
-    def hear(self, order: Order) -> None:
+    def hear(self, order: UpgradeInstruction) -> None:
         """Accept the instruction from a heartbeat response."""
 
     async def run(self) -> None:
         """Carry out the gateway's instructions, and return when the node needs to stop."""
 
 
-def next_state(state: str, report: Report, wanted: str) -> str:
+def next_state(state: str, report: UpgradeReport, wanted: str) -> str:
     """Return the upgrade state that the gateway should record after a heartbeat with this report.
 
     `state` is the currently recorded state, and `wanted` is the offered version, or "" if there is none. `ALLOWED`
-    means that the node accepts upgrades and none is in progress. `BY_HAND` means that the node can't upgrade itself.
+    means that the node accepts upgrades and none is in progress. `MANUAL` means that the node can't upgrade itself.
     This function only advances or ends an upgrade; it never starts one.
     """
     if report.stage in {REFUSED, FAILED}:
         return report.stage
     if report.stage not in {ALLOWED, READY, TRYING}:
-        return BY_HAND
+        return MANUAL
 
     runs_wanted_version = report.version == wanted
     # A failure stays recorded until an admin requests the upgrade again or the node is upgraded manually.

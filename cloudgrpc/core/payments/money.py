@@ -10,7 +10,7 @@ from __future__ import annotations
 from cloudgrpc.config import DEFAULT_CURRENCY
 from cloudgrpc.errors import CurrencyChanged, CurrencyUnsupported
 
-__all__ = ["DEFAULT_CURRENCY", "check_client_currency", "decimals", "format_money"]
+__all__ = ["DEFAULT_CURRENCY", "check_client_currency", "decimal_places", "format_money"]
 
 
 def format_money(amount: float, currency: str) -> str:
@@ -22,7 +22,7 @@ def format_money(amount: float, currency: str) -> str:
     return f"{digits} {currency or DEFAULT_CURRENCY}"
 
 
-def decimals(currency: str) -> int:
+def decimal_places(currency: str) -> int:
     """Return the number of decimal places in a currency: 2 for KES, 0 for XAF."""
     # Babel is slow to import, and most commands don't need it.
     from babel.numbers import get_currency_precision

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.units import format_size
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ MAX_PRICE_XAF = 100_000_000
 
 
 @dataclass(frozen=True)
-class Offer:
+class StorageOffer:
     """An amount of storage that users can buy, with its current price."""
 
     tier_id: str
@@ -52,14 +52,14 @@ class Offer:
         return ", ".join(filter(None, [self.description, duration])) if self.description else duration.capitalize()
 
 
-def offer_of(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> Offer:
+def build_offer(tier: Tier, quantity: int, amount_xaf: int, currency: str) -> StorageOffer:
     """Build an offer for `quantity` times a tier's storage, with the same duration.
 
     `amount_xaf` is the total charge.
     """
     storage_bytes = (tier.storage_mb << 20) * quantity
     price_xaf = tier.price_xaf * quantity
-    return Offer(
+    return StorageOffer(
         tier.tier_id, tier.name, tier.description, storage_bytes, price_xaf, amount_xaf, tier.days, quantity, currency
     )
 
@@ -83,7 +83,7 @@ def describe_state(state: str, *, is_unclear: bool, reason: str, storage_bytes: 
 def describe_gift(state: str, *, is_used: bool, storage_bytes: int) -> str:
     """Return the message that tells the customer the state of a paid or refunded gift."""
     size = format_size(storage_bytes)
-    if state == State.REFUNDED:
+    if state == PaymentState.REFUNDED:
         outcome = (
             "the storage was removed from the recipient's account" if is_used else "the voucher is no longer valid"
         )
@@ -95,16 +95,18 @@ def describe_gift(state: str, *, is_used: bool, storage_bytes: int) -> str:
     )
 
 
-LATE = "If you're still charged, {size} will be added to your storage."
+LATE_CHARGE_NOTE = "If you're still charged, {size} will be added to your storage."
 DESCRIPTIONS = {
-    State.PENDING: "The payment request will be sent to Campay shortly.",
-    State.PROCESSING: (
+    PaymentState.PENDING: "The payment request will be sent to Campay shortly.",
+    PaymentState.PROCESSING: (
         "Confirm the payment on your phone{dial}. {size} will be added to your storage once Campay reports the payment."
     ),
-    f"unclear {State.PROCESSING}": "We don't know yet whether you were charged. Don't pay again.",
-    State.COMPLETED: "{size} has been added to your storage.",
-    State.FAILED: "The payment failed: {reason}. No storage was added.",
-    State.CANCELLED: f"The payment was cancelled. Don't confirm it on your phone. {LATE}",
-    f"unclear {State.CANCELLED}": f"The payment was cancelled before we could tell whether you were charged. {LATE}",
-    State.REFUNDED: "The payment was refunded, and the storage you bought was removed.",
+    f"unclear {PaymentState.PROCESSING}": "We don't know yet whether you were charged. Don't pay again.",
+    PaymentState.COMPLETED: "{size} has been added to your storage.",
+    PaymentState.FAILED: "The payment failed: {reason}. No storage was added.",
+    PaymentState.CANCELLED: f"The payment was cancelled. Don't confirm it on your phone. {LATE_CHARGE_NOTE}",
+    f"unclear {PaymentState.CANCELLED}": (
+        f"The payment was cancelled before we could tell whether you were charged. {LATE_CHARGE_NOTE}"
+    ),
+    PaymentState.REFUNDED: "The payment was refunded, and the storage you bought was removed.",
 }

@@ -14,38 +14,38 @@ import hashlib
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.payments.offers import Offer
+    from cloudgrpc.core.payments.offers import StorageOffer
 
 SALT_DIGITS = 14
-BUYER_DIGITS = 10
+CUSTOMER_DIGITS = 10
 OFFER_DIGITS = 8
 
 
-def written(random_digits: str, cluster_id: str, email: str, offer: Offer) -> str:
+def generate(random_digits: str, cluster_id: str, email: str, offer: StorageOffer) -> str:
     """Return the ID for a new payment in which the account with this email address buys this offer."""
     salt = random_digits[:SALT_DIGITS]
-    return salt + _buyer_mark(salt, cluster_id, email) + _offer_mark(salt, offer)
+    return salt + _customer_hash(salt, cluster_id, email) + _offer_hash(salt, offer)
 
 
-def names_buyer(payment_id: str, cluster_id: str, email: str) -> bool:
+def matches_customer(payment_id: str, cluster_id: str, email: str) -> bool:
     """Return whether the ID was generated for the account with this email address in this cluster."""
     salt = payment_id[:SALT_DIGITS]
-    mark = payment_id[SALT_DIGITS : SALT_DIGITS + BUYER_DIGITS]
-    return mark == _buyer_mark(salt, cluster_id, email)
+    digest = payment_id[SALT_DIGITS : SALT_DIGITS + CUSTOMER_DIGITS]
+    return digest == _customer_hash(salt, cluster_id, email)
 
 
-def names_offer(payment_id: str, offer: Offer) -> bool:
+def matches_offer(payment_id: str, offer: StorageOffer) -> bool:
     """Return whether the ID was generated for this tier, with the same storage, duration and price."""
     salt = payment_id[:SALT_DIGITS]
-    mark = payment_id[SALT_DIGITS + BUYER_DIGITS :]
-    return mark == _offer_mark(salt, offer)
+    digest = payment_id[SALT_DIGITS + CUSTOMER_DIGITS :]
+    return digest == _offer_hash(salt, offer)
 
 
-def _buyer_mark(salt: str, cluster_id: str, email: str) -> str:
-    return _hash(f"{salt} {cluster_id} {email}")[:BUYER_DIGITS]
+def _customer_hash(salt: str, cluster_id: str, email: str) -> str:
+    return _hash(f"{salt} {cluster_id} {email}")[:CUSTOMER_DIGITS]
 
 
-def _offer_mark(salt: str, offer: Offer) -> str:
+def _offer_hash(salt: str, offer: StorageOffer) -> str:
     terms = f"{salt} {offer.tier_id} {offer.storage_bytes} {offer.days} {offer.amount_xaf}"
     # Purchases other than gifts keep the same hash as in 0.4.0, because payments from that release may still need to be
     # rebuilt.

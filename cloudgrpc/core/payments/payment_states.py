@@ -15,8 +15,8 @@ A pending payment has been recorded, but Campay has definitely not been asked to
 A processing payment has been sent to Campay for collection, or may have been. It counts as unclear until the gateway
 has Campay's reference. In the meantime, the gateway searches for the payment at Campay and never resends it.
 
-Only completed payments add storage. A Campay payment can only reach that state through `judge`. See `transfers` for the
-other path.
+Only completed payments add storage. A Campay payment can only reach that state through `evaluate_record`. See
+`transfers` for the other path.
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ from enum import StrEnum
 from cloudgrpc.core.payments import reasons
 
 SECOND_US = 1_000_000
-LOOKS_OFTEN = 12
-OFTEN_US = 5 * SECOND_US
-SOMETIMES_US = 30 * SECOND_US
-SOMETIMES_FOR_US = 3600 * SECOND_US
-SELDOM_US = 15 * 60 * SECOND_US
+FAST_POLL_COUNT = 12
+FAST_POLL_US = 5 * SECOND_US
+MEDIUM_POLL_US = 30 * SECOND_US
+MEDIUM_POLL_UNTIL_US = 3600 * SECOND_US
+SLOW_POLL_US = 15 * 60 * SECOND_US
 GIVE_UP_US = 72 * 3600 * SECOND_US
 
 # Campay may not list more recent payments yet.
-UNKNOWN_AFTER_US = SOMETIMES_FOR_US
+UNKNOWN_AFTER_US = MEDIUM_POLL_UNTIL_US
 
 # If a payment is pending for longer than this, its gateway crashed before sending the request to Campay.
 NEVER_SENT_US = 120 * SECOND_US
@@ -43,7 +43,7 @@ NEVER_SENT_US = 120 * SECOND_US
 CURRENCY = "XAF"
 
 
-class State(StrEnum):
+class PaymentState(StrEnum):
     PENDING = "pending"
     PROCESSING = "processing"
     COMPLETED = "completed"
@@ -52,13 +52,13 @@ class State(StrEnum):
     REFUNDED = "refunded"
 
 
-OPEN = (State.PENDING, State.PROCESSING)
+OPEN = (PaymentState.PENDING, PaymentState.PROCESSING)
 # Payments in these states become completed when Campay reports SUCCESSFUL.
-CREDITABLE = (State.PROCESSING, State.FAILED, State.CANCELLED)
+CREDITABLE = (PaymentState.PROCESSING, PaymentState.FAILED, PaymentState.CANCELLED)
 CANCELLABLE = OPEN
 
 
-class Verdict(StrEnum):
+class PaymentVerdict(StrEnum):
     """What to do with a payment, based on Campay's record of it."""
 
     WAIT = "wait"
@@ -69,7 +69,7 @@ class Verdict(StrEnum):
 
 
 @dataclass(frozen=True)
-class Expected:
+class ExpectedCampayRecord:
     """The values that Campay's record of a payment must have in order to be trusted."""
 
     reference: str
@@ -80,7 +80,7 @@ class Expected:
 
 
 @dataclass(frozen=True)
-class Record:
+class CampayRecord:
     """A transaction as Campay reports it. `amount_xaf` is None if the amount is not a whole number."""
 
     reference: str
@@ -94,7 +94,7 @@ class Record:
 
 
 @dataclass(frozen=True)
-class Listed:
+class CampayHistoryEntry:
     """A transaction in Campay's history. `payment_id` is our payment ID, or "" if it has none. `phone` is masked."""
 
     reference: str
@@ -108,56 +108,59 @@ class Listed:
     description: str = ""
 
 
-def judge(expected: Expected, record: Record) -> tuple[Verdict, reasons.Attention | None]:
+def evaluate_record(
+    expected: ExpectedCampayRecord, record: CampayRecord
+) -> tuple[PaymentVerdict, reasons.PaymentReviewReason | None]:
     """Return the verdict for a payment given Campay's record, plus the reason if the verdict is FOREIGN.
 
     A record with a different payment ID, amount or currency is never trusted, whatever its status.
     """
-    differs = difference(expected, record)
-    if differs:
-        return Verdict.FOREIGN, differs
+    mismatch = find_mismatch(expected, record)
+    if mismatch:
+        return PaymentVerdict.FOREIGN, mismatch
     match record.status:
         case "SUCCESSFUL":
-            return Verdict.COMPLETE, None
+            return PaymentVerdict.COMPLETE, None
         case "FAILED":
-            return Verdict.FAIL, None
+            return PaymentVerdict.FAIL, None
         case "PENDING":
-            return Verdict.WAIT, None
-    return Verdict.FOREIGN, reasons.OtherStatus(status=record.status[:40])
+            return PaymentVerdict.WAIT, None
+    return PaymentVerdict.FOREIGN, reasons.UnexpectedStatus(status=record.status[:40])
 
 
-def difference(expected: Expected, record: Record) -> reasons.Attention | None:
+def find_mismatch(expected: ExpectedCampayRecord, record: CampayRecord) -> reasons.PaymentReviewReason | None:
     """Return how a record differs from the payment, or None if it matches.
 
     Campay stores our payment ID as `external_reference`. Its demo environment may record an amount of 0 regardless of
     what was requested, so 0 is accepted in demo mode.
     """
     if record.reference != expected.reference:
-        return reasons.OtherReference()
+        return reasons.ReferenceMismatch()
     if record.external_reference != expected.payment_id:
-        return reasons.OtherPayment()
+        return reasons.PaymentIdMismatch()
     if record.currency != CURRENCY:
-        return reasons.OtherCurrency(currency=record.currency[:10])
+        return reasons.CurrencyMismatch(currency=record.currency[:10])
     if record.amount_xaf is None:
-        return reasons.BrokenAmount(expected_xaf=expected.amount_xaf)
+        return reasons.NonIntegerAmount(expected_xaf=expected.amount_xaf)
     if record.amount_xaf != expected.amount_xaf and not (expected.is_demo and record.amount_xaf == 0):
-        return reasons.OtherAmount(found_xaf=record.amount_xaf, expected_xaf=expected.amount_xaf)
+        return reasons.AmountMismatch(found_xaf=record.amount_xaf, expected_xaf=expected.amount_xaf)
     return None
 
 
-def wait_us(age_us: int, looks: int, often_us: int = OFTEN_US, *, has_failed: bool = False) -> int | None:
+def poll_delay_us(age_us: int, looks: int, fast_poll_us: int = FAST_POLL_US, *, has_failed: bool = False) -> int | None:
     """Return the delay before polling Campay again, or None once automatic polling has stopped.
 
     The gateway polls every 5 s for the first twelve polls, then every 30 s until the payment is an hour old, then every
     15 minutes until it's 72 hours old. Failed payments rarely succeed later, so they're polled every 15 minutes from
     the start.
 
-    `looks` is the number of times this payment has been polled so far, and `often_us` is the initial, short interval.
+    `looks` is the number of times this payment has been polled so far, and `fast_poll_us` is the initial, short
+    interval.
     """
     if age_us >= GIVE_UP_US:
         return None
     if has_failed:
-        return SELDOM_US
-    if looks < LOOKS_OFTEN:
-        return often_us
-    return SOMETIMES_US if age_us < SOMETIMES_FOR_US else SELDOM_US
+        return SLOW_POLL_US
+    if looks < FAST_POLL_COUNT:
+        return fast_poll_us
+    return MEDIUM_POLL_US if age_us < MEDIUM_POLL_UNTIL_US else SLOW_POLL_US

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import DEFAULT_COUNTRY
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
-from cloudgrpc.text.letters import plain_number
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -26,60 +26,60 @@ LOCAL_DIGITS = 9
 LOCAL = re.compile(r"6[0-9]{8}")
 
 # Separators allowed between digits. \s includes narrow and no-break spaces.
-BETWEEN = re.compile(r"[\s().\-/]+")
+SEPARATORS = re.compile(r"[\s().\-/]+")
 
-LONGEST = 40
+MAX_LENGTH = 40
 
 # Both dicts are keyed by the mobile network's name in the protocol. The first has display names, and the second has the
 # codes that customers dial to confirm a payment.
-OPERATORS = {"mtn_momo": "MTN MoMo", "orange_money": "Orange Money"}
+NETWORKS = {"mtn_momo": "MTN MoMo", "orange_money": "Orange Money"}
 USSD = {"mtn_momo": "*126#", "orange_money": "#150*50#"}
 
 
 @dataclass(frozen=True)
-class Prefix:
+class PhonePrefixRange:
     """A prefix range for nine-digit numbers, such as 650 to 654. `first` and `last` have the same length."""
 
     first: str
     last: str
 
-    def fits(self, local: str) -> bool:
+    def matches(self, local: str) -> bool:
         return self.first <= local[: len(self.first)] <= self.last
 
 
-def normalised(typed: str, country: str = DEFAULT_COUNTRY) -> str:
+def normalise(typed: str, country: str = DEFAULT_COUNTRY) -> str:
     """Normalise a country's mobile number to digits with the country code, such as 254712345678.
 
     Raises: PhoneWrong.
     """
     if country == DEFAULT_COUNTRY:
-        return _normalised_in_cameroon(typed)
+        return _normalise_cameroonian(typed)
     import phonenumbers
 
-    number = _parsed(typed, country)
+    number = _parse(typed, country)
     # Some countries, such as the United States, don't distinguish mobile numbers from landlines.
     mobile_types = (phonenumbers.PhoneNumberType.MOBILE, phonenumbers.PhoneNumberType.FIXED_LINE_OR_MOBILE)
     is_mobile = number is not None and phonenumbers.number_type(number) in mobile_types
     if number is None or not is_mobile or number.country_code != phonenumbers.country_code_for_region(country):
-        raise PhoneWrong(reason="isn't a mobile number in this server's country", example=_example(country))
+        raise PhoneWrong(reason="isn't a mobile number in this server's country", example=_example_number(country))
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.E164).removeprefix("+")
 
 
-def international(typed: str, country: str) -> str:
+def format_international(typed: str, country: str) -> str:
     """Format any phone number, as written in `country`, like "+254 712 345678". Return "" if it's invalid."""
     import phonenumbers
 
-    number = _parsed(typed, country)
+    number = _parse(typed, country)
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.INTERNATIONAL) if number else ""
 
 
-def _parsed(typed: str, country: str) -> PhoneNumber | None:
+def _parse(typed: str, country: str) -> PhoneNumber | None:
     """Parse a number, or return None if it's invalid. `country` applies if there's no country code."""
     import phonenumbers
 
     # The library would convert letters to keypad digits, or drop them.
-    digits = BETWEEN.sub("", plain_number(typed).removeprefix("tel:"))
-    if len(typed) > LONGEST or not re.fullmatch(r"\+?[0-9]+", digits):
+    digits = SEPARATORS.sub("", clean_number(typed).removeprefix("tel:"))
+    if len(typed) > MAX_LENGTH or not re.fullmatch(r"\+?[0-9]+", digits):
         return None
     # People write 00 for the plus sign even where the international prefix is different, such as 000 in Kenya.
     for notation in (digits, re.sub(r"\A00", "+", digits)):
@@ -90,15 +90,15 @@ def _parsed(typed: str, country: str) -> PhoneNumber | None:
     return None
 
 
-def _example(country: str) -> str:
+def _example_number(country: str) -> str:
     import phonenumbers
 
     number = phonenumbers.example_number_for_type(country, phonenumbers.PhoneNumberType.MOBILE)
     return phonenumbers.format_number(number, phonenumbers.PhoneNumberFormat.NATIONAL) if number else ""
 
 
-def _normalised_in_cameroon(typed: str) -> str:
-    digits = BETWEEN.sub("", plain_number(typed).removeprefix("tel:")) if len(typed) <= LONGEST else ""
+def _normalise_cameroonian(typed: str) -> str:
+    digits = SEPARATORS.sub("", clean_number(typed).removeprefix("tel:")) if len(typed) <= MAX_LENGTH else ""
     digits = re.sub(r"\A(\+|00)", "", digits)
     if digits.startswith(COUNTRY) and len(digits) > LOCAL_DIGITS:
         digits = digits.removeprefix(COUNTRY)
@@ -107,26 +107,26 @@ def _normalised_in_cameroon(typed: str) -> str:
     return COUNTRY + digits
 
 
-def operator_of(phone: str, prefixes: Mapping[str, Sequence[str]]) -> str:
+def get_network(phone: str, prefixes: Mapping[str, Sequence[str]]) -> str:
     """Return the mobile network of a normalised number. Raises: PhoneWrong.
 
     `prefixes` maps each network to its number prefixes, such as "67" and "650-654".
     """
     local = phone.removeprefix(COUNTRY)
-    for operator, ranges in prefixes.items():
-        if any(prefix_of(each).fits(local) for each in ranges):
-            return operator
-    raise PhoneWrong(reason=f"{masked(phone)} is on neither {' nor '.join(OPERATORS.values())}")
+    for network, ranges in prefixes.items():
+        if any(parse_prefix(prefix).matches(local) for prefix in ranges):
+            return network
+    raise PhoneWrong(reason=f"{mask(phone)} is on neither {' nor '.join(NETWORKS.values())}")
 
 
-def check_operator(phone: str, expected: str, prefixes: Mapping[str, Sequence[str]]) -> None:
+def check_network(phone: str, expected: str, prefixes: Mapping[str, Sequence[str]]) -> None:
     """Check that a number is on the `expected` mobile network. Raises: PhoneWrong, OperatorWrong."""
-    right = operator_of(phone, prefixes)
-    if right != expected:
-        raise OperatorWrong(phone=masked(phone), right=OPERATORS[right], wrong=OPERATORS[expected])
+    actual = get_network(phone, prefixes)
+    if actual != expected:
+        raise OperatorWrong(phone=mask(phone), right=NETWORKS[actual], wrong=NETWORKS[expected])
 
 
-def prefix_of(text: str) -> Prefix:
+def parse_prefix(text: str) -> PhonePrefixRange:
     """Parse a prefix or prefix range, such as "67" or "650-654".
 
     Raises: ValueError if the two ends have different lengths or are in the wrong order.
@@ -135,9 +135,9 @@ def prefix_of(text: str) -> Prefix:
     last = last or first
     if len(first) != len(last) or first > last:
         raise ValueError(text)
-    return Prefix(first, last)
+    return PhonePrefixRange(first, last)
 
 
-def masked(phone: str) -> str:
+def mask(phone: str) -> str:
     """Hide most digits of a number, as in 23767*****01, leaving enough for its owner to recognise it."""
     return phone[:5] + "*" * max(0, len(phone) - 7) + phone[-2:]

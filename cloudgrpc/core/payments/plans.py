@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
-from cloudgrpc.core.payments.transfers import PATIENCE_US
+from cloudgrpc.core.payments.transfers import GRACE_PERIOD_US
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -26,7 +26,7 @@ REMINDER_DAYS = (7, 1)
 
 
 @dataclass(frozen=True)
-class Purchase:
+class PlanPurchase:
     payment_id: str
     storage_bytes: int
     days: int
@@ -37,10 +37,10 @@ class Purchase:
 
 
 @dataclass(frozen=True)
-class Period:
+class PlanPeriod:
     """The time that a purchase covers."""
 
-    purchase: Purchase
+    purchase: PlanPurchase
     from_at: int
     until_at: int
 
@@ -58,66 +58,66 @@ class ClaimedRenewal:
 
 
 @dataclass(frozen=True)
-class Extension:
+class PlanExtension:
     storage_bytes: int
     until_at: int
 
 
-def periods(purchases: Iterable[Purchase]) -> list[Period]:
+def build_timeline(purchases: Iterable[PlanPurchase]) -> list[PlanPeriod]:
     """Return all periods in order, including those that have ended. Periods never overlap.
 
-    Each purchase cuts short any smaller periods that haven't ended, and `rests` collects their remaining time. The
+    Each purchase cuts short any smaller periods that haven't ended, and `remainders` collects their remaining time. The
     value of that time is converted to extra time on the new period. If the new purchase is a gift, the remaining time
     follows it unchanged instead.
     """
-    found: list[Period] = []
-    for new in sorted(purchases, key=lambda one: (one.granted_at, one.payment_id)):
+    timeline: list[PlanPeriod] = []
+    for new in sorted(purchases, key=lambda purchase: (purchase.granted_at, purchase.payment_id)):
         at = new.granted_at
         kept = []
-        rests = []
-        for period in found:
+        remainders = []
+        for period in timeline:
             if period.until_at <= at or period.storage_bytes >= new.storage_bytes:
                 kept.append(period)
                 continue
-            rests.append((period.purchase, period.until_at - max(period.from_at, at)))
+            remainders.append((period.purchase, period.until_at - max(period.from_at, at)))
             if period.from_at < at:
                 kept.append(replace(period, until_at=at))
         from_at = max([at, *(period.until_at for period in kept[-1:])])
-        credit_us = 0 if new.is_gift else sum(_worth_us(left_us, old, new) for old, left_us in rests)
-        found = [*kept, Period(new, from_at, from_at + new.days * DAY_US + credit_us)]
-        for old, left_us in rests if new.is_gift else ():
-            found.append(Period(old, found[-1].until_at, found[-1].until_at + left_us))
-    return found
+        credit_us = 0 if new.is_gift else sum(_convert_time_us(left_us, old, new) for old, left_us in remainders)
+        timeline = [*kept, PlanPeriod(new, from_at, from_at + new.days * DAY_US + credit_us)]
+        for old, left_us in remainders if new.is_gift else ():
+            timeline.append(PlanPeriod(old, timeline[-1].until_at, timeline[-1].until_at + left_us))
+    return timeline
 
 
-def current(timeline: Sequence[Period], at: int) -> Period | None:
+def current_period(timeline: Sequence[PlanPeriod], at: int) -> PlanPeriod | None:
     """Return the last unexpired period with the most storage. The quota next drops when that period ends."""
-    left = [period for period in timeline if period.until_at > at]
-    return max(left, key=lambda period: (period.storage_bytes, period.until_at), default=None)
+    unexpired = [period for period in timeline if period.until_at > at]
+    return max(unexpired, key=lambda period: (period.storage_bytes, period.until_at), default=None)
 
 
-def extension(timeline: Sequence[Period], renewals: Sequence[ClaimedRenewal], at: int) -> Extension | None:
+def find_extension(timeline: Sequence[PlanPeriod], renewals: Sequence[ClaimedRenewal], at: int) -> PlanExtension | None:
     """Return the largest extension of expired storage whose renewal is waiting for the admin, if any.
 
-    The renewal must have been claimed before the storage expired. The extension lasts at most `PATIENCE_US` from the
-    expiry, however many claims follow, and never provides more storage than the account had or has ordered. It's free:
-    a confirmed renewal gets its full duration, counted from the time of confirmation.
+    The renewal must have been claimed before the storage expired. The extension lasts at most `GRACE_PERIOD_US` from
+    the expiry, however many claims follow, and never provides more storage than the account had or has ordered. It's
+    free: a confirmed renewal gets its full duration, counted from the time of confirmation.
     """
-    found = [
-        Extension(min(period.storage_bytes, renewal.storage_bytes), period.until_at + PATIENCE_US)
+    candidates = [
+        PlanExtension(min(period.storage_bytes, renewal.storage_bytes), period.until_at + GRACE_PERIOD_US)
         for period in timeline
         for renewal in renewals
-        if renewal.claimed_at <= period.until_at <= at < period.until_at + PATIENCE_US
+        if renewal.claimed_at <= period.until_at <= at < period.until_at + GRACE_PERIOD_US
     ]
-    return max(found, key=lambda one: (one.storage_bytes, one.until_at), default=None)
+    return max(candidates, key=lambda candidate: (candidate.storage_bytes, candidate.until_at), default=None)
 
 
-def reminders_at(period: Period) -> list[int]:
+def reminder_times(period: PlanPeriod) -> list[int]:
     """Return the times to send expiry reminders. A short period gets no reminders in its first half."""
     return [period.until_at - days * DAY_US for days in REMINDER_DAYS if 2 * days <= period.purchase.days]
 
 
-def _worth_us(left_us: int, old: Purchase, new: Purchase) -> int:
+def _convert_time_us(left_us: int, old: PlanPurchase, new: PlanPurchase) -> int:
     """Convert time left on `old` to time on `new` using their daily prices.
 
     The result never exceeds the time that was left, even if the larger tier is cheaper per day.

@@ -17,15 +17,15 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
 # The shortest known IDs have 8 characters. The longest are UUIDs, with 36.
-SHORTEST_KNOWN_LETTERS = 8
-MIN_KEY_LETTERS = 6
-MAX_ID_LETTERS = 40
+MIN_KNOWN_ID_LENGTH = 8
+MIN_KEY_LENGTH = 6
+MAX_ID_LENGTH = 40
 
 # The maximum group size when people type an ID with spaces.
-MAX_GROUP_LETTERS = 4
+MAX_GROUP_LENGTH = 4
 
 # The length of a six-part SMS.
-MAX_TEXT_LETTERS = 1000
+MAX_TEXT_LENGTH = 1000
 
 # People confuse these letters with digits, so a variant of a used ID could otherwise pass for a new one.
 LOOKALIKES = str.maketrans("OI", "01")
@@ -48,7 +48,7 @@ WAVE_LETTERS = re.compile(r"T[A-Z]{16}")
 _AFTER_LABEL = rf"(?:[\s.:#]+|(?=[0-9]{{9}}))({ID_IN_SENTENCE})"
 
 # For a payment to another network, Airtel Kenya also gives the ID that the payee sees.
-RECEIVERS_ID = re.compile(rf"\b(?:RECEIVING\s+(?:TXN\s+ID|TID)|M-?PESA\s+ID){_AFTER_LABEL}")
+PAYEE_ID = re.compile(rf"\b(?:RECEIVING\s+(?:TXN\s+ID|TID)|M-?PESA\s+ID){_AFTER_LABEL}")
 
 # Ordered from most to least reliable.
 LABELLED_IDS = (
@@ -75,11 +75,11 @@ def key(text: str) -> str:
 
     The key ignores case, spaces, punctuation, lookalike characters and leading zeros (which spreadsheets drop).
     """
-    letters_and_digits = re.sub(r"[^A-Z0-9]", "", _plain(text))
+    letters_and_digits = re.sub(r"[^A-Z0-9]", "", _normalise(text))
     return letters_and_digits.translate(LOOKALIKES).lstrip("0")
 
 
-def overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> dict[str, str]:
+def find_overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> dict[str, str]:
     """Map each claimed key to a used key that it contains or is part of, omitting keys with no overlap.
 
     Searching a statement for part of an ID also finds the transaction, so a customer could be credited twice for one
@@ -87,32 +87,32 @@ def overlaps(claimed_keys: Collection[str], used_keys: Collection[str]) -> dict[
     """
     # Searching one joined string is much faster than searching each used key. Keys never contain spaces.
     all_used = f" {' '.join(used_keys)} "
-    found = {}
+    overlapping = {}
     for claimed_key in claimed_keys:
         position = all_used.find(claimed_key)
         if position >= 0:
             start = all_used.rfind(" ", 0, position) + 1
-            found[claimed_key] = all_used[start : all_used.find(" ", position)]
-        elif used_parts := [part for part in _parts(claimed_key) if part in used_keys]:
-            found[claimed_key] = used_parts[0]
-    return found
+            overlapping[claimed_key] = all_used[start : all_used.find(" ", position)]
+        elif used_parts := [part for part in _substrings(claimed_key) if part in used_keys]:
+            overlapping[claimed_key] = used_parts[0]
+    return overlapping
 
 
-def _parts(whole_key: str) -> Iterator[str]:
+def _substrings(whole_key: str) -> Iterator[str]:
     """Yield every substring of a key that is long enough to be a key itself."""
     for start in range(len(whole_key)):
-        for end in range(start + MIN_KEY_LETTERS, len(whole_key) + 1):
+        for end in range(start + MIN_KEY_LENGTH, len(whole_key) + 1):
             yield whole_key[start:end]
 
 
 def has_usable_length(transaction_id: str) -> bool:
-    return len(transaction_id) <= MAX_ID_LETTERS and len(key(transaction_id)) >= MIN_KEY_LETTERS
+    return len(transaction_id) <= MAX_ID_LENGTH and len(key(transaction_id)) >= MIN_KEY_LENGTH
 
 
 def possible_ids(text: str) -> list[str]:
     """Return the words in the text that look like IDs, excluding ordinary words and one-time codes."""
-    words = re.findall(ID_IN_SENTENCE, _plain(text))
-    return [word for word in words if len(word) >= SHORTEST_KNOWN_LETTERS and _is_plausible(word, text)]
+    words = re.findall(ID_IN_SENTENCE, _normalise(text))
+    return [word for word in words if len(word) >= MIN_KNOWN_ID_LENGTH and _is_plausible(word, text)]
 
 
 def extract_all(text: str) -> list[str]:
@@ -122,19 +122,19 @@ def extract_all(text: str) -> list[str]:
 
     Raises: TransactionIdUnclear if the text has no ID, or several that are equally likely.
     """
-    if len(text) > MAX_TEXT_LETTERS:
+    if len(text) > MAX_TEXT_LENGTH:
         raise TransactionIdUnclear
-    plain = _plain(text)
-    receivers = [candidate for candidate in RECEIVERS_ID.findall(plain) if _is_plausible(candidate, text)]
-    rest = RECEIVERS_ID.sub("", plain).strip()
-    own = _labelled_ids(rest, text) or _typed_id(rest) or _unlabelled_ids(rest, text)
-    sides = [candidates for candidates in (receivers, own) if candidates]
+    plain = _normalise(text)
+    payee_ids = [candidate for candidate in PAYEE_ID.findall(plain) if _is_plausible(candidate, text)]
+    rest = PAYEE_ID.sub("", plain).strip()
+    payer_ids = _labelled_ids(rest, text) or _typed_id(rest) or _unlabelled_ids(rest, text)
+    sides = [candidates for candidates in (payee_ids, payer_ids) if candidates]
     if not sides or any(len(set(map(key, candidates))) > 1 for candidates in sides):
         raise TransactionIdUnclear
     return [candidates[0] for candidates in sides]
 
 
-def _plain(text: str) -> str:
+def _normalise(text: str) -> str:
     """Convert text to upper case, and remove accents and invisible characters such as direction marks."""
     if text.isascii():
         return text.upper()
@@ -145,9 +145,9 @@ def _plain(text: str) -> str:
 def _labelled_ids(plain: str, text: str) -> list[str]:
     """Return the IDs found by the most reliable pattern that matches."""
     for pattern in LABELLED_IDS:
-        found = [candidate for candidate in pattern.findall(plain) if _is_plausible(candidate, text)]
-        if found:
-            return found
+        ids = [candidate for candidate in pattern.findall(plain) if _is_plausible(candidate, text)]
+        if ids:
+            return ids
     return []
 
 
@@ -156,13 +156,13 @@ def _typed_id(plain: str) -> list[str]:
     groups = plain.strip().rstrip(".").split()
     # A phone selects "17650000321.Nouveau" as one word.
     joined = re.sub(r"(?<=[0-9]{5})\.[A-Z]+$", "", "".join(groups))
-    if _is_of_letters(joined):
+    if _is_letters_only_id(joined):
         # Unlike words in a sentence, the groups in an ID are all the same length, except that the last may be shorter.
-        is_grouped = groups == textwrap.wrap(joined, len(groups[0])) and len(groups[0]) <= MAX_GROUP_LETTERS
+        is_grouped = groups == textwrap.wrap(joined, len(groups[0])) and len(groups[0]) <= MAX_GROUP_LENGTH
         return [joined] if len(groups) == 1 or is_grouped else []
     # In any other ID, few groups are all letters. If there are more such words, or longer ones, this is a sentence.
     words = [group for group in groups if group.isalpha()]
-    is_sentence = len(words) > 2 or any(len(word) > MAX_GROUP_LETTERS for word in words)
+    is_sentence = len(words) > 2 or any(len(word) > MAX_GROUP_LENGTH for word in words)
     if is_sentence or not re.fullmatch(ID, joined) or not _is_code(joined):
         return []
     return [joined]
@@ -179,7 +179,7 @@ def _unlabelled_ids(plain: str, text: str) -> list[str]:
 
 def _is_plausible(candidate: str, text: str) -> bool:
     """Return whether a word in the text could be an ID. An ID with only letters must be in upper case."""
-    return _is_code(candidate) or (_is_of_letters(candidate) and candidate in text)
+    return _is_code(candidate) or (_is_letters_only_id(candidate) and candidate in text)
 
 
 def _is_code(candidate: str) -> bool:
@@ -187,6 +187,6 @@ def _is_code(candidate: str) -> bool:
     return re.search(r"[0-9]|^T_", candidate) is not None and has_usable_length(candidate)
 
 
-def _is_of_letters(candidate: str) -> bool:
+def _is_letters_only_id(candidate: str) -> bool:
     is_shaped = MPESA_LETTERS.fullmatch(candidate) or WAVE_LETTERS.fullmatch(candidate)
     return bool(is_shaped) and has_usable_length(candidate)

@@ -20,17 +20,17 @@ from enum import StrEnum
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import AmountDiffers, CannotProrate
 
 # How long an unclaimed order stays open before it's cancelled.
-ORDER_US = 7 * DAY_US
+ORDER_TTL_US = 7 * DAY_US
 
 # An order keeps its original price, so it can only be claimed for a limited time.
 CLAIMABLE_US = 30 * DAY_US
 
 # The longest that an open claim can postpone a plan's expiry or a deletion. Enough to cover a long weekend or a trip.
-PATIENCE_US = 7 * DAY_US
+GRACE_PERIOD_US = 7 * DAY_US
 
 MAX_OPEN_CLAIMS = 3
 CLAIMS_PER_DAY = 10
@@ -39,7 +39,7 @@ CLAIMS_PER_DAY = 10
 MAX_DAYS = 3660
 
 
-class Difference(StrEnum):
+class AmountDifferenceAction(StrEnum):
     """How the admin handles a received amount that differs from the amount ordered."""
 
     # The customer gets what they ordered. The admin waives any shortfall or refunds any excess.
@@ -49,7 +49,7 @@ class Difference(StrEnum):
 
 
 @dataclass(frozen=True)
-class Sale:
+class SaleTerms:
     """The terms of a purchase. `amount` goes on the receipt, and `price` is what the days are worth in a plan."""
 
     amount: int
@@ -59,29 +59,29 @@ class Sale:
 
 # Transfer status messages for the customer. Other states use the same messages as any other payment.
 DESCRIPTIONS: dict[str, str] = {
-    State.PENDING: "Send {amount} to {place}, then submit the transaction ID.",
-    State.PROCESSING: "{transaction} is waiting for an admin to review it. Don't pay again.",
-    State.FAILED: "An admin rejected the payment: {reason}. No storage was added.",
-    State.CANCELLED: "The payment was cancelled. If you've already sent the money, submit the transaction ID.",
+    PaymentState.PENDING: "Send {amount} to {place}, then submit the transaction ID.",
+    PaymentState.PROCESSING: "{transaction} is waiting for an admin to review it. Don't pay again.",
+    PaymentState.FAILED: "An admin rejected the payment: {reason}. No storage was added.",
+    PaymentState.CANCELLED: "The payment was cancelled. If you've already sent the money, submit the transaction ID.",
 }
 
 
-def sale_for(ordered: Sale, received_amount: int, difference: str, currency: str) -> Sale:
+def calculate_sale(ordered: SaleTerms, received_amount: int, difference: str, currency: str) -> SaleTerms:
     """Return the terms of the sale for the amount that was received.
 
-    `difference` is a `Difference`, or "" if none was chosen.
+    `difference` is a `AmountDifferenceAction`, or "" if none was chosen.
 
     Raises: AmountDiffers, CannotProrate.
     """
     if received_amount == ordered.amount:
         return ordered
-    if difference == Difference.AS_ORDERED:
-        return Sale(min(received_amount, ordered.amount), ordered.price, ordered.days)
-    if difference != Difference.PRORATE:
+    if difference == AmountDifferenceAction.AS_ORDERED:
+        return SaleTerms(min(received_amount, ordered.amount), ordered.price, ordered.days)
+    if difference != AmountDifferenceAction.PRORATE:
         raise AmountDiffers(received=received_amount, expected=ordered.amount, currency=currency)
 
     # Storage that never expires has 0 days, so it can't be prorated either.
     days = ordered.days * received_amount // ordered.amount
     if not 1 <= days <= MAX_DAYS or received_amount > MAX_PRICE_XAF:
         raise CannotProrate
-    return Sale(received_amount, received_amount, days)
+    return SaleTerms(received_amount, received_amount, days)

@@ -6,9 +6,9 @@ import hashlib
 import hmac
 import unicodedata
 
-LETTERS = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
+ALPHABET = "0123456789ABCDEFGHJKMNPQRSTVWXYZ"
 LENGTH = 16
-GROUP = 4
+GROUP_LENGTH = 4
 
 # The length of the digest prefix that admins use to identify a voucher.
 ID_LENGTH = 12
@@ -17,22 +17,22 @@ ID_LENGTH = 12
 # or chat preview.
 GIFT_PATH = "/gift#"
 
-_MISREAD = str.maketrans("OIL", "011")
+_LOOKALIKES = str.maketrans("OIL", "011")
 
 
-def written(random_bytes: bytes) -> str:
-    code = "".join(LETTERS[byte % len(LETTERS)] for byte in random_bytes[:LENGTH])
-    return "-".join(code[start : start + GROUP] for start in range(0, LENGTH, GROUP))
+def from_bytes(random_bytes: bytes) -> str:
+    code = "".join(ALPHABET[byte % len(ALPHABET)] for byte in random_bytes[:LENGTH])
+    return "-".join(code[start : start + GROUP_LENGTH] for start in range(0, LENGTH, GROUP_LENGTH))
 
 
-def of_gift(key: bytes, purchase_id: str) -> str:
+def derive_gift_code(key: bytes, purchase_id: str) -> str:
     """Return the code for the gift that this payment bought. It can't be computed without `key`."""
-    return written(hmac.digest(key, f"gift:{purchase_id}".encode(), "sha256"))
+    return from_bytes(hmac.digest(key, f"gift:{purchase_id}".encode(), "sha256"))
 
 
 def digest(typed: str) -> str:
     """Return the digest that a code is stored under, ignoring case, spaces and dashes."""
     # People sometimes paste the whole gift link.
     code = typed.rpartition(GIFT_PATH)[2]
-    letters = "".join(filter(str.isalnum, unicodedata.normalize("NFKC", code[:200]))).upper().translate(_MISREAD)
+    letters = "".join(filter(str.isalnum, unicodedata.normalize("NFKC", code[:200]))).upper().translate(_LOOKALIKES)
     return hashlib.sha256(letters.encode()).hexdigest()

@@ -14,7 +14,7 @@ from cloudgrpc.core.clock import DAY_US
 _EPOCH = date(1970, 1, 1)
 
 
-def earlier_days(today: date, first_year: int, last_year: int) -> list[date]:
+def find_earlier_days(today: date, first_year: int, last_year: int) -> list[date]:
     """Return the days from `first_year` to `last_year` whose anniversary is today, most recent first.
 
     In non-leap years, the anniversary of 29 February falls on 28 February.
@@ -30,12 +30,12 @@ def earlier_days(today: date, first_year: int, last_year: int) -> list[date]:
     return days
 
 
-def span_of(day: date) -> tuple[int, int]:
+def day_bounds(day: date) -> tuple[int, int]:
     """Return the start of a day and the start of the next day, in microseconds like photo dates."""
-    first_at = (day - _EPOCH).days * DAY_US
-    return first_at, first_at + DAY_US
+    start_at = (day - _EPOCH).days * DAY_US
+    return start_at, start_at + DAY_US
 
 
-def year_of(taken_at: int) -> int:
+def year_taken(taken_at: int) -> int:
     """Return the year of a photo's date."""
     return (_EPOCH + timedelta(days=taken_at // DAY_US)).year

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from cloudgrpc.core.photos.search import search_key
-from cloudgrpc.text.letters import as_seen, is_showable, plain_text
+from cloudgrpc.text.invisible_characters import clean_text, is_displayable, visible_form
 
 # Captions don't count towards the quota, so these limits cap how much one photo adds to the database.
 MAX_TEXT_BYTES = 2000
@@ -38,13 +38,13 @@ class Caption:
 
     def key(self) -> str:
         """Return the searchable text, truncated again because folding makes some characters much longer."""
-        return _cut(search_key(" ".join([*self.people, self.text])), 2 * MAX_TEXT_BYTES)
+        return _truncate(search_key(" ".join([*self.people, self.text])), 2 * MAX_TEXT_BYTES)
 
 
 def _clean(text: str, max_bytes: int) -> str:
-    plain = plain_text(_cut(text, max_bytes)).replace("\t", " ")
-    return "".join(letter for letter in plain if letter == "\n" or is_showable(as_seen(letter))).strip()
+    plain = clean_text(_truncate(text, max_bytes)).replace("\t", " ")
+    return "".join(char for char in plain if char == "\n" or is_displayable(visible_form(char))).strip()
 
 
-def _cut(text: str, max_bytes: int) -> str:
+def _truncate(text: str, max_bytes: int) -> str:
     return text.encode()[:max_bytes].decode(errors="ignore")

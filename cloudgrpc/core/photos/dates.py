@@ -22,11 +22,11 @@ UNSET_DAYS = frozenset({-24107, -1, 0, 3652})
 EARLIEST_US = -25567 * DAY_US
 
 # An upper bound on any time zone's offset from UTC.
-ZONES_US = 15 * 3600 * 1_000_000
+MAX_UTC_OFFSET_US = 15 * 3600 * 1_000_000
 
-AHEAD_US = 2 * DAY_US
+MAX_FUTURE_US = 2 * DAY_US
 
-_IN_CONTENT = re.compile(r"(\d{4})[-:](\d\d)[-:](\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d))?)?", re.ASCII)
+_TAG_DATE = re.compile(r"(\d{4})[-:](\d\d)[-:](\d\d)(?:[ T](\d\d):(\d\d)(?::(\d\d))?)?", re.ASCII)
 _TIME = r"(?:\D{0,4}?([01]\d|2[0-3])[-_.:h]?([0-5]\d)[-_.:m]?([0-5]\d)|(?![0-9a-f]))"
 # IMG-20240315-WA0007, IMG_20240315_183012, PXL_20240315_183012345, WhatsApp Image 2024-03-15 at 18.30.12
 _YEAR_FIRST = re.compile(rf"(?<![0-9a-f])((?:19|20)\d\d)([-_.]?)(\d\d)\2(\d\d){_TIME}", re.ASCII)
@@ -38,44 +38,44 @@ _DAY_FIRST = re.compile(rf"(?<!\d)(\d\d?)([-_.])(\d\d)\2((?:19|20)\d\d){_TIME}",
 _UNIX_MS = re.compile(r"(?<![0-9a-f])1[2-9]\d{11}(?![0-9a-f])", re.ASCII)
 
 
-def by_name(name: str, modified_ns: int | None, stored_at: int, zone: tzinfo) -> int:
+def from_name(name: str, modified_ns: int | None, stored_at: int, zone: tzinfo) -> int:
     """Date a file whose content has no date, using its name, modification time or upload time.
 
     A date in the name takes priority. If the name has no time of day and the file was modified on that day, the
     modification time is used. `stored_at` is the upload time; dates long after it are ignored.
     """
-    modified_at = local(None if modified_ns is None else modified_ns // 1000, stored_at, zone)
-    named_at, has_time = _in_name(name, stored_at, zone)
+    modified_at = to_local(None if modified_ns is None else modified_ns // 1000, stored_at, zone)
+    named_at, has_time = _find_in_name(name, stored_at, zone)
     if named_at is None:
-        return _in_zone(stored_at, zone) if modified_at is None else modified_at
+        return _add_utc_offset(stored_at, zone) if modified_at is None else modified_at
     if not has_time and modified_at is not None and modified_at // DAY_US == named_at // DAY_US:
         return modified_at
     return named_at
 
 
-def by_content(written: Sequence[str], name: str, stored_at: int, zone: tzinfo) -> int | None:
+def from_content(tag_dates: Sequence[str], name: str, stored_at: int, zone: tzinfo) -> int | None:
     """Return the first plausible date from a file's tags, or None. Dates that end in "Z" are in UTC.
 
-    `written` lists the dates from the tags, most trusted first. A date is implausible if an unset clock would show it,
-    or if it's days later than `stored_at`, the upload time.
+    `tag_dates` lists the dates from the tags, most trusted first. A date is implausible if an unset clock would show
+    it, or if it's days later than `stored_at`, the upload time.
     """
-    for one in written:
-        found = _IN_CONTENT.match(one)
-        taken_at = _plausible(_moment(*found.groups()), stored_at) if found else None
+    for tag_date in tag_dates:
+        match = _TAG_DATE.match(tag_date)
+        taken_at = _keep_if_plausible(_to_timestamp(*match.groups()), stored_at) if match else None
         if taken_at is None:
             continue
-        if not one.endswith("Z"):
+        if not tag_date.endswith("Z"):
             return taken_at
         # Prefer the time in the name, because it's the local time even if the photo was taken abroad.
-        named_at, has_time = _in_name(name, stored_at, zone)
-        is_named = named_at is not None and has_time and abs(named_at - taken_at) <= ZONES_US
-        return named_at if is_named else _in_zone(taken_at, zone)
+        named_at, has_time = _find_in_name(name, stored_at, zone)
+        use_name = named_at is not None and has_time and abs(named_at - taken_at) <= MAX_UTC_OFFSET_US
+        return named_at if use_name else _add_utc_offset(taken_at, zone)
     return None
 
 
-def local(utc_at: int | None, stored_at: int, zone: tzinfo) -> int | None:
+def to_local(utc_at: int | None, stored_at: int, zone: tzinfo) -> int | None:
     """Convert a UTC timestamp to local time in `zone`, or return None if it's implausible for a photo."""
-    return None if (at := _plausible(utc_at, stored_at)) is None else _in_zone(at, zone)
+    return None if (at := _keep_if_plausible(utc_at, stored_at)) is None else _add_utc_offset(at, zone)
 
 
 def text(at: int) -> str:
@@ -83,32 +83,32 @@ def text(at: int) -> str:
     return (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=at)).strftime("%Y-%m-%dT%H:%M:%S")
 
 
-def _in_zone(utc_at: int, zone: tzinfo) -> int:
+def _add_utc_offset(utc_at: int, zone: tzinfo) -> int:
     offset = (datetime.fromtimestamp(0, UTC) + timedelta(microseconds=utc_at)).astimezone(zone).utcoffset()
     return utc_at + (offset or timedelta()) // timedelta(microseconds=1)
 
 
-def _in_name(name: str, stored_at: int, zone: tzinfo) -> tuple[int | None, bool]:
+def _find_in_name(name: str, stored_at: int, zone: tzinfo) -> tuple[int | None, bool]:
     """Return the date in a file name, and whether it includes a time."""
-    for at, has_time, is_utc in _named(name):
-        if (found := local(at, stored_at, zone if is_utc else UTC)) is not None:
-            return found, has_time
+    for at, has_time, is_utc in _parse_name_candidates(name):
+        if (local_at := to_local(at, stored_at, zone if is_utc else UTC)) is not None:
+            return local_at, has_time
     return None, False
 
 
-def _named(name: str) -> Iterator[tuple[int | None, bool, bool]]:
+def _parse_name_candidates(name: str) -> Iterator[tuple[int | None, bool, bool]]:
     """Yield (date, has time, is UTC) for each possible date in a file name. Pixel phones use UTC in names."""
     for year, _, month, day, *time in _YEAR_FIRST.findall(name):
-        yield _moment(year, month, day, *time), any(time), name.startswith("PXL_")
+        yield _to_timestamp(year, month, day, *time), any(time), name.startswith("PXL_")
     for day, _, month, year, *time in _DAY_FIRST.findall(name):
-        yield _moment(year, month, day, *time) or _moment(year, day, month, *time), any(time), False
+        yield _to_timestamp(year, month, day, *time) or _to_timestamp(year, day, month, *time), any(time), False
     for milliseconds in _UNIX_MS.findall(name):
         yield int(milliseconds) * 1000, True, True
 
 
-def _moment(*fields: str | None) -> int | None:
+def _to_timestamp(*fields: str | None) -> int | None:
     """Build a timestamp from fields ordered from year to second, defaulting to noon if there's no hour."""
-    year, month, day, hour, minute, second = (int(one or 0) for one in fields)
+    year, month, day, hour, minute, second = (int(field or 0) for field in fields)
     hour = hour if fields[3] else 12
     try:
         return int(datetime(year, month, day, hour, minute, second, tzinfo=UTC).timestamp()) * 1_000_000
@@ -116,6 +116,6 @@ def _moment(*fields: str | None) -> int | None:
         return None
 
 
-def _plausible(at: int | None, stored_at: int) -> int | None:
-    is_plausible = at is not None and EARLIEST_US <= at <= stored_at + AHEAD_US and at // DAY_US not in UNSET_DAYS
+def _keep_if_plausible(at: int | None, stored_at: int) -> int | None:
+    is_plausible = at is not None and EARLIEST_US <= at <= stored_at + MAX_FUTURE_US and at // DAY_US not in UNSET_DAYS
     return at if is_plausible else None

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-from cloudgrpc.core.files.mime_types import BY_ENDING, usual_type
+from cloudgrpc.core.files.mime_types import BY_EXTENSION, canonical_type
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 
 Size = Literal["thumbnail", "preview"]
@@ -32,15 +32,17 @@ CHUNKS_READ = {"picture": (15, 1), "pdf": (12, 4), "video": (2, 3)}
 _GROUPS = {"image": "picture", "video": "video"}
 _DRAWINGS = ("svg", "ico", "psd")
 # File kinds by extension and by MIME type. The web app has the same tables.
-ENDINGS = {
+KINDS_BY_EXTENSION = {
     ending: _GROUPS[group]
-    for ending, mime_type in BY_ENDING.items()
+    for ending, mime_type in BY_EXTENSION.items()
     if ending not in _DRAWINGS
     if (group := mime_type.partition("/")[0]) in _GROUPS
 } | {"pdf": "pdf"}
 
 # Leave out the MIME type for these two extensions, because TypeScript files can have it too.
-TYPES = {BY_ENDING[ending]: kind for ending, kind in ENDINGS.items() if ending not in {"mts", "m2ts"}}
+KINDS_BY_MIME_TYPE = {
+    BY_EXTENSION[ending]: kind for ending, kind in KINDS_BY_EXTENSION.items() if ending not in {"mts", "m2ts"}
+}
 
 
 @dataclass(slots=True)
@@ -61,16 +63,18 @@ class MediaInfo:
         return self.kind != "pdf" and self.state in {"waiting", "ready"}
 
 
-def kind_of(name: str, mime_type: str) -> str:
+def detect_kind(name: str, mime_type: str) -> str:
     """Return "picture", "video" or "pdf" based on the MIME type, then the name. Return "" for other files."""
     # Skip macOS attribute files and TypeScript declaration files.
     if name.startswith("._") or name.endswith(".d.mts"):
         return ""
-    _, dot, ending = name.rpartition(".")
-    return TYPES.get(usual_type(mime_type)) or (ENDINGS.get(ending.lower(), "") if dot else "")
+    _, dot, extension = name.rpartition(".")
+    return KINDS_BY_MIME_TYPE.get(canonical_type(mime_type)) or (
+        KINDS_BY_EXTENSION.get(extension.lower(), "") if dot else ""
+    )
 
 
-def budgets(size_bytes: int) -> tuple[int, int]:
+def size_budgets(size_bytes: int) -> tuple[int, int]:
     """Return the maximum thumbnail and preview sizes in bytes.
 
     They don't count towards any quota, so the size of the original file limits them instead.
@@ -80,7 +84,7 @@ def budgets(size_bytes: int) -> tuple[int, int]:
     return thumbnail, min(PREVIEW_BYTES, total - thumbnail)
 
 
-def parts(kind: str, size_bytes: int) -> list[tuple[int, int]]:
+def ranges_to_decode(kind: str, size_bytes: int) -> list[tuple[int, int]]:
     """Return the offset and length of each part of a file that's passed to the decoder."""
     first, last = CHUNKS_READ[kind]
     tail = (chunk_count(size_bytes) - last) * CHUNK_BYTES

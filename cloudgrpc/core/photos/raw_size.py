@@ -8,7 +8,7 @@ from __future__ import annotations
 import struct
 from contextlib import suppress
 
-from cloudgrpc.core.photos.position import MAX_TAGS
+from cloudgrpc.core.photos.location_stripping import MAX_TAGS
 
 # TIFF tag numbers.
 WIDTH = 0x100
@@ -28,7 +28,7 @@ UPRIGHT = 1
 QUARTER_TURNS = {6, 8}
 
 
-def raw_size(head: bytes) -> tuple[int, int]:
+def read_dimensions(head: bytes) -> tuple[int, int]:
     """Return the width and height that Android would read from the start of a file, or zeros.
 
     Android uses the first image or its first sub-image, whichever is larger. It swaps width and height for a 90-degree
@@ -43,8 +43,8 @@ def raw_size(head: bytes) -> tuple[int, int]:
         first = _read_directory(head, byte_order, first_offset)
         orientation = first.get(ORIENTATION, UPRIGHT)
         sizes.append((first[WIDTH], first[HEIGHT]))
-        below = _read_directory(head, byte_order, first[SUBDIRECTORIES])
-        sizes.append((below[WIDTH], below[HEIGHT]))
+        sub_image = _read_directory(head, byte_order, first[SUBDIRECTORIES])
+        sizes.append((sub_image[WIDTH], sub_image[HEIGHT]))
     width, height = max(sizes)
     if orientation in QUARTER_TURNS:
         return height, width
@@ -52,7 +52,7 @@ def raw_size(head: bytes) -> tuple[int, int]:
 
 
 def _read_directory(head: bytes, byte_order: str, offset: int) -> dict[int, int]:
-    """Return the first value of each tag that `raw_size` needs. Raises: struct.error."""
+    """Return the first value of each tag that `read_dimensions` needs. Raises: struct.error."""
     (entry_count,) = struct.unpack_from(f"{byte_order}H", head, offset)
     values = {}
     for index in range(min(entry_count, MAX_TAGS)):

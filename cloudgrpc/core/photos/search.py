@@ -10,9 +10,9 @@ import unicodedata
 from dataclasses import dataclass
 from datetime import MAXYEAR, date
 
-from cloudgrpc.core import faults
-from cloudgrpc.core.files.paths import NAME_BYTES
-from cloudgrpc.core.photos.anniversaries import span_of
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.files.paths import MAX_NAME_BYTES
+from cloudgrpc.core.photos.anniversaries import day_bounds
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.text.collation import fold
 
@@ -51,21 +51,21 @@ class PhotoSearch:
         _, day_count = calendar.monthrange(year, last_month)
         if self.day > day_count:
             return None
-        start_at, _ = span_of(date(year, self.month or 1, self.day or 1))
-        _, end_at = span_of(date(year, last_month, self.day or day_count))
+        start_at, _ = day_bounds(date(year, self.month or 1, self.day or 1))
+        _, end_at = day_bounds(date(year, last_month, self.day or day_count))
         return start_at, end_at
 
 
 def check_words(words: str) -> str:
     """Validate the search words and return them. Raises: InvalidField."""
-    if len(words.encode()) > NAME_BYTES:
-        raise InvalidField(field="words", reason=faults.NameTooLong(maximum=NAME_BYTES))
+    if len(words.encode()) > MAX_NAME_BYTES:
+        raise InvalidField(field="words", reason=field_errors.NameTooLong(maximum=MAX_NAME_BYTES))
     return words
 
 
 def search_key(text: str) -> str:
     """Normalise text for searching: drop case and accents, and put a space before each word."""
-    return "".join(f" {word}" for word in _words_in(text))
+    return "".join(f" {word}" for word in _split_words(text))
 
 
 def key_parts(words: str) -> list[str]:
@@ -73,7 +73,7 @@ def key_parts(words: str) -> list[str]:
 
     Search words match the start of a word, so "Ada" finds "Adama" but not "Canada".
     """
-    return [word if word >= _FIRST_UNSPACED else f" {word}" for word in _words_in(words)]
+    return [word if word >= _FIRST_UNSPACED else f" {word}" for word in _split_words(words)]
 
 
 def matches(words: str, text: str) -> bool:
@@ -83,14 +83,14 @@ def matches(words: str, text: str) -> bool:
     return bool(parts) and all(part in key for part in parts)
 
 
-def _words_in(text: str) -> list[str]:
-    spaced = "".join(map(_spaced, fold(text)))
+def _split_words(text: str) -> list[str]:
+    spaced = "".join(map(_normalise_char, fold(text)))
     return list(dict.fromkeys(spaced.split()))
 
 
-def _spaced(letter: str) -> str:
+def _normalise_char(char: str) -> str:
     """Keep letters and digits, make an emoji a separate word, and turn anything else into a space."""
-    category = unicodedata.category(letter)
+    category = unicodedata.category(char)
     if category == "So":
-        return f" {letter} "
-    return letter if category[0] in "LMN" else " "
+        return f" {char} "
+    return char if category[0] in "LMN" else " "

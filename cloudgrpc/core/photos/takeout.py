@@ -20,13 +20,13 @@ import re
 import unicodedata
 from dataclasses import dataclass
 
-from cloudgrpc.core.photos.media import kind_of
+from cloudgrpc.core.photos.media import detect_kind
 
 # Parsing a file of this size blocks the gateway for a few milliseconds. It must fit into one chunk.
 MAX_BYTES = 1 << 20
 
 # The minimum number of bytes before ".json" in a truncated name.
-CUT_BYTES = 45
+MIN_TRUNCATED_BYTES = 45
 # A name that was cut has at most this many characters before ".json".
 MAX_CUT_LETTERS = 51
 # Larger timestamps are centuries away, and would overflow the database column.
@@ -37,16 +37,16 @@ _SUFFIX = ".supplemental-metadata"
 _MAX_EDITS = 2
 # No name contains this last character of Unicode, so it ends a range of names with the same prefix.
 _LAST_CHARACTER = "\U0010ffff"
-_ENDINGS_OF_STILLS = (".HEIC", ".heic", ".JPG", ".jpg")
+_STILL_EXTENSIONS = (".HEIC", ".heic", ".JPG", ".jpg")
 
-_SIDE_NAME = re.compile(r"(?P<stem>.+?)(?P<number>\(\d+\))?\.json", re.DOTALL)
+_SIDECAR_NAME = re.compile(r"(?P<stem>.+?)(?P<number>\(\d+\))?\.json", re.DOTALL)
 _PHOTO_NAME = re.compile(r"(?P<stem>.*?)(?P<number>\(\d+\))?(?P<ending>\.[^.]*)?", re.DOTALL)
 # Matches "-edited" in "a-edited.jpg" and "a-edited(1).jpg".
 _LAST_WORD = re.compile(r"(?<=.)-(?P<word>[^-.()]+)(?=(\(\d+\))?\.\w+$)")
 
 
 @dataclass(frozen=True)
-class SideFacts:
+class SidecarMetadata:
     """When a photo was taken (UTC, in microseconds), and whether Google hid it from the timeline."""
 
     taken_at: int | None = None
@@ -58,24 +58,24 @@ def is_small_json(name: str, size_bytes: int) -> bool:
     return name.endswith(".json") and 0 < size_bytes <= MAX_BYTES
 
 
-def is_side_file(name: str, size_bytes: int) -> bool:
+def is_sidecar(name: str, size_bytes: int) -> bool:
     """Return whether a file looks like a sidecar file from its name and size alone.
 
     A name like `a.json` is too generic to count.
     """
     if not is_small_json(name, size_bytes):
         return False
-    side = _SIDE_NAME.fullmatch(name)
-    if side is None:
+    match = _SIDECAR_NAME.fullmatch(name)
+    if match is None:
         return False
-    stem = side["stem"]
+    stem = match["stem"]
     # A truncated name may have lost the photo's file extension.
-    if _may_be_cut(stem):
+    if _may_be_truncated(stem):
         return True
     before_last_part, _, last_part = stem.rpartition(".")
     has_suffix = _SUFFIX.startswith(f".{last_part}")
     photo_name = before_last_part if has_suffix else stem
-    return kind_of(photo_name, "") in {"picture", "video"}
+    return detect_kind(photo_name, "") in {"picture", "video"}
 
 
 def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
@@ -85,12 +85,12 @@ def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
     that the file is the video of a Live Photo.
     """
     names: dict[str, bool] = {}
-    for original, number in _originals(name, is_motion=is_motion):
+    for original, number in _candidate_names(name, is_motion=is_motion):
         full_stem = original + _SUFFIX
         for length in range(len(full_stem), len(original) - 1, -1):
             names.setdefault(f"{full_stem[:length]}{number}.json", False)
         for length in range(min(len(original) - 1, MAX_CUT_LETTERS), 0, -1):
-            if not _may_be_cut(original[:length]):
+            if not _may_be_truncated(original[:length]):
                 break
             names.setdefault(f"{original[:length]}{number}.json", True)
     return names
@@ -98,11 +98,11 @@ def sidecar_names(name: str, *, is_motion: bool = False) -> dict[str, bool]:
 
 def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
     """Return the ranges of names that contain every photo a sidecar file fits. Each range excludes its end."""
-    side = _SIDE_NAME.fullmatch(sidecar_name)
-    if side is None:
+    match = _SIDECAR_NAME.fullmatch(sidecar_name)
+    if match is None:
         return []
-    stem, number = side.groups("")
-    ranges = [truncated_range(sidecar_name)] if _may_be_cut(stem) else []
+    stem, number = match.groups("")
+    ranges = [truncated_range(sidecar_name)] if _may_be_truncated(stem) else []
     # The photo's own stem is what remains without Google's suffix and the file extension. Either may be missing.
     before_last_part, _, last_part = stem.rpartition(".")
     photo_stems = [stem, before_last_part]
@@ -121,8 +121,8 @@ def photo_ranges(sidecar_name: str) -> list[tuple[str, str]]:
 
 def truncated_range(sidecar_name: str) -> tuple[str, str]:
     """Return the range of the names that Google would have truncated to this sidecar file's name."""
-    side = _SIDE_NAME.fullmatch(sidecar_name)
-    stem = side["stem"] if side else sidecar_name
+    match = _SIDECAR_NAME.fullmatch(sidecar_name)
+    stem = match["stem"] if match else sidecar_name
     return stem, stem + _LAST_CHARACTER
 
 
@@ -132,20 +132,20 @@ def is_same_shot(name: str, other_name: str) -> bool:
     return len(stems) == 1
 
 
-def facts_in(content: bytes) -> SideFacts:
+def parse_sidecar(content: bytes) -> SidecarMetadata:
     """Parse a sidecar file. A file without a date isn't a sidecar file, and gives an empty result."""
     try:
         fields = json.loads(content)
         seconds = int(fields["photoTakenTime"]["timestamp"])
     except (ValueError, LookupError, TypeError, OverflowError, RecursionError):
-        return SideFacts()
+        return SidecarMetadata()
     if abs(seconds) >= MAX_TIMESTAMP_S:
-        return SideFacts()
+        return SidecarMetadata()
     hides_photo = fields.get("archived") is True or fields.get("inLockedFolder") is True
-    return SideFacts(seconds * 1_000_000, hides_photo)
+    return SidecarMetadata(seconds * 1_000_000, hides_photo)
 
 
-def _originals(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
+def _candidate_names(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     """Return the (name, number) pairs that a photo's sidecar file may be named after, most likely first.
 
     The number is a duplicate marker such as "(1)", or "". `is_motion` means that the file is a Live Photo's video, so
@@ -153,11 +153,11 @@ def _originals(name: str, *, is_motion: bool) -> list[tuple[str, str]]:
     """
     originals = []
     for unedited in _unedited_names(name):
-        stem, number, ending = _name_parts(unedited)
-        originals += [(unedited, ""), (stem + ending, number)]
+        stem, number, extension = _name_parts(unedited)
+        originals += [(unedited, ""), (stem + extension, number)]
         # An edited copy may have another format than its original, such as a GIF that was made from a JPEG.
         if is_motion or unedited != name:
-            originals += [(stem + still_ending, number) for still_ending in _ENDINGS_OF_STILLS]
+            originals += [(stem + still_extension, number) for still_extension in _STILL_EXTENSIONS]
         originals += [(stem, number), (stem + number, "")]
     return list(dict.fromkeys(originals))
 
@@ -168,8 +168,8 @@ def _name_parts(name: str) -> tuple[str, ...]:
     return photo.groups("") if photo else (name, "", "")
 
 
-def _may_be_cut(stem: str) -> bool:
-    return len(stem.encode()) >= CUT_BYTES
+def _may_be_truncated(stem: str) -> bool:
+    return len(stem.encode()) >= MIN_TRUNCATED_BYTES
 
 
 def _unedited_names(name: str) -> list[str]:
@@ -178,7 +178,7 @@ def _unedited_names(name: str) -> list[str]:
     for _ in range(_MAX_EDITS):
         last = _LAST_WORD.search(names[-1])
         # In a long name, Google truncates the word too.
-        if last is None or not _is_word(last["word"], min_letters=1 if _may_be_cut(name) else 2):
+        if last is None or not _is_word(last["word"], min_letters=1 if _may_be_truncated(name) else 2):
             break
         names.append(names[-1][: last.start()] + names[-1][last.end() :])
     return names

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 GOOD = "good"
 
 
-class Level(StrEnum):
+class FindingLevel(StrEnum):
     PROGRESS = "progress"
     NOTE = "note"
     # Copies are missing, and repair will recreate them.
@@ -23,7 +23,7 @@ class Level(StrEnum):
 
 
 @dataclass(frozen=True)
-class Known:
+class RecordedChunk:
     """A chunk as recorded in the metadata.
 
     `is_needed` is true if a file uses the chunk. `copies` maps node IDs to the state of each copy.
@@ -34,11 +34,11 @@ class Known:
 
 
 @dataclass(frozen=True)
-class IdRange:
+class ChunkIdRange:
     """The metadata for all chunks in an ID range. `last` is the last ID in the range, or "" if it's open-ended."""
 
     last: str
-    chunks: Mapping[str, Known]
+    chunks: Mapping[str, RecordedChunk]
     # The chunks of uploads in progress, which may be on any node.
     on_the_way: Set[str]
     # (chunk ID, node ID) pairs for files that aren't recorded as copies and are marked for deletion.
@@ -46,48 +46,50 @@ class IdRange:
 
 
 @dataclass(frozen=True)
-class Disagreement:
-    level: Level
+class ChunkDiscrepancy:
+    level: FindingLevel
     chunk_id: str
     message: str
 
 
-def short_chunks(
-    id_range: IdRange, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str] = frozenset()
-) -> list[Disagreement]:
+def find_under_replicated(
+    id_range: ChunkIdRange, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str] = frozenset()
+) -> list[ChunkDiscrepancy]:
     """Return the chunks that need more good copies.
 
     `files` maps each reachable node to the chunk IDs it stores in this range. `wanted` is the number of good copies
     that a chunk should have. The nodes in `elsewhere` can only be read by other gateways, so their copies are counted
     without being checked.
     """
-    found = [
-        _of_chunk(chunk_id, known, files, wanted, elsewhere)
+    results = [
+        _check_chunk(chunk_id, known, files, wanted, elsewhere)
         for chunk_id, known in id_range.chunks.items()
         if known.is_needed
     ]
-    return [one for one in found if one is not None]
+    return [result for result in results if result is not None]
 
 
-def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disagreement]:
+def find_unknown_files(id_range: ChunkIdRange, files: Mapping[str, Set[str]]) -> list[ChunkDiscrepancy]:
     """Return the files that exist on nodes but aren't in the metadata.
 
     `files` maps each node to the chunk IDs it stores in this range. Chunks of uploads in progress (`on_the_way`) and
     files already marked for deletion (`doomed`) are skipped. The rest are only reported as notes, because garbage
     collection will remove them.
     """
-    nobody = Known(is_needed=False)
+    unknown = RecordedChunk(is_needed=False)
     return [
-        Disagreement(Level.NOTE, chunk_id, f"unreferenced file on {node_id}: garbage collection will remove it")
+        ChunkDiscrepancy(
+            FindingLevel.NOTE, chunk_id, f"unreferenced file on {node_id}: garbage collection will remove it"
+        )
         for node_id, ids in files.items()
         for chunk_id in sorted(ids - id_range.on_the_way)
-        if node_id not in id_range.chunks.get(chunk_id, nobody).copies and (chunk_id, node_id) not in id_range.doomed
+        if node_id not in id_range.chunks.get(chunk_id, unknown).copies and (chunk_id, node_id) not in id_range.doomed
     ]
 
 
-def _of_chunk(
-    chunk_id: str, known: Known, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str]
-) -> Disagreement | None:
+def _check_chunk(
+    chunk_id: str, known: RecordedChunk, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str]
+) -> ChunkDiscrepancy | None:
     """Compare a chunk's recorded good copies with the files on the nodes. Return None if there's no problem.
 
     `files` maps each node that was listed to its chunk IDs. The nodes in `elsewhere` weren't listed, but their copies
@@ -111,9 +113,9 @@ def _of_chunk(
 
     if len(present) >= wanted and not absent:
         return None
-    words = [f"{len(present)} of {wanted} copies"]
-    words += [f"missing from {node_id}" for node_id in absent]
-    words += [f"{node_id} is unreachable" for node_id in unreachable]
+    details = [f"{len(present)} of {wanted} copies"]
+    details += [f"missing from {node_id}" for node_id in absent]
+    details += [f"{node_id} is unreachable" for node_id in unreachable]
     # A copy on an unreachable node may still exist, so the chunk does not count as lost.
-    level = Level.MISSING if present or unreachable else Level.LOST
-    return Disagreement(level, chunk_id, ", ".join(words))
+    level = FindingLevel.MISSING if present or unreachable else FindingLevel.LOST
+    return ChunkDiscrepancy(level, chunk_id, ", ".join(details))

@@ -11,11 +11,11 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
 # The fraction of its normal share that an unproven node gets. It needs some chunks before it can pass any proofs.
-FIRST_SHARE = 0.05
+NEW_NODE_SHARE = 0.05
 
 
 @dataclass(frozen=True)
-class Candidate:
+class PlacementCandidate:
     """An online node that accepts chunks. `free_bytes` is the free space it last reported."""
 
     node_id: str
@@ -77,8 +77,8 @@ def accepted_quorum(quorum: int, node_count: int) -> int:
 
 
 def order(
-    candidates: Sequence[Candidate], length: int, draws: Sequence[float], taken: Collection[str] = ()
-) -> list[Candidate]:
+    candidates: Sequence[PlacementCandidate], length: int, draws: Sequence[float], taken: Collection[str] = ()
+) -> list[PlacementCandidate]:
     """Return the nodes with at least `length` bytes free, in the order they should be tried.
 
     The order is one node from each zone, then a second from each zone, and so on, so the first k nodes are in k
@@ -99,9 +99,9 @@ def order(
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
     runner_up_bytes = min(sorted(node.free_bytes for node, _ in suitable)[-2:], default=0)
 
-    def rank(pair: tuple[Candidate, float]) -> tuple[bool, bool, float]:
+    def rank(pair: tuple[PlacementCandidate, float]) -> tuple[bool, bool, float]:
         node, draw = pair
-        first = FIRST_SHARE * min(node.free_bytes, runner_up_bytes)
+        first = NEW_NODE_SHARE * min(node.free_bytes, runner_up_bytes)
         weight = first ** (1 - node.earned) * node.free_bytes**node.earned
         return node.is_suspect, node.is_crowded, -math.log(draw) / weight
 

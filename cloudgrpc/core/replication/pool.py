@@ -12,29 +12,29 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
 # The disk usage above which a node deletes unused chunks before their grace period ends.
-PRESSED = 0.9
+HIGH_WATERMARK = 0.9
 
 # The disk usage at which it stops deleting them.
-RELIEVED = 0.8
+LOW_WATERMARK = 0.8
 
 # Space for two chunks. On a tiny node, this is more than the ratios above would leave free.
 HEADROOM_BYTES = 8 << 20
 
 # The limit on an account's unused chunks, as a multiple of its quota.
-UNUSED_QUOTAS = 2
+UNUSED_QUOTA_MULTIPLE = 2
 
 # The minimum for that limit, so that a tiny account can retry an upload without waiting.
 MIN_UNUSED_BYTES = 32 << 20
 
 # The minimum size that an unused chunk counts as, because even a tiny chunk takes up a disk block and database rows.
-UNUSED_CHUNK_BYTES = 4 << 10
+MIN_COUNTED_CHUNK_BYTES = 4 << 10
 
 # How many times a gateway counts an account's unused chunks while the account uploads that limit's worth of data.
 CHECKS_PER_LIMIT = 8
 
 
 @dataclass(frozen=True)
-class DiskUse:
+class PoolUsage:
     """The disk space used by recorded copies across all nodes."""
 
     # One copy of the latest versions outside the trash.
@@ -68,7 +68,7 @@ def uploadable_bytes(usage: Collection[tuple[int, int]], copies: int) -> int:
     """
     required_count = _required_count([capacity for _, capacity in usage], copies, accepted=0)
     free = [max(0, capacity - used) for used, capacity in usage]
-    return _fitting_apart(free[:required_count], min(copies, required_count))
+    return _storable_separately(free[:required_count], min(copies, required_count))
 
 
 def outgrown_node_ids(usage: Mapping[str, tuple[int, int]], copies: int, accepted: int = 0) -> list[str]:
@@ -100,9 +100,9 @@ def _required_count(capacities: Sequence[int], copies: int, accepted: int) -> in
 
 def _storable_on_all(capacities: Collection[int], copies: int, accepted: int) -> int:
     """Return how much content fits if every node is required, as long as they don't outnumber the copies."""
-    places = min(copies, len(capacities))
+    distinct_copies = min(copies, len(capacities))
     promised = promised_copies(copies, len(capacities), accepted)
-    return min(sum(capacities) // promised, _fitting_apart(capacities, places))
+    return min(sum(capacities) // promised, _storable_separately(capacities, distinct_copies))
 
 
 def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
@@ -113,10 +113,10 @@ def zone_safe_bytes(nodes: Iterable[tuple[str, int]], copies: int) -> int:
     capacity_by_zone: Counter[str] = Counter()
     for zone, capacity in nodes:
         capacity_by_zone[zone] += capacity
-    return _fitting_apart(capacity_by_zone.values(), copies)
+    return _storable_separately(capacity_by_zone.values(), copies)
 
 
-def _fitting_apart(capacities: Iterable[int], copies: int) -> int:
+def _storable_separately(capacities: Iterable[int], copies: int) -> int:
     """Return how much content fits if each node or zone stores at most one copy of a chunk.
 
     However big the n largest are, they can only store n copies. The remaining copies must fit in the rest.
@@ -131,9 +131,9 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
     A read-only node counts as full, because its disk may be smaller than it reports.
     """
     limit = min(used_bytes, capacity_bytes) if is_read_only else capacity_bytes
-    if used_bytes <= min(limit * PRESSED, limit - HEADROOM_BYTES):
+    if used_bytes <= min(limit * HIGH_WATERMARK, limit - HEADROOM_BYTES):
         return 0
-    return used_bytes - max(0, min(int(limit * RELIEVED), limit - HEADROOM_BYTES))
+    return used_bytes - max(0, min(int(limit * LOW_WATERMARK), limit - HEADROOM_BYTES))
 
 
 def pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> int:
@@ -150,9 +150,9 @@ def unused_limit_bytes(quota_bytes: int) -> int:
 
     Each chunk is counted once.
     """
-    return max(UNUSED_QUOTAS * quota_bytes, MIN_UNUSED_BYTES)
+    return max(UNUSED_QUOTA_MULTIPLE * quota_bytes, MIN_UNUSED_BYTES)
 
 
-def unchecked_bytes(quota_bytes: int) -> int:
+def check_interval_bytes(quota_bytes: int) -> int:
     """Return how many bytes an account can upload before a gateway rechecks `unused_limit_bytes`."""
     return unused_limit_bytes(quota_bytes) // CHECKS_PER_LIMIT

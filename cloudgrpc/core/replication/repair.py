@@ -5,22 +5,22 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.replication.placement import Candidate, order, zone_key
+from cloudgrpc.core.replication.placement import PlacementCandidate, order, zone_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
 # The minimum fraction of its full rate that repair runs at. Missing copies must not have to wait until users are idle.
-MIN_PART = 0.25
+MIN_RATE_FRACTION = 0.25
 # After counting a range, the audit pauses for 20 times as long as the count took, so that it doesn't keep a slow disk
 # busy.
-REST_PARTS = 20
-FIRST_SETBACK_S = 30.0
-LONGEST_SETBACK_S = 3600.0
+AUDIT_PAUSE_FACTOR = 20
+INITIAL_BACKOFF_S = 30.0
+MAX_BACKOFF_S = 3600.0
 
 
 @dataclass(frozen=True)
-class Shortage:
+class UnderReplicatedChunk:
     """A chunk with fewer good copies than wanted, or with copies in fewer zones than possible."""
 
     chunk_id: str
@@ -50,8 +50,8 @@ class CopyOrder:
 
 
 def plan(
-    shortages: Sequence[Shortage],
-    nodes: Mapping[str, Candidate],
+    shortages: Sequence[UnderReplicatedChunk],
+    nodes: Mapping[str, PlacementCandidate],
     online: frozenset[str],
     draw: Callable[[], float],
     zones: Mapping[str, str] | None = None,
@@ -64,7 +64,7 @@ def plan(
     """
     orders = []
     planned: dict[str, int] = {}
-    for shortage in sorted(shortages, key=lambda one: (not one.is_urgent, len(one.holders))):
+    for shortage in sorted(shortages, key=lambda item: (not item.is_urgent, len(item.holders))):
         sources = tuple(node for node in shortage.holders if node in online)
         if not sources:
             continue
@@ -74,7 +74,7 @@ def plan(
             if node.node_id not in shortage.barred and node.node_id not in shortage.holders
         ]
         taken = [zone_key(node_id, (zones or {}).get(node_id, "")) for node_id in shortage.counted]
-        for target in _targets(shortage, candidates, taken, draw):
+        for target in _choose_targets(shortage, candidates, taken, draw):
             planned[target.node_id] = planned.get(target.node_id, 0) + shortage.length
             orders.append(
                 CopyOrder(
@@ -89,35 +89,38 @@ def plan(
     return orders
 
 
-def adapted(mib_s: float, busy: float) -> float:
+def adapt_rate(mib_s: float, busy: float) -> float:
     """Return the repair rate, reduced for current user traffic. `mib_s` is the full rate.
 
     `busy` is the fraction of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate,
     and a fully loaded gateway at a quarter of it.
     """
-    return mib_s * max(MIN_PART, 1 - busy)
+    return mib_s * max(MIN_RATE_FRACTION, 1 - busy)
 
 
-def rest_s(looked_s: float) -> float:
-    """Return how long the audit pauses after spending `looked_s` counting a range."""
-    return looked_s * REST_PARTS
+def audit_pause_s(elapsed_s: float) -> float:
+    """Return how long the audit pauses after spending `elapsed_s` counting a range."""
+    return elapsed_s * AUDIT_PAUSE_FACTOR
 
 
-def setback_s(failures: int) -> float:
+def backoff_s(failures: int) -> float:
     """Return how long to wait before copying a chunk again after this many consecutive failures."""
-    return float(min(FIRST_SETBACK_S * 2 ** min(failures - 1, 20), LONGEST_SETBACK_S))
+    return float(min(INITIAL_BACKOFF_S * 2 ** min(failures - 1, 20), MAX_BACKOFF_S))
 
 
-def _targets(
-    shortage: Shortage, candidates: Sequence[Candidate], taken: Collection[str], draw: Callable[[], float]
-) -> list[Candidate]:
+def _choose_targets(
+    shortage: UnderReplicatedChunk,
+    candidates: Sequence[PlacementCandidate],
+    taken: Collection[str],
+    draw: Callable[[], float],
+) -> list[PlacementCandidate]:
     """Choose the target nodes for the missing copies.
 
     `order` puts zones without a copy first, except for suspect nodes. Some copies are only needed because the existing
     ones are in too few zones, and these are never created in a zone that already has a copy.
     """
     zones = list(taken)
-    targets: list[Candidate] = []
+    targets: list[PlacementCandidate] = []
     for target in order(candidates, shortage.length, [draw() for _ in candidates], zones):
         is_new_zone = target.zone_key not in zones
         if len(targets) < shortage.missing - shortage.spread or (len(targets) < shortage.missing and is_new_zone):

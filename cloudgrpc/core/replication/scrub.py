@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
 # The fraction of the period that a pass is spread over. The rest is slack in case the node goes offline.
-PASS_PART = 0.8
+PASS_FRACTION = 0.8
 
 # The number of chunks read per request.
 BATCH = 64
@@ -26,10 +26,10 @@ BATCH = 64
 BATCH_BYTES = 64 << 20
 
 # The number of proofs that a node must pass to earn its full share. This takes a day at the default rate.
-FULL_PROOFS = 288
+PROOFS_FOR_FULL_SHARE = 288
 
 # How many times more often a node is checked until it has earned its full share.
-NEW_RATE = 12
+NEW_NODE_RATE_FACTOR = 12
 
 # A single failure may just be a bad sector. A node that is missing a tenth of its chunks has a 99.5% chance of failing
 # again within 50 proofs.
@@ -52,7 +52,7 @@ class ProofResult(Enum):
 
 
 @dataclass(frozen=True)
-class Trust:
+class NodeProofHistory:
     """A node's trust state, based on its proof results."""
 
     # The number of proofs passed since the node joined or last failed one, capped at FULL_PROOFS.
@@ -68,28 +68,28 @@ class Trust:
         """Whether the node is distrusted but may be honest and just have a bad connection."""
         return self.is_distrusted and self.lost < LOSSES_FOR_DISTRUST
 
-    def after(self, result: ProofResult) -> Trust:
+    def after(self, result: ProofResult) -> NodeProofHistory:
         if result is ProofResult.PASSED:
-            return self._after_pass()
+            return self._apply_pass()
         lost = self.lost + 1 if result is ProofResult.LOST else self.lost
         if self.owed:
-            return Trust(owed=OWED_AFTER_DISTRUST, lost=lost, is_distrusted=True)
-        return Trust(owed=OWED_AFTER_FAILURE, lost=lost)
+            return NodeProofHistory(owed=OWED_AFTER_DISTRUST, lost=lost, is_distrusted=True)
+        return NodeProofHistory(owed=OWED_AFTER_FAILURE, lost=lost)
 
-    def on_probation(self) -> Trust:
+    def start_probation(self) -> NodeProofHistory:
         """Return the probation state: the node gets a new node's share, and is distrusted on its next failure."""
-        return Trust(owed=OWED_AFTER_FAILURE, lost=self.lost)
+        return NodeProofHistory(owed=OWED_AFTER_FAILURE, lost=self.lost)
 
-    def _after_pass(self) -> Trust:
+    def _apply_pass(self) -> NodeProofHistory:
         owed = max(0, self.owed - 1)
         lost = self.lost if owed else 0
         if self.is_distrusted:
-            return Trust(owed=owed, lost=lost, is_distrusted=owed > 0)
-        return Trust(proofs=min(self.proofs + 1, FULL_PROOFS), owed=owed, lost=lost)
+            return NodeProofHistory(owed=owed, lost=lost, is_distrusted=owed > 0)
+        return NodeProofHistory(proofs=min(self.proofs + 1, PROOFS_FOR_FULL_SHARE), owed=owed, lost=lost)
 
 
 @dataclass(frozen=True)
-class Claim:
+class ExpectedChunk:
     """A chunk that a node should have, with its checksum and length."""
 
     chunk_id: str
@@ -98,14 +98,14 @@ class Claim:
 
 
 @dataclass(frozen=True)
-class Verified:
+class VerificationResult:
     """The result of reading chunks: an error for each chunk, or None if it's intact."""
 
     outcomes: Sequence[CloudError | None]
     bytes_read: int
 
 
-def position(after: str) -> float:
+def pass_progress(after: str) -> float:
     """Return a pass's progress from 0 to 1. `after` is the last chunk ID read, or ""."""
     return int(after[:8], 16) / 2**32 if after else 0.0
 
@@ -115,19 +115,19 @@ def wait_us(began_at: int, after: str, moment: int, span_us: float) -> float:
 
     `span_us` is the period within which each chunk is read once.
     """
-    return began_at + position(after) * span_us * PASS_PART - moment
+    return began_at + pass_progress(after) * span_us * PASS_FRACTION - moment
 
 
 def next_pass_at(ended_at: int, span_us: float) -> float:
     """Return when the next pass starts, early enough to read each chunk again within the period."""
-    return ended_at + span_us * (1 - PASS_PART)
+    return ended_at + span_us * (1 - PASS_FRACTION)
 
 
-def batch(claims: Sequence[Claim], max_bytes: int = BATCH_BYTES) -> Sequence[Claim]:
+def take_batch(claims: Sequence[ExpectedChunk], max_bytes: int = BATCH_BYTES) -> Sequence[ExpectedChunk]:
     """Return the leading chunks that fit in `max_bytes`, and always at least one."""
     total = 0
-    for number, claim in enumerate(claims):
+    for index, claim in enumerate(claims):
         total += claim.length
-        if number and total > max_bytes:
-            return claims[:number]
+        if index and total > max_bytes:
+            return claims[:index]
     return claims

@@ -9,7 +9,7 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.replication.placement import FIRST_SHARE
+from cloudgrpc.core.replication.placement import NEW_NODE_SHARE
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -22,7 +22,7 @@ DELETE_EXTRAS_ABOVE = 0.8
 
 
 @dataclass(frozen=True)
-class Member:
+class ReplicaNode:
     """The parts of a node's state that affect how copies are distributed."""
 
     node_id: str
@@ -57,7 +57,7 @@ class Member:
 
 
 @dataclass(frozen=True)
-class Group:
+class ChunkGroup:
     """Referenced chunks whose good copies are on the same set of nodes. `key` is the comma-separated node IDs."""
 
     key: str
@@ -71,32 +71,36 @@ class Group:
 
 
 @dataclass(frozen=True)
-class Survey:
+class CopyDistribution:
     """A snapshot of where the good copies were when last counted. Chunks with no good copy aren't in any group."""
 
-    groups: Sequence[Group]
-    members: Mapping[str, Member]
+    groups: Sequence[ChunkGroup]
+    members: Mapping[str, ReplicaNode]
     # The target number of copies per chunk.
     wanted: int
 
-    def without(self, node_ids: Collection[str]) -> Survey:
+    def with_offline_nodes(self, node_ids: Collection[str]) -> CopyDistribution:
         """Return a copy of the survey with the given nodes marked as offline."""
-        unread = {one: replace(self.members[one], is_online=False) for one in node_ids if one in self.members}
-        return replace(self, members={**self.members, **unread})
+        offline = {
+            node_id: replace(self.members[node_id], is_online=False) for node_id in node_ids if node_id in self.members
+        }
+        return replace(self, members={**self.members, **offline})
 
-    def without_targets(self, node_ids: Collection[str]) -> Survey:
+    def without_targets(self, node_ids: Collection[str]) -> CopyDistribution:
         """Return a copy of the survey in which the given nodes don't accept new copies."""
-        closed = {one: replace(self.members[one], takes=False) for one in node_ids if one in self.members}
-        return replace(self, members={**self.members, **closed})
+        excluded = {
+            node_id: replace(self.members[node_id], takes=False) for node_id in node_ids if node_id in self.members
+        }
+        return replace(self, members={**self.members, **excluded})
 
     @property
     def lacks_copies(self) -> bool:
         """Whether any chunk is missing a copy that repair could create."""
-        return any(lacking(group.holders, self.members, self.wanted) for group in self.groups)
+        return any(find_shortfall(group.holders, self.members, self.wanted) for group in self.groups)
 
 
 @dataclass(frozen=True)
-class Lack:
+class CopyDeficit:
     """The copies that each chunk of a group is missing."""
 
     # The number of existing copies that count as replicas.
@@ -118,16 +122,16 @@ class Lack:
 
 
 @dataclass(frozen=True)
-class Move:
+class RebalanceMove:
     """A planned move of copies from one node to another. The chunks are chosen from `groups`."""
 
     source: str
     target: str
     max_bytes: int
-    groups: Sequence[Group]
+    groups: Sequence[ChunkGroup]
 
 
-def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int) -> Lack | None:
+def find_shortfall(holders: Collection[str], members: Mapping[str, ReplicaNode], wanted: int) -> CopyDeficit | None:
     """Return the shortfall for a chunk with good copies on `holders`, or None if it needs no more copies.
 
     Also return None if no other node can accept a copy, or if none of the holders is online.
@@ -136,17 +140,17 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     counts (`counts`) if the node is trusted, not draining, and either online or only briefly offline. Possible targets
     are the members that accept new copies (`takes`). The result is urgent if fewer than `wanted` copies are readable.
     """
-    holding = [members[node_id] for node_id in holders if node_id in members]
-    if not any(member.is_online for member in holding):
+    holder_nodes = [members[node_id] for node_id in holders if node_id in members]
+    if not any(member.is_online for member in holder_nodes):
         return None
 
-    counted = [member for member in holding if member.counts]
+    counted = [member for member in holder_nodes if member.counts]
     covered_zones = {member.zone for member in counted}
     missing_copies = max(0, wanted - len(counted))
 
     targets = [member for member in members.values() if member.takes and member.node_id not in holders]
     too_full: frozenset[str] = frozenset()
-    if _is_whole_after_return(holding, wanted):
+    if _is_replicated_after_return(holder_nodes, wanted):
         # The copy would only cover routine downtime, so it must not use storage that customers may need.
         too_full = frozenset(member.node_id for member in targets if member.fullness >= MAKE_EXTRAS_BELOW)
         targets = [member for member in targets if member.node_id not in too_full]
@@ -163,8 +167,8 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
         return None
 
     # A copy on a draining node doesn't count as a replica, but it's still readable.
-    readable = [member for member in holding if member.counts or (member.is_online and member.is_trusted)]
-    return Lack(
+    readable = [member for member in holder_nodes if member.counts or (member.is_online and member.is_trusted)]
+    return CopyDeficit(
         counted=len(counted),
         copies=missing_copies,
         zones=missing_zones,
@@ -174,14 +178,14 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     )
 
 
-def _is_whole_after_return(holders: Sequence[Member], wanted: int) -> bool:
+def _is_replicated_after_return(holders: Sequence[ReplicaNode], wanted: int) -> bool:
     """Return whether a holder is expected back online and the chunk will then have all its copies."""
     awaited = [member for member in holders if member.is_expected_back]
     present = [member for member in holders if member.counts and not member.is_expected_back]
     return bool(awaited) and len(present) + len(awaited) >= wanted
 
 
-def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) -> list[str]:
+def find_surplus(holders: Iterable[str], members: Mapping[str, ReplicaNode], wanted: int) -> list[str]:
     """Return the nodes whose copies can be deleted, provided that the other copies are intact.
 
     Copies on draining nodes are chosen first, then copies that share a zone with another copy, then the copy on the
@@ -192,13 +196,13 @@ def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) 
     A copy on a frequently offline node is kept as an extra, in addition to the `wanted` copies on other nodes. Extra
     copies are only deleted from nodes that are low on space.
     """
-    there = [members[node_id] for node_id in sorted(holders) if node_id in members and members[node_id].is_online]
-    keepers = [member for member in there if member.is_staying and member.is_trusted]
+    online = [members[node_id] for node_id in sorted(holders) if node_id in members and members[node_id].is_online]
+    keepers = [member for member in online if member.is_staying and member.is_trusted]
     if len(keepers) < wanted:
         return []
-    removable = [member for member in there if not member.is_staying]
+    removable = [member for member in online if not member.is_staying]
     while len(keepers) > wanted:
-        candidates = _dispensable(keepers, wanted)
+        candidates = _find_removable(keepers, wanted)
         if not candidates:
             break
         copies_by_zone = Counter(member.zone for member in keepers)
@@ -208,23 +212,25 @@ def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) 
     return [member.node_id for member in removable]
 
 
-def _dispensable(keepers: Sequence[Member], wanted: int) -> list[Member]:
+def _find_removable(keepers: Sequence[ReplicaNode], wanted: int) -> list[ReplicaNode]:
     """Return the candidates for deleting a single copy. There must be more `keepers` than `wanted`."""
-    steady = [member for member in keepers if not member.is_often_away]
-    if len(steady) > wanted:
-        return [member for member in steady if _keeps_zones_without(member, steady, wanted)]
-    short = [member for member in keepers if member.is_short_of_space]
-    return [member for member in short if _keeps_zones_without(member, keepers, wanted)]
+    reliable = [member for member in keepers if not member.is_often_away]
+    if len(reliable) > wanted:
+        return [member for member in reliable if _keeps_zones_without(member, reliable, wanted)]
+    low_on_space = [member for member in keepers if member.is_short_of_space]
+    return [member for member in low_on_space if _keeps_zones_without(member, keepers, wanted)]
 
 
-def _keeps_zones_without(leaving: Member, holders: Sequence[Member], wanted: int) -> bool:
+def _keeps_zones_without(leaving: ReplicaNode, holders: Sequence[ReplicaNode], wanted: int) -> bool:
     """Return whether a chunk spans enough zones without this copy, so that repair won't recreate it."""
     zones_before = {member.zone for member in holders}
     zones_after = {member.zone for member in holders if member is not leaving}
     return len(zones_after) >= min(wanted, len(zones_before))
 
 
-def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = None) -> Move | None:
+def plan_next_move(
+    survey: CopyDistribution, gap: float, earned: Mapping[str, float] | None = None
+) -> RebalanceMove | None:
     """Plan the next move from a fuller node to an emptier one, or return None if the nodes are balanced.
 
     The two nodes must differ in fullness by more than `gap` (0 to 1). Fullness is calculated from the good copies in
@@ -236,7 +242,7 @@ def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = N
     the mean given in `earned`. A frequently offline node only receives copies from a reliable node if the reliable node
     is low on space, because repair would recreate those copies the next time the target goes offline.
     """
-    members = _by_copies(survey)
+    members = _recalculate_usage(survey)
     staying = [member for member in members.values() if member.is_online and member.is_staying and member.is_trusted]
     mean = sum(member.used_bytes for member in staying) / max(sum(member.capacity_bytes for member in staying), 1)
     by_fullness = sorted(staying, key=lambda member: (member.fullness, member.node_id))
@@ -247,16 +253,16 @@ def next_move(survey: Survey, gap: float, earned: Mapping[str, float] | None = N
             if target.is_often_away and not (source.is_often_away or source.is_short_of_space):
                 continue
             excess = source.used_bytes - mean * source.capacity_bytes
-            share = max(FIRST_SHARE, (earned or {}).get(target.node_id, 1.0))
+            share = max(NEW_NODE_SHARE, (earned or {}).get(target.node_id, 1.0))
             deficit = share * mean * target.capacity_bytes - target.used_bytes
             max_bytes = int(min(excess, deficit, target.free_bytes))
-            groups = _movable(survey, members, source.node_id, target.node_id)
+            groups = _find_movable_groups(survey, members, source.node_id, target.node_id)
             if groups and max_bytes > 0:
-                return Move(source.node_id, target.node_id, max_bytes, groups)
+                return RebalanceMove(source.node_id, target.node_id, max_bytes, groups)
     return None
 
 
-def _by_copies(survey: Survey) -> dict[str, Member]:
+def _recalculate_usage(survey: CopyDistribution) -> dict[str, ReplicaNode]:
     """Return the nodes with `used_bytes` calculated from their good copies."""
     used_by_node: Counter[str] = Counter()
     for group in survey.groups:
@@ -265,7 +271,9 @@ def _by_copies(survey: Survey) -> dict[str, Member]:
     return {node_id: replace(member, used_bytes=used_by_node[node_id]) for node_id, member in survey.members.items()}
 
 
-def _movable(survey: Survey, members: Mapping[str, Member], source: str, target: str) -> list[Group]:
+def _find_movable_groups(
+    survey: CopyDistribution, members: Mapping[str, ReplicaNode], source: str, target: str
+) -> list[ChunkGroup]:
     """Return the groups of chunks that can be moved from `source` to `target`.
 
     A move creates a new copy and then deletes a surplus one, so a group only qualifies if the copy on `source` would
@@ -278,5 +286,5 @@ def _movable(survey: Survey, members: Mapping[str, Member], source: str, target:
         for group in survey.groups
         if source in group.holders
         and target not in group.holders
-        and surplus(group.holders | {target}, members, survey.wanted) == [source]
+        and find_surplus(group.holders | {target}, members, survey.wanted) == [source]
     ]

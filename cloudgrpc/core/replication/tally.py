@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from cloudgrpc.core.replication.spread import Member
+    from cloudgrpc.core.replication.spread import ReplicaNode
 
 # The holders key for chunks that have no good copy.
-NOBODY = ""
+NO_HOLDERS = ""
 
 
 @dataclass(frozen=True)
-class Tally:
+class ChunkTally:
     """Totals for a set of chunks. They're used for reporting and to direct work, but never to decide on a deletion."""
 
     # The number of chunks that files refer to.
@@ -33,18 +33,18 @@ class Tally:
     saved_bytes: int = 0
     # The total size of all copies of unreferenced chunks.
     deleted_bytes: int = 0
-    # The number of files outside the trash. Entries aren't stored on nodes, so they're counted under `NOBODY`.
+    # The number of files outside the trash. Entries aren't stored on nodes, so they're counted under `NO_HOLDERS`.
     files: int = 0
 
-    def __add__(self, other: Tally) -> Tally:
-        return Tally(*(getattr(self, name) + getattr(other, name) for name in SUMS))
+    def __add__(self, other: ChunkTally) -> ChunkTally:
+        return ChunkTally(*(getattr(self, name) + getattr(other, name) for name in TALLY_FIELDS))
 
-    def __sub__(self, other: Tally) -> Tally:
-        return Tally(*(getattr(self, name) - getattr(other, name) for name in SUMS))
+    def __sub__(self, other: ChunkTally) -> ChunkTally:
+        return ChunkTally(*(getattr(self, name) - getattr(other, name) for name in TALLY_FIELDS))
 
 
-SUMS = tuple(field.name for field in fields(Tally))
-NOTHING = Tally()
+TALLY_FIELDS = tuple(field.name for field in fields(ChunkTally))
+EMPTY_TALLY = ChunkTally()
 
 
 @dataclass
@@ -63,7 +63,7 @@ class Redundancy:
     lost: int = 0
     copies_missing: int = 0
     bytes_missing: int = 0
-    # See `pool.DiskUse` for this field and the next two.
+    # See `pool.PoolUsage` for this field and the next two.
     live_bytes: int = 0
     history_bytes: int = 0
     replica_bytes: int = 0
@@ -71,11 +71,13 @@ class Redundancy:
     saved_bytes: int = 0
 
 
-def total(tallies: Iterable[Tally]) -> Tally:
-    return sum(tallies, NOTHING)
+def total(tallies: Iterable[ChunkTally]) -> ChunkTally:
+    return sum(tallies, EMPTY_TALLY)
 
 
-def redundancy(tallies: Mapping[str, Tally], members: Mapping[str, Member], wanted: int) -> Redundancy:
+def compute_redundancy(
+    tallies: Mapping[str, ChunkTally], members: Mapping[str, ReplicaNode], wanted: int
+) -> Redundancy:
     """Count how many referenced chunks have all, some or none of their copies, for the cluster status.
 
     Each key of `tallies` is the comma-separated IDs of the nodes with a good copy. `members` contains every node, so a
@@ -85,29 +87,29 @@ def redundancy(tallies: Mapping[str, Tally], members: Mapping[str, Member], want
     Previews never count as lost or unreachable, because files can be read without them and lost previews are
     regenerated.
     """
-    found = Redundancy()
-    zones = min(wanted, len({one.zone for one in members.values() if one.is_staying}))
+    result = Redundancy()
+    zones = min(wanted, len({member.zone for member in members.values() if member.is_staying}))
     for holders, tally in tallies.items():
-        there = [members[node_id] for node_id in holders.split(",") if node_id in members]
-        sound = [one.zone for one in there if one.is_online and one.is_trusted]
-        content = tally.chunks - tally.previews
-        lacking = max(0, wanted - len(sound))
-        if not there:
-            found.lost += content
+        holder_nodes = [members[node_id] for node_id in holders.split(",") if node_id in members]
+        healthy_zones = [member.zone for member in holder_nodes if member.is_online and member.is_trusted]
+        content_chunks = tally.chunks - tally.previews
+        shortfall = max(0, wanted - len(healthy_zones))
+        if not holder_nodes:
+            result.lost += content_chunks
             continue
-        if not any(one.is_online for one in there):
-            found.unreachable += content
-            found.missing += content
-        elif lacking:
-            found.missing += tally.chunks
+        if not any(member.is_online for member in holder_nodes):
+            result.unreachable += content_chunks
+            result.missing += content_chunks
+        elif shortfall:
+            result.missing += tally.chunks
         else:
-            found.whole += tally.chunks
-            if len(set(sound)) < zones:
-                found.together += tally.chunks
-        found.copies_missing += lacking * tally.chunks
-        found.bytes_missing += lacking * tally.size_bytes
-        found.live_bytes += tally.size_bytes - tally.history_bytes
-        found.history_bytes += tally.history_bytes
-        found.replica_bytes += (len(there) - 1) * tally.size_bytes
-        found.saved_bytes += len(there) * tally.saved_bytes
-    return found
+            result.whole += tally.chunks
+            if len(set(healthy_zones)) < zones:
+                result.together += tally.chunks
+        result.copies_missing += shortfall * tally.chunks
+        result.bytes_missing += shortfall * tally.size_bytes
+        result.live_bytes += tally.size_bytes - tally.history_bytes
+        result.history_bytes += tally.history_bytes
+        result.replica_bytes += (len(holder_nodes) - 1) * tally.size_bytes
+        result.saved_bytes += len(holder_nodes) * tally.saved_bytes
+    return result

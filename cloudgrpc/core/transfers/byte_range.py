@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 # At most 19 digits, so that every number fits into the database's integers.
-ONE_RANGE = re.compile(r"\s*bytes\s*=\s*([0-9]{0,19})\s*-\s*([0-9]{0,19})\s*\Z", re.IGNORECASE)
+SINGLE_RANGE = re.compile(r"\s*bytes\s*=\s*([0-9]{0,19})\s*-\s*([0-9]{0,19})\s*\Z", re.IGNORECASE)
 
 
 def requested_range(header: str, size: int) -> range | None:
@@ -14,11 +14,11 @@ def requested_range(header: str, size: int) -> range | None:
     Return None if the whole file should be sent: when the header is missing or malformed, or when it has multiple
     ranges, which RFC 9110 allows servers to ignore.
     """
-    found = ONE_RANGE.match(header)
-    if found is None or not size:
+    match = SINGLE_RANGE.match(header)
+    if match is None or not size:
         return None
-    first = found[1]
-    last = found[2]
+    first = match[1]
+    last = match[2]
     if first and last and int(last) < int(first):
         return None
     if first:

@@ -14,16 +14,16 @@ from cloudgrpc.errors import ChecksumWrong
 
 if TYPE_CHECKING:
     # Pairs of an algorithm name and a checksum in lower-case hex.
-    Stated = tuple[tuple[str, str], ...]
+    DeclaredChecksums = tuple[tuple[str, str], ...]
 
-SHOWN = ("SHA1", "MD5")
+REPORTED_ALGORITHMS = ("SHA1", "MD5")
 
 # Checksum lengths for all the algorithms that ownCloud clients send.
 HEX_DIGITS = {"SHA1": 40, "MD5": 32, "SHA256": 64, "SHA3-256": 64, "ADLER32": 8}
 
 # Checksums cost ten times as much to compute as the digest. Up to this size, that's still cheaper than fetching the
 # content again later.
-CHEAP_BYTES = 32 << 10
+MAX_EAGER_BYTES = 32 << 10
 
 
 class _Adler32:
@@ -45,23 +45,23 @@ class _Adler32:
 class Checksums:
     """Running checksums of the bytes added so far. `stated` has the checksums that the client declared."""
 
-    def __init__(self, stated: Stated = ()) -> None:
+    def __init__(self, stated: DeclaredChecksums = ()) -> None:
         self._stated = stated
         self._hashes = {
             name: _Adler32() if name == "ADLER32" else hashlib.new(name.lower(), usedforsecurity=False)
-            for name in {*SHOWN, *dict(stated)}
+            for name in {*REPORTED_ALGORITHMS, *dict(stated)}
         }
 
     def add(self, data: bytes | memoryview) -> None:
-        for one in self._hashes.values():
-            one.update(data)
+        for hasher in self._hashes.values():
+            hasher.update(data)
 
     def copy(self) -> Checksums:
         other = Checksums()
-        other._hashes = {name: one.copy() for name, one in self._hashes.items()}
+        other._hashes = {name: hasher.copy() for name, hasher in self._hashes.items()}
         return other
 
-    def expect(self, stated: Stated) -> bool:
+    def expect(self, stated: DeclaredChecksums) -> bool:
         """Replace the declared checksums, and return whether all their algorithms are being computed."""
         self._stated = stated
         return dict(stated).keys() <= self._hashes.keys()
@@ -69,7 +69,7 @@ class Checksums:
     @property
     def text(self) -> str:
         """The checksums in the format of the oc:checksums property."""
-        return " ".join(f"{name}:{self._hashes[name].hexdigest()}" for name in SHOWN)
+        return " ".join(f"{name}:{self._hashes[name].hexdigest()}" for name in REPORTED_ALGORITHMS)
 
     def check(self, file_name: str) -> None:
         """Verify the content against the declared checksums. Raises: ChecksumWrong."""
@@ -78,16 +78,16 @@ class Checksums:
                 raise ChecksumWrong(name=file_name, algorithm=name)
 
 
-def for_upload(size_bytes: int, stated: Stated | None) -> Checksums | None:
+def for_upload(size_bytes: int, stated: DeclaredChecksums | None) -> Checksums | None:
     """Return a hasher to run during an upload, or None if the checksums can be computed on demand later."""
-    return Checksums(stated or ()) if stated is not None or size_bytes <= CHEAP_BYTES else None
+    return Checksums(stated or ()) if stated is not None or size_bytes <= MAX_EAGER_BYTES else None
 
 
-def of_unreadable(version_id: str) -> str:
+def placeholder_checksums(version_id: str) -> str:
     """Return placeholder checksums that match no file, for content that can't be read at the moment.
 
     rclone treats a file without checksums as identical to any other file of the same size, and then overwrites that
     other file.
     """
     value = hashlib.sha256(f"unreadable {version_id}".encode()).hexdigest()
-    return " ".join(f"{name}:{value[: HEX_DIGITS[name]]}" for name in SHOWN)
+    return " ".join(f"{name}:{value[: HEX_DIGITS[name]]}" for name in REPORTED_ALGORITHMS)

@@ -7,7 +7,7 @@ from __future__ import annotations
 CHUNK_BYTES = 4 << 20
 
 # Files up to this size pass through the gateway, because tickets would cost more than they save.
-DIRECT_BYTES = 8 << 20
+DIRECT_THRESHOLD_BYTES = 8 << 20
 
 
 def chunk_count(size: int, chunk_bytes: int = CHUNK_BYTES) -> int:

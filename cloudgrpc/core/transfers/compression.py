@@ -20,7 +20,7 @@ LEVEL = 1
 MIN_BYTES = 4 << 10
 
 # Compression is worthwhile if it shrinks a chunk to at most this fraction of its length.
-MAX_SHARE = 0.9
+MAX_RATIO = 0.9
 
 # A chunk is sampled in several places, because photos start with text and documents contain photos.
 SAMPLES = 4
@@ -35,12 +35,12 @@ def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:
     length = sum(map(len, parts))
     if length < MIN_BYTES:
         return None
-    if length > SAMPLES * SAMPLE_BYTES and _smaller(b"".join(_samples(parts, length))) is None:
+    if length > SAMPLES * SAMPLE_BYTES and _compress_if_smaller(b"".join(_samples(parts, length))) is None:
         return None
-    return _smaller(b"".join(parts))
+    return _compress_if_smaller(b"".join(parts))
 
 
-def decompressed(frame: bytes | memoryview, length: int, piece_bytes: int) -> list[memoryview] | None:
+def decompress(frame: bytes | memoryview, length: int, piece_bytes: int) -> list[memoryview] | None:
     """Decompress a frame into pieces of `piece_bytes`. Return None unless it has exactly `length` bytes.
 
     At most one extra byte is decompressed and the window size is limited, so a crafted frame can't exhaust memory. The
@@ -50,9 +50,9 @@ def decompressed(frame: bytes | memoryview, length: int, piece_bytes: int) -> li
     pieces: list[memoryview] = []
     try:
         for start in range(0, length, piece_bytes):
-            wanted = min(piece_bytes, length - start)
-            pieces.append(memoryview(reader.decompress(b"" if start else frame, wanted)))
-            if len(pieces[-1]) < wanted:
+            expected_bytes = min(piece_bytes, length - start)
+            pieces.append(memoryview(reader.decompress(b"" if start else frame, expected_bytes)))
+            if len(pieces[-1]) < expected_bytes:
                 return None
         has_more = not reader.eof and reader.decompress(b"", 1)
     except (zstd.ZstdError, EOFError):
@@ -60,9 +60,9 @@ def decompressed(frame: bytes | memoryview, length: int, piece_bytes: int) -> li
     return pieces if reader.eof and not has_more and not reader.unused_data else None
 
 
-def _smaller(data: bytes) -> bytes | None:
+def _compress_if_smaller(data: bytes) -> bytes | None:
     frame = zstd.compress(data, LEVEL)
-    return frame if len(frame) <= MAX_SHARE * len(data) else None
+    return frame if len(frame) <= MAX_RATIO * len(data) else None
 
 
 def _samples(parts: Sequence[bytes | memoryview], length: int) -> Iterator[bytes | memoryview]:

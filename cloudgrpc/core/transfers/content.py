@@ -10,14 +10,14 @@ from blake3 import blake3
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.core.transfers.checksums import Checksums, Stated
+    from cloudgrpc.core.transfers.checksums import Checksums, DeclaredChecksums
 
 
-class Content:
+class ContentDigest:
     """A running digest of a file's content, from the first chunk to the last one added.
 
-    A second digest covers the IDs of those chunks. IDs are never reused, so `is_of` can later check whether the file
-    still has the same chunks. If `checksums` is given, it's updated with the same bytes.
+    A second digest covers the IDs of those chunks. IDs are never reused, so `covers_chunks` can later check whether the
+    file still has the same chunks. If `checksums` is given, it's updated with the same bytes.
     """
 
     def __init__(self, checksums: Checksums | None = None) -> None:
@@ -35,8 +35,8 @@ class Content:
         self._ids.update(chunk_id.encode())
         self.position += 1
 
-    def copy(self) -> Content:
-        other = Content(self._checksums.copy() if self._checksums else None)
+    def copy(self) -> ContentDigest:
+        other = ContentDigest(self._checksums.copy() if self._checksums else None)
         other.position = self.position
         other._bytes = self._bytes.copy()
         other._ids = self._ids.copy()
@@ -50,16 +50,16 @@ class Content:
     def checksums(self) -> str:
         return self._checksums.text if self._checksums else ""
 
-    def expect(self, stated: Stated) -> bool:
+    def expect(self, stated: DeclaredChecksums) -> bool:
         """Accept checksums that the client declares late. Return False unless all were computed from the start."""
         return self._checksums is not None and self._checksums.expect(stated)
 
-    def check_stated(self, file_name: str) -> None:
+    def verify_checksums(self, file_name: str) -> None:
         """Verify the content against the checksums that the client declared. Raises: ChecksumWrong."""
         if self._checksums:
             self._checksums.check(file_name)
 
-    def is_of(self, chunk_ids: Iterable[str]) -> bool:
+    def covers_chunks(self, chunk_ids: Iterable[str]) -> bool:
         """Return whether the digest covers exactly these chunks in this order."""
         return ids_digest(chunk_ids) == self._ids.digest()
 
@@ -71,7 +71,7 @@ class ReportedContent:
     digest: str
     chunk_ids_digest: bytes
 
-    def is_of(self, chunk_ids: Iterable[str]) -> bool:
+    def covers_chunks(self, chunk_ids: Iterable[str]) -> bool:
         return ids_digest(chunk_ids) == self.chunk_ids_digest
 
 

@@ -23,7 +23,7 @@ MAX_GAP = 1000
 
 
 @dataclass(frozen=True)
-class Part:
+class PartAttempt:
     """One attempt to upload a part."""
 
     # The part number, which determines the order in which parts are joined.
@@ -59,7 +59,7 @@ class Part:
 
 
 @dataclass(frozen=True)
-class Cut:
+class ChunkSlice:
     """A byte range within the chunk stored in a slot."""
 
     slot: int
@@ -68,22 +68,22 @@ class Cut:
 
 
 @dataclass(frozen=True)
-class Arranged:
+class ChunkAssembly:
     """A chunk of the final file: its byte ranges, and the slot that already stores exactly those bytes, if any."""
 
-    cuts: list[Cut]
+    cuts: list[ChunkSlice]
     ready_slot: int | None
 
 
-def guess_start(number: int, size_bytes: int, others: Iterable[Part]) -> int:
+def guess_start(number: int, size_bytes: int, others: Iterable[PartAttempt]) -> int:
     """Guess a part's offset in the file, assuming that missing parts are the same size as the others."""
-    before = max((part for part in others if part.number < number), key=lambda part: part.number, default=None)
-    missing = number - (before.number if before else 0) - 1
-    each_bytes = max(size_bytes, before.size_bytes if before else 0)
-    return (before.end_bytes if before else 0) + (missing * each_bytes if 0 < missing < MAX_GAP else 0)
+    previous = max((part for part in others if part.number < number), key=lambda part: part.number, default=None)
+    missing = number - (previous.number if previous else 0) - 1
+    part_bytes = max(size_bytes, previous.size_bytes if previous else 0)
+    return (previous.end_bytes if previous else 0) + (missing * part_bytes if 0 < missing < MAX_GAP else 0)
 
 
-def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[Part]) -> int | None:
+def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[PartAttempt]) -> int | None:
     """Return the slot of the chunk that a new part should use as its lead, or None if it has no lead.
 
     A slot is the number of a chunk that the upload has stored. The lead is the last chunk of a fully received part
@@ -99,7 +99,7 @@ def lead_slot(start_bytes: int, size_bytes: int, others: Iterable[Part]) -> int 
     return None
 
 
-def held_bytes(parts: Iterable[Part]) -> int:
+def required_bytes(parts: Iterable[PartAttempt]) -> int:
     """Return the quota that these parts need. A part that's being resent only counts once."""
     sizes: dict[int, int] = {}
     for part in parts:
@@ -107,7 +107,7 @@ def held_bytes(parts: Iterable[Part]) -> int:
     return sum(sizes.values())
 
 
-def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
+def is_complete(parts: Sequence[PartAttempt], size_bytes: int | None) -> bool:
     """Return whether all parts are present.
 
     If the file size is unknown, the part numbers must be either consecutive or byte offsets.
@@ -119,36 +119,36 @@ def is_complete(parts: Sequence[Part], size_bytes: int | None) -> bool:
     return bool(parts) and numbers in (starts, [*range(len(parts))], [*range(1, len(parts) + 1)])
 
 
-def arrange(parts: Sequence[Part], chunk_ids: dict[int, str]) -> list[Arranged]:
+def arrange(parts: Sequence[PartAttempt], chunk_ids: dict[int, str]) -> list[ChunkAssembly]:
     """Work out which stored bytes make up each chunk of the final file.
 
     `parts` must be in file order. A slot is the number of a chunk that the upload has stored, and `chunk_ids` maps
     slots to chunk IDs. A final chunk has a `ready_slot` if a single stored chunk contains exactly its bytes and was
     encrypted for its position. The caller must assemble the other chunks from their `cuts`.
     """
-    chunks: list[Arranged] = []
+    chunks: list[ChunkAssembly] = []
     # `holder_id` is the stored chunk that contains exactly the bytes from the last chunk boundary up to `offset`.
     offset = 0
     holder_id = None
-    for cut, position, lead_id in _own_bytes(parts):
+    for cut, position, lead_id in _ranges_without_lead(parts):
         before_id = holder_id if offset % CHUNK_BYTES else ""
         start = cut.start
         while start < cut.stop:
-            own = Cut(cut.slot, start, min(cut.stop, start + CHUNK_BYTES - offset % CHUNK_BYTES))
+            own = ChunkSlice(cut.slot, start, min(cut.stop, start + CHUNK_BYTES - offset % CHUNK_BYTES))
             holder_id = chunk_ids[cut.slot] if own == cut and lead_id == before_id else None
             is_ready = holder_id is not None and position == offset // CHUNK_BYTES
             cuts = chunks.pop().cuts if offset % CHUNK_BYTES else []
             cuts.append(own)
-            chunks.append(Arranged(cuts, cut.slot if is_ready else None))
+            chunks.append(ChunkAssembly(cuts, cut.slot if is_ready else None))
             offset = offset + own.stop - own.start
             start = own.stop
     return chunks
 
 
-def _own_bytes(parts: Sequence[Part]) -> Iterator[tuple[Cut, int, str]]:
+def _ranges_without_lead(parts: Sequence[PartAttempt]) -> Iterator[tuple[ChunkSlice, int, str]]:
     """Yield the byte range (excluding any lead), position and lead ID of each chunk in the parts."""
     for part in parts:
         for slot, position in zip(part.slots, part.positions, strict=True):
             length = min(part.end_bytes, (position + 1) * CHUNK_BYTES) - max(part.start_bytes, position * CHUNK_BYTES)
             skipped, lead_id = (part.lead_bytes, part.lead_id) if slot == part.first_slot else (0, "")
-            yield Cut(slot, skipped, skipped + length), position, lead_id
+            yield ChunkSlice(slot, skipped, skipped + length), position, lead_id

@@ -73,10 +73,10 @@ class Preconditions:
     @property
     def has_dates(self) -> bool:
         return any(
-            isinstance(one, int) for one in (self.unmodified_since_s, self.modified_since_s, self.range_validator)
+            isinstance(value, int) for value in (self.unmodified_since_s, self.modified_since_s, self.range_validator)
         )
 
-    def refusal(self, current: Validators, *, is_read: bool) -> HTTPStatus | None:
+    def evaluate(self, current: Validators, *, is_read: bool) -> HTTPStatus | None:
         """Return the status to send instead of the normal response, or None if the request can proceed.
 
         `match` and `none_match` are the If-Match and If-None-Match headers, and `current` describes the current
@@ -103,7 +103,7 @@ class Preconditions:
             return current.is_identified_by(self.range_validator)
         return not self.range_validator or self.range_validator in current.etags
 
-    def may_join_versions(self, current: Validators) -> bool:
+    def may_mix_versions(self, current: Validators) -> bool:
         """Return whether a range request's only guard is a date that another version also has."""
         return not (self.match or self.range_validator) and self.unmodified_since_s in current.history.other_dates_s
 

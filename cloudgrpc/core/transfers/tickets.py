@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 
 READ = "GET"
 WRITE = "PUT"
-TICKET_MS = 120_000
+TICKET_LIFETIME_MS = 120_000
 
 # The time limit for a request authorised by a ticket. Long enough to transfer one chunk at 56 kbit/s.
-REQUEST_MS = 600_000
+REQUEST_TIMEOUT_MS = 600_000
 
 # The time limit for a node to forward a chunk, because the client is waiting in the meantime.
 ONWARD_S = 2.0
 
 # Nodes rotate their keys daily.
-KEY_MS = 86_400_000
+KEY_ROTATION_MS = 86_400_000
 
 # The number of chunks covered by one request for tickets or acknowledgements.
 PAGE_CHUNKS = 32
@@ -43,23 +43,23 @@ class DirectAccess:
     keys: Sequence[bytes] = field(repr=False)
     clock_ms: int
 
-    def ticket(self, method: str, chunk_id: str, length: int, account_id: str) -> str:
+    def issue_ticket(self, method: str, chunk_id: str, length: int, account_id: str) -> str:
         """Issue a ticket that lets one account read or write a chunk of `length` encrypted bytes."""
-        holder = _derived(self.keys[0], "holder", account_id)[:16]
-        return Ticket(method, chunk_id, length, self.clock_ms + TICKET_MS, holder).signed(self.keys[0])
+        holder = _cached_mac(self.keys[0], "holder", account_id)[:16]
+        return Ticket(method, chunk_id, length, self.clock_ms + TICKET_LIFETIME_MS, holder).sign(self.keys[0])
 
-    def admit(self, text: str, method: str, chunk_id: str) -> tuple[Ticket, bytes] | None:
+    def verify_ticket(self, text: str, method: str, chunk_id: str) -> tuple[Ticket, bytes] | None:
         """Return the ticket and its signing key if `text` currently authorises this request, or None."""
         match = _TICKET.fullmatch(text)
         if match is None or int(match[2]) <= self.clock_ms:
             return None
         ticket = Ticket(method, chunk_id, int(match[1]), int(match[2]), match[3])
-        return next(((ticket, key) for key in self.keys if hmac.compare_digest(ticket.signed(key), text)), None)
+        return next(((ticket, key) for key in self.keys if hmac.compare_digest(ticket.sign(key), text)), None)
 
-    def has_confirmed(self, text: str, chunk_id: str, length: int, checksum: str) -> bool:
+    def has_acknowledged(self, text: str, chunk_id: str, length: int, checksum: str) -> bool:
         """Return whether `text` is this node's acknowledgement of a chunk with this ID, length and checksum."""
-        valid = (receipt(key, chunk_id, length, checksum) for key in self.keys)
-        return text.isascii() and any(hmac.compare_digest(one, text) for one in valid)
+        valid = (sign_acknowledgement(key, chunk_id, length, checksum) for key in self.keys)
+        return text.isascii() and any(hmac.compare_digest(expected, text) for expected in valid)
 
 
 @dataclass(frozen=True)
@@ -71,13 +71,13 @@ class Ticket:
     # A pseudonym that lets a node apply per-account limits without knowing the account's identity.
     holder: str
 
-    def signed(self, key: bytes) -> str:
-        terms = f"{self.length}.{self.expires_ms}.{self.holder}"
-        return f"{terms}.{_mac(key, 'ticket', self.method, self.chunk_id, terms)}"
+    def sign(self, key: bytes) -> str:
+        payload = f"{self.length}.{self.expires_ms}.{self.holder}"
+        return f"{payload}.{_mac(key, 'ticket', self.method, self.chunk_id, payload)}"
 
 
 @dataclass(frozen=True)
-class Hop:
+class ForwardingHop:
     """The next node to forward a chunk to. `onward` is the signed hop after this one, or "" if there is none."""
 
     node_id: str
@@ -86,18 +86,18 @@ class Hop:
     ticket: str = field(repr=False)
     onward: str = field(repr=False)
 
-    def signed(self, key: bytes, chunk_id: str) -> str:
+    def sign(self, key: bytes, chunk_id: str) -> str:
         """Sign the hop with the forwarding node's key, so that clients can't redirect it to another address."""
-        terms = f"{self.node_id} {self.host} {self.port} {self.ticket} {self.onward}".strip()
-        return f"{_mac(key, 'onward', chunk_id, terms)} {terms}"
+        payload = f"{self.node_id} {self.host} {self.port} {self.ticket} {self.onward}".strip()
+        return f"{_mac(key, 'onward', chunk_id, payload)} {payload}"
 
 
-def hop_in(text: str, key: bytes, chunk_id: str) -> Hop | None:
+def parse_hop(text: str, key: bytes, chunk_id: str) -> ForwardingHop | None:
     """Parse a hop, or return None if `text` wasn't signed for this node and chunk."""
     match = _HOP.fullmatch(text)
     if match is None or not hmac.compare_digest(match[1], _mac(key, "onward", chunk_id, match[2])):
         return None
-    return Hop(match[3], match[4], int(match[5]), match[6], match[7])
+    return ForwardingHop(match[3], match[4], int(match[5]), match[6], match[7])
 
 
 def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
@@ -111,13 +111,13 @@ def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
     return holders[first:] + holders[:first]
 
 
-def receipt(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
+def sign_acknowledgement(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
     return _mac(key, "receipt", chunk_id, length, checksum)
 
 
 def keys_at(secret: bytes, clock_ms: int) -> list[bytes]:
     """Return a node's keys for today and yesterday."""
-    return [bytes.fromhex(_derived(secret, clock_ms // KEY_MS - age)) for age in (0, 1)]
+    return [bytes.fromhex(_cached_mac(secret, clock_ms // KEY_ROTATION_MS - age)) for age in (0, 1)]
 
 
 def _mac(key: bytes, *words: object) -> str:
@@ -125,4 +125,4 @@ def _mac(key: bytes, *words: object) -> str:
 
 
 # Cached, for values that are the same for every chunk in a transfer.
-_derived = lru_cache(256)(_mac)
+_cached_mac = lru_cache(256)(_mac)

@@ -18,51 +18,51 @@ Names = tuple[str, ...]
 # ETags are kept short because some clients truncate an If header that contains longer ones.
 ETAG_DIGITS = 32
 
-NOTHING = Validators(exists=False)
+NO_VALIDATORS = Validators(exists=False)
 
 # Limited because each clause may need a lookup while the drive is locked.
 MAX_CLAUSES = 100
 
-_TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
-_CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pattern})+)\s*+\)\s*+", re.IGNORECASE)
+_CONDITION = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
+_CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_CONDITION.pattern})+)\s*+\)\s*+", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
-class State:
+class DavResourceState:
     """The state of a path that conditions are evaluated against."""
 
     # Only files have ETags.
-    validators: Validators = NOTHING
+    validators: Validators = NO_VALIDATORS
     tokens: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True)
-class Test:
+class DavCondition:
     """A single condition on either a lock token or an ETag."""
 
     is_negated: bool
     token: str
     etag: str
 
-    def holds(self, state: State) -> bool:
+    def is_satisfied(self, state: DavResourceState) -> bool:
         if self.token:
             return (self.token in state.tokens) != self.is_negated
         return (self.etag.strip().removeprefix(WEAK) in state.validators.etags) != self.is_negated
 
 
 @dataclass(frozen=True)
-class Clause:
+class DavConditionClause:
     """A group of conditions that must all be true for one path."""
 
     # None for a URL outside /dav.
     names: Names | None
-    tests: tuple[Test, ...]
+    tests: tuple[DavCondition, ...]
 
 
 @dataclass(frozen=True)
-class Conditions:
+class DavRequestConditions:
     # At least one clause must be satisfied.
-    clauses: tuple[Clause, ...] = ()
+    clauses: tuple[DavConditionClause, ...] = ()
     http: Preconditions = NO_PRECONDITIONS
 
     @property
@@ -75,41 +75,45 @@ class Conditions:
         has_etag = any(test.etag for clause in self.clauses for test in clause.tests)
         return bool(has_etag or self.http.match or self.http.none_match or self.http.unmodified_since_s is not None)
 
-    def hold(self, own: State, state_of: Callable[[Names | None], State]) -> bool:
-        """Return whether the request may proceed. `own` is the state of the request's own path."""
-        if self.http.refusal(own.validators, is_read=False):
+    def are_satisfied(self, own_state: DavResourceState, get_state: Callable[[Names | None], DavResourceState]) -> bool:
+        """Return whether the request may proceed. `own_state` is the state of the request's own path."""
+        if self.http.evaluate(own_state.validators, is_read=False):
             return False
         return not self.clauses or any(
-            all(test.holds(state_of(clause.names)) for test in clause.tests) for clause in self.clauses
+            all(test.is_satisfied(get_state(clause.names)) for test in clause.tests) for clause in self.clauses
         )
 
 
-NO_CONDITIONS = Conditions()
+NO_CONDITIONS = DavRequestConditions()
 
 
-def etag_of(digest: str) -> str:
+def make_etag(digest: str) -> str:
     return digest_etag(digest, ETAG_DIGITS)
 
 
-def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -> tuple[Clause, ...]:
+def parse_if_header(
+    header: str, request_path: Names, parse_url: Callable[[str], Names | None]
+) -> tuple[DavConditionClause, ...]:
     """Parse an If header into clauses, each with the path it applies to.
 
-    A clause applies to the last URL before it or, if there is none, to `own`, the request's path. `names_of` converts a
-    URL to path segments, or to None if the URL is outside /dav. The number of clauses is limited because each may need
-    a lookup while the drive is locked.
+    A clause applies to the last URL before it or, if there is none, to `request_path`, the request's path. `parse_url`
+    converts a URL to path segments, or to None if the URL is outside /dav. The number of clauses is limited because
+    each may need a lookup while the drive is locked.
 
     Raises: InvalidField.
     """
-    names: Names | None = own
-    clauses = list[Clause]()
+    names: Names | None = request_path
+    clauses = list[DavConditionClause]()
     position = 0
     while position < len(header):
-        found = _CLAUSE.match(header, position)
-        if found is None or len(clauses) == MAX_CLAUSES:
+        match = _CLAUSE.match(header, position)
+        if match is None or len(clauses) == MAX_CLAUSES:
             raise InvalidField(field="If", reason=f"must be a list of at most {MAX_CLAUSES} conditions")
-        if found["url"]:
-            names = names_of(found["url"])
-        tests = (Test(bool(negation), token, etag) for negation, token, etag in _TEST.findall(found["tests"]))
-        clauses.append(Clause(names, tuple(tests)))
-        position = found.end()
+        if match["url"]:
+            names = parse_url(match["url"])
+        tests = (
+            DavCondition(bool(negation), token, etag) for negation, token, etag in _CONDITION.findall(match["tests"])
+        )
+        clauses.append(DavConditionClause(names, tuple(tests)))
+        position = match.end()
     return tuple(clauses)

@@ -14,11 +14,11 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Sequence
 
 # The longest that a crashed client can keep a file locked.
-LONGEST_S = 3600
+MAX_TIMEOUT_S = 3600
 
 
 @dataclass(frozen=True)
-class LockTerms:
+class LockOptions:
     is_exclusive: bool
     # Whether the lock also covers everything inside a folder.
     is_deep: bool
@@ -29,18 +29,18 @@ class LockTerms:
 
 
 @dataclass(frozen=True)
-class Lock:
+class PathLock:
     token: str
     # The only account allowed to use the lock token.
     holder_id: str
     # In the format returned by `lock_path`.
     path: str
-    terms: LockTerms
+    terms: LockOptions
 
     def covers(self, path: str) -> bool:
         return path == self.path or (self.terms.is_deep and path.startswith(self.path))
 
-    def conflicts_with(self, other: Lock) -> bool:
+    def conflicts_with(self, other: PathLock) -> bool:
         overlaps = self.covers(other.path) or other.covers(self.path)
         return overlaps and (self.terms.is_exclusive or other.terms.is_exclusive)
 
@@ -50,7 +50,7 @@ def lock_path(names: Iterable[str]) -> str:
     return "/" + "".join(f"{name_key(name)}/" for name in names)
 
 
-def may_write(locks: Sequence[Lock], path: str, held: Container[str]) -> bool:
+def can_write(locks: Sequence[PathLock], path: str, held: Container[str]) -> bool:
     """Return whether the tokens in `held` allow changing content or properties.
 
     If there are several shared locks, the token of any one of them is enough.
@@ -59,10 +59,10 @@ def may_write(locks: Sequence[Lock], path: str, held: Container[str]) -> bool:
     return not covering or any(lock.token in held for lock in covering)
 
 
-def may_add_or_remove(locks: Sequence[Lock], path: str, held: Container[str]) -> bool:
+def can_add_or_remove(locks: Sequence[PathLock], path: str, held: Container[str]) -> bool:
     """Return whether the tokens allow creating or removing an entry.
     Doing so also changes the entry's parent folder and everything inside the entry.
     """
     parent = path[: path.rfind("/", 0, -1) + 1]
     below = {lock.path for lock in locks if lock.path.startswith(path)}
-    return all(may_write(locks, one, held) for one in {parent, path, *below})
+    return all(can_write(locks, affected, held) for affected in {parent, path, *below})

@@ -13,11 +13,11 @@ from http import HTTPStatus as Status
 ANDROID = "Android"
 
 # Phone names, keyed by a substring of the User-Agent.
-NAMES = {"Nextcloud-android": ANDROID, "Nextcloud-iOS": "iPhone"}
+PHONE_NAMES = {"Nextcloud-android": ANDROID, "Nextcloud-iOS": "iPhone"}
 
 # How many times longer than other clients a phone may stay idle. Mobile connections stall for minutes, and the apps
 # can't resume a photo upload.
-SILENCE_FACTOR = 10
+IDLE_TIMEOUT_FACTOR = 10
 
 # The app's WebDAV paths. The `parts` group marks a multipart upload, and `below` is the rest of the path.
 _DAV_PATH = re.compile(r"/+remote\.php/+(?:dav/+(?P<parts>uploads)|webdav|dav/+files/[^/]*)(?P<below>/.*|)", re.DOTALL)
@@ -25,25 +25,25 @@ _DAV_PATH = re.compile(r"/+remote\.php/+(?:dav/+(?P<parts>uploads)|webdav|dav/+f
 _TRANSIENT_FAILURES = {Status.REQUEST_TIMEOUT, Status.LOCKED, Status.TOO_MANY_REQUESTS, *range(500, 600)}
 
 
-def phone_of(agent: str) -> str:
+def detect_phone(agent: str) -> str:
     """Return the phone name for this User-Agent, or "" for any other client."""
-    for mark, name in NAMES.items():
-        if mark in agent:
+    for marker, name in PHONE_NAMES.items():
+        if marker in agent:
             return name
     return ""
 
 
-def silence_allowed_s(agent: str, usual_s: float) -> float:
+def get_idle_timeout_s(agent: str, default_s: float) -> float:
     """Return how long a client with this User-Agent may stay idle during an upload."""
-    return usual_s * SILENCE_FACTOR if phone_of(agent) else usual_s
+    return default_s * IDLE_TIMEOUT_FACTOR if detect_phone(agent) else default_s
 
 
-def status_for(agent: str, method: str, path: str, status: int, *, has_condition: bool) -> int:
+def adjust_status(agent: str, method: str, path: str, status: int, *, has_condition: bool) -> int:
     """Return the status to send for a request that failed with `status`.
 
     The status is only changed for the Android app. `has_condition` says whether the request has an If-Match header.
     """
-    target = _DAV_PATH.fullmatch(path) if phone_of(agent) == ANDROID else None
+    target = _DAV_PATH.fullmatch(path) if detect_phone(agent) == ANDROID else None
     if target is None or status == Status.NOT_FOUND:
         return status
 
@@ -52,8 +52,8 @@ def status_for(agent: str, method: str, path: str, status: int, *, has_condition
     # checks to test its access key.
     is_folder_check = method == "HEAD" and path.endswith("/")
     is_root = not target["below"].strip("/")
-    is_key_refused = is_root and status in {Status.UNAUTHORIZED, Status.FORBIDDEN}
-    if is_folder_check and not is_key_refused:
+    is_key_rejected = is_root and status in {Status.UNAUTHORIZED, Status.FORBIDDEN}
+    if is_folder_check and not is_key_rejected:
         return Status.OK
 
     # The app would interpret a 403 response to HEAD as meaning that the file already exists.

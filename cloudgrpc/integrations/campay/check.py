@@ -8,16 +8,16 @@ from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.integrations.campay.answers import Unanswered
-from cloudgrpc.integrations.campay.client import Token
-from cloudgrpc.integrations.campay.http import Http
+from cloudgrpc.integrations.campay.client import CampayToken
+from cloudgrpc.integrations.campay.http import CampayTransport
+from cloudgrpc.integrations.campay.responses import NoCampayResponse
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Campay as Settings
 
 
 @dataclass(frozen=True)
-class Met:
+class CampayCheckResult:
     """The result of the check.
 
     `fault`: why Campay didn't issue a token, or "" if it did.
@@ -30,23 +30,23 @@ class Met:
     ahead_s: float | None
 
 
-def meet(settings: Settings) -> Met:
+def probe(settings: Settings) -> CampayCheckResult:
     """Request a token from Campay, without making any other request.
 
     This blocks for up to `timeout_s`. Raises: SettingsWrong, in the same cases as `Campay`.
     """
-    http = Http(settings)
-    fault = ""
+    http = CampayTransport(settings)
+    error_message = ""
     try:
-        Token(http, settings.username, settings.password).get()
-    except Unanswered as error:
-        fault = str(error)
+        CampayToken(http, settings.username, settings.password).get()
+    except NoCampayResponse as error:
+        error_message = str(error)
     finally:
         http.close()
-    return Met(fault, _ahead(http.date))
+    return CampayCheckResult(error_message, _clock_offset_s(http.date))
 
 
-def _ahead(date: str) -> float | None:
+def _clock_offset_s(date: str) -> float | None:
     with contextlib.suppress(ValueError):
         return time.time() - parsedate_to_datetime(date).timestamp()
     return None

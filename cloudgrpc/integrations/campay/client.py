@@ -3,7 +3,7 @@ pools.
 
 A collect request has three possible outcomes. If it was never sent or Campay rejects it, the customer definitely isn't
 charged. If Campay returns a transaction, the transaction's record shows what happens next. Anything else raises
-`Unclear`: the customer may be charged, and the gateway has to find out.
+`CollectOutcomeUnknown`: the customer may be charged, and the gateway has to find out.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from urllib.parse import quote
 
 from cloudgrpc.core.payments.payment_states import CURRENCY
-from cloudgrpc.core.payments.phone import masked
+from cloudgrpc.core.payments.phone import mask
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
-from cloudgrpc.integrations.campay import answers
-from cloudgrpc.integrations.campay.answers import Answer, Unanswered
+from cloudgrpc.integrations.campay import responses
+from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
@@ -32,67 +32,69 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from cloudgrpc.config import Campay as Settings
-    from cloudgrpc.core.payments.payment_states import Listed, Record
-    from cloudgrpc.integrations.campay.http import Http
+    from cloudgrpc.core.payments.payment_states import CampayHistoryEntry, CampayRecord
+    from cloudgrpc.integrations.campay.http import CampayTransport
 
 log = logging.getLogger(__name__)
 T = TypeVar("T")
 
 THREADS = 4
-AT_ONCE = THREADS + 32
+MAX_PENDING_REQUESTS = THREADS + 32
 
 # How long before expiry a token is renewed. Capped at a tenth of the token's lifetime.
-EARLY_S = 60.0
+RENEWAL_MARGIN_S = 60.0
 
 # If the clock was wrong or a very old backup was restored, the history to fetch can span years. In that case each
 # request covers several days, to avoid flooding Campay.
 MAX_HISTORY_REQUESTS = 100
 
-DEFAULT_LIFE_S = 60.0
-LONGEST_LIFE_S = 86400.0
-TOKEN = re.compile(r"[!-~]{1,4096}")
+DEFAULT_TOKEN_LIFETIME_S = 60.0
+MAX_TOKEN_LIFETIME_S = 86400.0
+TOKEN_PATTERN = re.compile(r"[!-~]{1,4096}")
 # HTTP statuses caused by incorrect settings or rate limiting. They mean that Campay hasn't started a payment.
-NOT_THE_BUYERS_FAULT = frozenset({401, 403, 404, 405, 429})
+NON_CUSTOMER_ERROR_STATUSES = frozenset({401, 403, 404, 405, 429})
 
 
 @dataclass(frozen=True)
-class Collected:
+class CollectResult:
     """An accepted collect request: Campay has asked the customer to confirm the payment on their phone."""
 
     reference: str
     ussd_code: str
 
 
-class Unclear(Exception):
+class CollectOutcomeUnknown(Exception):
     """Campay may have received the request and may charge the customer. The message explains what went wrong.
 
     Never retry the request, because that could charge the customer twice.
     """
 
 
-class Campay:
+class CampayClient:
     """A client for Campay's HTTP API.
 
     A call waits up to `timeout_s` for a free thread, and each HTTP request then has its own `timeout_s` deadline. A
     call normally makes one request, or up to four if the token has to be renewed. Cancelling the caller doesn't stop
     the work.
 
-    `on_answer`: see `Http`. Raises: SettingsWrong if the trusted certificates can't be read.
+    `on_answer`: see `CampayTransport`. Raises: SettingsWrong if the trusted certificates can't be read.
     """
 
-    def __init__(self, settings: Settings, on_answer: Callable[[str, Answer], object] = lambda *_: None) -> None:
+    def __init__(
+        self, settings: Settings, on_answer: Callable[[str, CampayResponse], object] = lambda *_: None
+    ) -> None:
         # Imported lazily: importing requests takes 0.1 s, and a gateway without payments doesn't need it.
-        from cloudgrpc.integrations.campay.http import Http
+        from cloudgrpc.integrations.campay.http import CampayTransport
 
         self.mode = settings.mode
         self._secrets = (settings.password, settings.username)
-        self._http = Http(settings, on_answer)
-        self._token = Token(self._http, settings.username, settings.password)
+        self._http = CampayTransport(settings, on_answer)
+        self._token = CampayToken(self._http, settings.username, settings.password)
         # Separate thread pools, so that customers never have to wait behind queries.
-        self._collecting = CallThreads("campay-collect", settings.timeout_s)
-        self._looking = CallThreads("campay-look", settings.timeout_s)
+        self._collecting = RequestThreadPool("campay-collect", settings.timeout_s)
+        self._looking = RequestThreadPool("campay-look", settings.timeout_s)
 
-    async def collect(self, payment_id: str, amount_xaf: int, phone: str, description: str) -> Collected:
+    async def collect(self, payment_id: str, amount_xaf: int, phone: str, description: str) -> CollectResult:
         """Request a payment from a phone's owner. The request is only made once.
 
         `payment_id`: our ID, which Campay stores as `external_reference`. `phone`: 237 followed by nine digits.
@@ -108,47 +110,47 @@ class Campay:
             "external_reference": payment_id,
         }
         try:
-            answer = await self._collecting.run(lambda: self._ask("POST", "/collect/", request))
-        except Unanswered as error:
+            response = await self._collecting.run(lambda: self._send_request("POST", "/collect/", request))
+        except NoCampayResponse as error:
             log.warning(
-                "no usable response to the collect request for payment %s from %s: %s", payment_id, masked(phone), error
+                "no usable response to the collect request for payment %s from %s: %s", payment_id, mask(phone), error
             )
             if error.was_sent:
                 # The mobile network may still take the money. If we reported a failure, the customer could be charged
                 # and get nothing.
-                raise Unclear(str(error)) from None
+                raise CollectOutcomeUnknown(str(error)) from None
             raise MobileMoneyDown(reason=error) from None
         try:
-            return self._collected(answer)
+            return self._parse_collect_response(response)
         except Exception as error:
             log.warning(
-                "no usable response to the collect request for payment %s from %s: %s", payment_id, masked(phone), error
+                "no usable response to the collect request for payment %s from %s: %s", payment_id, mask(phone), error
             )
             raise
 
-    async def transaction(self, reference: str) -> Record | None:
+    async def get_transaction(self, reference: str) -> CampayRecord | None:
         """Return Campay's record of a transaction, or None if it has no such transaction. Raises: CampayDown."""
-        answer = await self._query("GET", f"/transaction/{quote(reference, safe='')}/")
+        response = await self._query("GET", f"/transaction/{quote(reference, safe='')}/")
         # A 404 without a JSON body means that the URL is wrong, and says nothing about the transaction.
-        if answer.status == 404 and isinstance(answer.body, dict):
+        if response.status == 404 and isinstance(response.body, dict):
             return None
-        return _readable(answers.record_in(self._body_of(answer)))
+        return _require_parsed(responses.parse_record(self._require_body(response)))
 
     async def find(self, payment_id: str, since: datetime, until: datetime) -> str | None:
         """Search Campay's history in this date range for our payment, and return its transaction reference.
 
         Returns None if there's no transaction for it yet. Raises: CampayDown.
         """
-        return answers.find_payment(await self._history(since, until), payment_id)
+        return responses.find_payment(await self._fetch_history(since, until), payment_id)
 
-    async def list_transactions(self, since: datetime, until: datetime) -> list[Listed]:
+    async def list_transactions(self, since: datetime, until: datetime) -> list[CampayHistoryEntry]:
         """Return every transaction in Campay's history for this date range. Raises: CampayDown."""
-        return answers.told_in(await self._history(since, until))
+        return responses.parse_transactions(await self._fetch_history(since, until))
 
-    async def balance(self) -> int:
+    async def get_balance(self) -> int:
         """Return our Campay account balance in XAF. Raises: CampayDown."""
-        body = self._body_of(await self._query("GET", "/balance/"))
-        return _readable(answers.floor_xaf(body.get("total_balance")) if isinstance(body, dict) else None)
+        body = self._require_body(await self._query("GET", "/balance/"))
+        return _require_parsed(responses.floor_xaf(body.get("total_balance")) if isinstance(body, dict) else None)
 
     def close(self) -> None:
         """Abort all requests in progress, so that the process doesn't wait for them on exit."""
@@ -156,7 +158,7 @@ class Campay:
         self._collecting.close()
         self._looking.close()
 
-    async def _history(self, since: datetime, until: datetime) -> list[dict[str, Any]]:
+    async def _fetch_history(self, since: datetime, until: datetime) -> list[dict[str, Any]]:
         """Return the transactions in this date range, without duplicates.
 
         They're fetched day by day, because a long list may be truncated.
@@ -171,59 +173,59 @@ class Campay:
             # day the next one starts, and a transaction may be listed twice.
             end = start + timedelta(days=days_per_request)
             days = {"start_date": start.isoformat(), "end_date": end.isoformat()}
-            answer = await self._query("POST", "/history/", days)
-            for entry in _readable(answers.history_in(self._body_of(answer))):
-                by_reference[answers.listed_reference(entry)] = entry
+            response = await self._query("POST", "/history/", days)
+            for entry in _require_parsed(responses.parse_history(self._require_body(response))):
+                by_reference[responses.get_entry_reference(entry)] = entry
         return list(by_reference.values())
 
-    async def _query(self, method: str, path: str, body: dict[str, str] | None = None) -> Answer:
+    async def _query(self, method: str, path: str, body: dict[str, str] | None = None) -> CampayResponse:
         try:
-            return await self._looking.run(lambda: self._ask(method, path, body))
-        except Unanswered as error:
+            return await self._looking.run(lambda: self._send_request(method, path, body))
+        except NoCampayResponse as error:
             raise CampayDown(reason=error) from None
 
-    def _ask(self, method: str, path: str, body: dict[str, str] | None) -> Answer:
+    def _send_request(self, method: str, path: str, body: dict[str, str] | None) -> CampayResponse:
         """Send an authenticated request. Runs in a worker thread.
 
         If Campay rejects the token, renew it and retry once. That's safe, because Campay didn't process the rejected
         request.
         """
         token = self._token.get()
-        answer = self._http.exchange(method, path, token, body)
-        if answer.status == 401:
-            answer = self._http.exchange(method, path, self._token.get(refused=token), body)
-        return answer
+        response = self._http.exchange(method, path, token, body)
+        if response.status == 401:
+            response = self._http.exchange(method, path, self._token.get(refused=token), body)
+        return response
 
-    def _collected(self, answer: Answer) -> Collected:
+    def _parse_collect_response(self, answer: CampayResponse) -> CollectResult:
         """Interpret Campay's response to a collect request.
 
         A CloudError is only raised if the customer definitely won't be charged. Any other response without a reference
         raises Unclear, because they may still be charged.
         """
-        reference = answers.reference_in(answer.body)
+        reference = responses.parse_reference(answer.body)
         if 200 <= answer.status < 300 and reference:
-            return Collected(reference, answers.text_in(answer.body, "ussd_code"))
-        code = answers.error_code(answer.body, answer.text)
+            return CollectResult(reference, responses.get_text(answer.body, "ussd_code"))
+        code = responses.find_error_code(answer.body, answer.text)
         if code:
-            raise answers.refusal(code, self._message_of(answer))
-        if answer.status in NOT_THE_BUYERS_FAULT:
-            raise MobileMoneyDown(reason=self._message_of(answer))
+            raise responses.to_error(code, self._error_message(answer))
+        if answer.status in NON_CUSTOMER_ERROR_STATUSES:
+            raise MobileMoneyDown(reason=self._error_message(answer))
         # A 408 may come from a proxy that gave up waiting for Campay, so it doesn't prove that the request was
         # rejected.
         if 400 <= answer.status < 500 and answer.status != 408:
-            raise answers.refusal("", self._message_of(answer))
-        raise Unclear(f"HTTP {answer.status} response has no reference: {self._message_of(answer)}")
+            raise responses.to_error("", self._error_message(answer))
+        raise CollectOutcomeUnknown(f"HTTP {answer.status} response has no reference: {self._error_message(answer)}")
 
-    def _body_of(self, answer: Answer) -> Any:
+    def _require_body(self, answer: CampayResponse) -> Any:
         if answer.status == 200 and answer.body is not None:
             return answer.body
-        raise CampayDown(reason=f"HTTP {answer.status}: {self._message_of(answer)}")
+        raise CampayDown(reason=f"HTTP {answer.status}: {self._error_message(answer)}")
 
-    def _message_of(self, answer: Answer) -> str:
-        return answers.saying(answer.body, answer.text, (*self._secrets, self._token.now))
+    def _error_message(self, answer: CampayResponse) -> str:
+        return responses.extract_message(answer.body, answer.text, (*self._secrets, self._token.now))
 
 
-class CallThreads:
+class RequestThreadPool:
     """A small, dedicated thread pool for API calls.
 
     If the API hangs, the event loop's own threads stay free for other work.
@@ -232,7 +234,7 @@ class CallThreads:
     def __init__(self, name: str, timeout_s: float) -> None:
         self._timeout_s = timeout_s
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix=name)
-        self._slots = threading.BoundedSemaphore(AT_ONCE)
+        self._slots = threading.BoundedSemaphore(MAX_PENDING_REQUESTS)
 
     async def run(self, work: Callable[[], T]) -> T:
         """Run `work` in a thread and return its result.
@@ -240,37 +242,37 @@ class CallThreads:
         Raises: Unanswered, with `was_sent` false, if no thread becomes free in time; anything that `work` raises.
         """
         if not self._slots.acquire(blocking=False):
-            raise Unanswered(f"{AT_ONCE} requests are already in progress", was_sent=False)
-        asked_at = time.monotonic()
+            raise NoCampayResponse(f"{MAX_PENDING_REQUESTS} requests are already in progress", was_sent=False)
+        requested_at = time.monotonic()
         try:
-            task = self._threads.submit(lambda: self._in_time(asked_at, work))
+            task = self._threads.submit(lambda: self._run_unless_expired(requested_at, work))
         except RuntimeError:
             # The thread pool has been shut down.
             self._slots.release()
-            raise Unanswered("the gateway is shutting down", was_sent=False) from None
+            raise NoCampayResponse("the gateway is shutting down", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
         return await shielded(asyncio.wrap_future(task))
 
     def close(self) -> None:
         self._threads.shutdown(wait=False, cancel_futures=True)
 
-    def _in_time(self, asked_at: float, work: Callable[[], T]) -> T:
+    def _run_unless_expired(self, requested_at: float, work: Callable[[], T]) -> T:
         """Run `work`, unless it has waited too long for a thread.
 
         By then the caller may have given up, and a late payment request would confuse the customer.
         """
-        if time.monotonic() - asked_at >= self._timeout_s:
-            raise Unanswered(f"the request timed out after {self._timeout_s:g} s in the queue", was_sent=False)
+        if time.monotonic() - requested_at >= self._timeout_s:
+            raise NoCampayResponse(f"the request timed out after {self._timeout_s:g} s in the queue", was_sent=False)
         return work()
 
 
-class Token:
+class CampayToken:
     """The API token that authenticates all other requests, cached until shortly before it expires.
 
     Thread-safe: one thread renews the token for all of them.
     """
 
-    def __init__(self, http: Http, username: str, password: str) -> None:
+    def __init__(self, http: CampayTransport, username: str, password: str) -> None:
         self.now = ""
         self._http = http
         self._credentials = {"username": username, "password": password}
@@ -284,40 +286,44 @@ class Token:
 
         Raises: Unanswered, with `was_sent` false.
         """
-        asked_at = time.monotonic()
+        requested_at = time.monotonic()
         with self._lock:
             if self.now and self.now != refused and time.monotonic() < self._until:
                 return self.now
             # Another thread has just failed to renew the token, and a retry would take just as long.
-            if self._failed_at >= asked_at:
-                raise Unanswered(self._failure, was_sent=False)
+            if self._failed_at >= requested_at:
+                raise NoCampayResponse(self._failure, was_sent=False)
             try:
                 self.now, self._until = self._renew()
-            except Unanswered as error:
+            except NoCampayResponse as error:
                 self._failure = f"couldn't get a token: {error}"
                 self._failed_at = time.monotonic()
-                raise Unanswered(self._failure, was_sent=False) from None
+                raise NoCampayResponse(self._failure, was_sent=False) from None
             return self.now
 
     def _renew(self) -> tuple[str, float]:
         """Fetch a new token, and return it with the monotonic time at which to renew it. Raises: Unanswered."""
         started = time.monotonic()
-        answer = self._http.exchange("POST", "/token/", body=self._credentials)
-        body = answer.body if isinstance(answer.body, dict) else {}
+        response = self._http.exchange("POST", "/token/", body=self._credentials)
+        body = response.body if isinstance(response.body, dict) else {}
         token = body.get("token")
-        if answer.status != 200:
-            raise Unanswered(self._refusal(answer), was_sent=True)
-        if not isinstance(token, str) or not TOKEN.fullmatch(token):
+        if response.status != 200:
+            raise NoCampayResponse(self._error_message(response), was_sent=True)
+        if not isinstance(token, str) or not TOKEN_PATTERN.fullmatch(token):
             # Don't include the response in the error, because it may contain a token.
-            raise Unanswered("the response has no valid token", was_sent=True)
-        life_s = min(float(answers.floor_xaf(body.get("expires_in")) or DEFAULT_LIFE_S), LONGEST_LIFE_S)
-        return token, started + life_s - min(EARLY_S, life_s / 10)
+            raise NoCampayResponse("the response has no valid token", was_sent=True)
+        lifetime_s = min(
+            float(responses.floor_xaf(body.get("expires_in")) or DEFAULT_TOKEN_LIFETIME_S), MAX_TOKEN_LIFETIME_S
+        )
+        return token, started + lifetime_s - min(RENEWAL_MARGIN_S, lifetime_s / 10)
 
-    def _refusal(self, answer: Answer) -> str:
-        return f"HTTP {answer.status}: {answers.saying(answer.body, answer.text, self._credentials.values())}"
+    def _error_message(self, answer: CampayResponse) -> str:
+        return (
+            f"HTTP {answer.status}: {responses.extract_message(answer.body, answer.text, self._credentials.values())}"
+        )
 
 
-def _readable(read: T | None) -> T:
-    if read is None:
+def _require_parsed(value: T | None) -> T:
+    if value is None:
         raise CampayDown(reason="its response couldn't be read")
-    return read
+    return value

@@ -23,7 +23,7 @@ from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
 
 from cloudgrpc import __version__
 from cloudgrpc.errors import SettingsWrong
-from cloudgrpc.integrations.campay.answers import Answer, Unanswered
+from cloudgrpc.integrations.campay.responses import CampayResponse, NoCampayResponse
 from cloudgrpc.integrations.cancellable_socket import CancellableSocket
 
 if TYPE_CHECKING:
@@ -35,12 +35,12 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Campay as Settings
 
 # The maximum response size. A day's history is much smaller.
-MAX_BYTES = 1 << 20
+MAX_RESPONSE_BYTES = 1 << 20
 
 READ_BYTES = 1 << 16
 
 
-class Http:
+class CampayTransport:
     """Sends blocking requests to Campay. Thread-safe.
 
     `on_answer` is called with the path and the response for each request.
@@ -48,20 +48,24 @@ class Http:
     Raises: SettingsWrong if the trusted certificates can't be read.
     """
 
-    def __init__(self, settings: Settings, on_answer: Callable[[str, Answer], object] = lambda *_: None) -> None:
+    def __init__(
+        self, settings: Settings, on_answer: Callable[[str, CampayResponse], object] = lambda *_: None
+    ) -> None:
         self._on_answer = on_answer
         self._url = settings.api_url
         self._timeout_s = settings.timeout_s
-        self._trust = _trust(settings.ca_file)
+        self._trust = _resolve_ca_bundle(settings.ca_file)
         # The sandbox runs on this machine, so requests to it must not go through a proxy.
         self._proxies = {} if settings.mode == "sandbox" else get_environ_proxies(self._url)
-        self._connections: set[Connection] = set()
+        self._connections: set[CampayConnection] = set()
         self._lock = threading.Lock()
         self._is_closed = False
         # The Date header of the latest response.
         self.date = ""
 
-    def exchange(self, method: str, path: str, token: str = "", body: Mapping[str, str] | None = None) -> Answer:
+    def exchange(
+        self, method: str, path: str, token: str = "", body: Mapping[str, str] | None = None
+    ) -> CampayResponse:
         """Send one request and return the response. Redirects are returned, not followed.
 
         `path`: includes the leading and trailing slashes. Raises: Unanswered.
@@ -72,11 +76,13 @@ class Http:
             session.mount("https://", _Adapter(connection))
             session.mount("http://", _Adapter(connection))
             try:
-                with session.send(self._request(session, method, path, token, body), **self._options()) as response:
+                with session.send(
+                    self._prepare_request(session, method, path, token, body), **self._send_options()
+                ) as response:
                     self.date = response.headers.get("Date", "")
-                    answer = _answer(response, connection)
+                    answer = _read_response(response, connection)
             except Exception as error:  # noqa: BLE001 - any failure, also in a library, may mean that money is moving
-                raise Unanswered(connection.reason(error), was_sent=connection.is_connected) from None
+                raise NoCampayResponse(connection.describe_error(error), was_sent=connection.is_connected) from None
         self._on_answer(path, answer)
         return answer
 
@@ -86,9 +92,9 @@ class Http:
             self._is_closed = True
             connections = tuple(self._connections)
         for connection in connections:
-            connection.cut("the gateway is shutting down")
+            connection.abort("the gateway is shutting down")
 
-    def _request(
+    def _prepare_request(
         self, session: requests.Session, method: str, path: str, token: str, body: Mapping[str, str] | None
     ) -> requests.PreparedRequest:
         headers = {"User-Agent": f"cloudgrpc/{__version__}", "Accept": "application/json", "Connection": "close"}
@@ -96,7 +102,7 @@ class Http:
             headers["Authorization"] = f"Token {token}"
         return session.prepare_request(requests.Request(method, self._url + path, headers=headers, json=body))
 
-    def _options(self) -> dict[str, Any]:
+    def _send_options(self) -> dict[str, Any]:
         return {
             "timeout": self._timeout_s,
             "verify": self._trust,
@@ -106,41 +112,41 @@ class Http:
         }
 
     @contextlib.contextmanager
-    def _open_connection(self) -> Iterator[Connection]:
+    def _open_connection(self) -> Iterator[CampayConnection]:
         """Yield a new connection that a timer aborts at the request's overall deadline. Raises: Unanswered.
 
         The connection is tracked while in use, so that the gateway can also abort it when shutting down.
         """
-        connection = Connection(self._timeout_s)
+        connection = CampayConnection(self._timeout_s)
         with self._lock:
             if self._is_closed:
-                raise Unanswered("the gateway is shutting down", was_sent=False)
+                raise NoCampayResponse("the gateway is shutting down", was_sent=False)
             self._connections.add(connection)
-        deadline = threading.Timer(self._timeout_s, connection.cut, [f"timed out after {self._timeout_s:g} s"])
+        deadline = threading.Timer(self._timeout_s, connection.abort, [f"timed out after {self._timeout_s:g} s"])
         deadline.daemon = True
         deadline.start()
         try:
             yield connection
         finally:
             deadline.cancel()
-            connection.let_go()
+            connection.release()
             with self._lock:
                 self._connections.discard(connection)
 
 
-class Connection(CancellableSocket):
+class CampayConnection(CancellableSocket):
     """The connection for a single request."""
 
     # Whether the connection is fully established, including TLS and any proxy. No request is sent until then.
     is_connected = False
 
-    def reason(self, error: BaseException) -> str:
+    def describe_error(self, error: BaseException) -> str:
         """Return a readable description of why the request failed.
 
         This uses the root cause, because the exceptions that wrap it have memory addresses in their messages.
         """
-        while deeper := error.__cause__ or error.__context__:
-            error = deeper
+        while cause := error.__cause__ or error.__context__:
+            error = cause
         if self.cut_for or isinstance(error, TimeoutError):
             return self.cut_for or f"timed out after {self.timeout_s:g} s"
         if isinstance(error, ssl.SSLCertVerificationError):
@@ -153,7 +159,7 @@ class Connection(CancellableSocket):
 class _Adapter(HTTPAdapter):
     """An HTTP adapter that uses the given connection and never retries."""
 
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: CampayConnection) -> None:
         # Must be set first, because the base class's constructor creates the pools.
         self._connection = connection
         super().__init__(pool_connections=1, pool_maxsize=1, max_retries=0)
@@ -168,14 +174,17 @@ class _Adapter(HTTPAdapter):
         return manager
 
     def _use_connection(self, manager: PoolManager) -> None:
-        pools: Any = {"http": partial(_plain_pool, self._connection), "https": partial(_secure_pool, self._connection)}
+        pools: Any = {
+            "http": partial(_create_http_pool, self._connection),
+            "https": partial(_create_https_pool, self._connection),
+        }
         manager.pool_classes_by_scheme = pools
 
 
 class _ReportingConnection:
     """A mixin for urllib3 connections that opens the socket through `connection` and sets its `is_connected`."""
 
-    connection: Connection
+    connection: CampayConnection
     _dns_host: str
     port: int
 
@@ -187,31 +196,31 @@ class _ReportingConnection:
         self.connection.is_connected = True
 
 
-class _Plain(_ReportingConnection, HTTPConnection):
-    def __init__(self, connection: Connection, *args: Any, **kwargs: Any) -> None:
+class _PlainConnection(_ReportingConnection, HTTPConnection):
+    def __init__(self, connection: CampayConnection, *args: Any, **kwargs: Any) -> None:
         self.connection = connection
         super().__init__(*args, **kwargs)
 
 
-class _Secure(_ReportingConnection, HTTPSConnection):
-    def __init__(self, connection: Connection, *args: Any, **kwargs: Any) -> None:
+class _TlsConnection(_ReportingConnection, HTTPSConnection):
+    def __init__(self, connection: CampayConnection, *args: Any, **kwargs: Any) -> None:
         self.connection = connection
         super().__init__(*args, **kwargs)
 
 
-def _plain_pool(connection: Connection, *args: Any, **kwargs: Any) -> HTTPConnectionPool:
+def _create_http_pool(connection: CampayConnection, *args: Any, **kwargs: Any) -> HTTPConnectionPool:
     pool = HTTPConnectionPool(*args, **kwargs)
-    pool.ConnectionCls = partial(_Plain, connection)  # type: ignore[assignment]
+    pool.ConnectionCls = partial(_PlainConnection, connection)  # type: ignore[assignment]
     return pool
 
 
-def _secure_pool(connection: Connection, *args: Any, **kwargs: Any) -> HTTPSConnectionPool:
+def _create_https_pool(connection: CampayConnection, *args: Any, **kwargs: Any) -> HTTPSConnectionPool:
     pool = HTTPSConnectionPool(*args, **kwargs)
-    pool.ConnectionCls = partial(_Secure, connection)  # type: ignore[assignment]
+    pool.ConnectionCls = partial(_TlsConnection, connection)  # type: ignore[assignment]
     return pool
 
 
-def _answer(response: requests.Response, connection: Connection) -> Answer:
+def _read_response(response: requests.Response, connection: CampayConnection) -> CampayResponse:
     """Read the whole response.
 
     Raises: OSError, including when `cut` has aborted the connection. Without that check, a truncated response could
@@ -220,22 +229,22 @@ def _answer(response: requests.Response, connection: Connection) -> Answer:
     content = b""
     for piece in response.iter_content(READ_BYTES):
         content += piece
-        if len(content) > MAX_BYTES:
+        if len(content) > MAX_RESPONSE_BYTES:
             raise OSError("the response is too large")
     if connection.cut_for:
         raise TimeoutError
     text = content.decode(errors="replace")
-    return Answer(response.status_code, _json(text), text)
+    return CampayResponse(response.status_code, _parse_json(text), text)
 
 
-def _json(text: str) -> Any:
+def _parse_json(text: str) -> Any:
     try:
         return json.loads(text)
     except (ValueError, RecursionError):
         return None
 
 
-def _trust(ca_file: str) -> str | bool:
+def _resolve_ca_bundle(ca_file: str) -> str | bool:
     """Return the path of the CA file, or True to use the CAs bundled with requests. Raises: SettingsWrong."""
     if not ca_file:
         return True

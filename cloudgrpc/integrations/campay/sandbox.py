@@ -19,12 +19,12 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.config import Payments
-from cloudgrpc.core.payments.phone import COUNTRY, LOCAL_DIGITS, USSD, masked, operator_of
+from cloudgrpc.core.payments.phone import COUNTRY, LOCAL_DIGITS, USSD, get_network, mask
 from cloudgrpc.errors import PhoneWrong
-from cloudgrpc.integrations.campay.answers import whole_xaf
-from cloudgrpc.integrations.campay.sandbox_ledger import Ledger, Transaction
-from cloudgrpc.integrations.campay.sandbox_scenarios import SUCCESSFUL, Reply, Scenario, play_of
-from cloudgrpc.integrations.campay.webhook import signature_of
+from cloudgrpc.integrations.campay.responses import parse_whole_xaf
+from cloudgrpc.integrations.campay.sandbox_ledger import SandboxLedger, SandboxTransaction
+from cloudgrpc.integrations.campay.sandbox_scenarios import SUCCESSFUL, SandboxReply, SandboxScenario, get_scenario
+from cloudgrpc.integrations.campay.webhook import sign_claims
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -37,21 +37,21 @@ if TYPE_CHECKING:
 MAX_XAF = 1_000_000
 
 # The delay before a late response, which is longer than any client's timeout.
-LATE_S = 60.0
+LATE_RESPONSE_S = 60.0
 
-TOKEN_S = 3600
-WEBHOOK_S = 5.0
-SIGNED_FOR_S = 300
-NAMES = {"mtn_momo": "MTN", "orange_money": "ORANGE"}
+TOKEN_LIFETIME_S = 3600
+WEBHOOK_TIMEOUT_S = 5.0
+SIGNATURE_LIFETIME_S = 300
+NETWORK_NAMES = {"mtn_momo": "MTN", "orange_money": "ORANGE"}
 
 
-class Sandbox:
+class CampaySandbox:
     """The sandbox's state and its HTTP application, `app`.
 
     `pace`: a multiplier for all delays. `journal`: the file that stores the transactions, or None to keep them in
     memory. `tell`: called with a line of text for each event worth reporting.
 
-    Tests can control the sandbox from any thread with `settle`, `send_webhook`, `forget_tokens`, `webhook_method` and
+    Tests can control the sandbox from any thread with `settle`, `send_webhook`, `revoke_tokens`, `webhook_method` and
     `token_s`. They can also read `transactions`, and `requests`, which counts the requests to each path.
     """
 
@@ -69,21 +69,21 @@ class Sandbox:
         self.requests: Counter[str] = Counter()
         # The HTTP method used to call the webhook.
         self.webhook_method = "GET"
-        self.token_s = TOKEN_S
+        self.token_s = TOKEN_LIFETIME_S
         # How long a scenario with a late reply delays its HTTP response.
-        self.late_s = LATE_S * pace
+        self.late_s = LATE_RESPONSE_S * pace
         self.webhook_url = webhook_url
         self._credentials = (username, password)
         self._key = webhook_key
         self._pace = pace
         self._tell = tell
-        self._ledger = Ledger(journal)
+        self._ledger = SandboxLedger(journal)
         self._tokens: dict[str, float] = {}
         self._tasks: set[asyncio.Task[None]] = set()
-        self.app = self._build()
+        self.app = self._build_app()
 
     @property
-    def transactions(self) -> dict[str, Transaction]:
+    def transactions(self) -> dict[str, SandboxTransaction]:
         return self._ledger.transactions
 
     def resume(self) -> None:
@@ -102,10 +102,10 @@ class Sandbox:
     def settle(self, reference: str, status: str) -> None:
         """Set a transaction's status manually, skipping its remaining steps."""
         transaction = self.transactions[reference]
-        transaction.steps_done = len(play_of(transaction.phone).steps)
-        self._become(transaction, status)
+        transaction.steps_done = len(get_scenario(transaction.phone).steps)
+        self._set_status(transaction, status)
 
-    def forget_tokens(self) -> None:
+    def revoke_tokens(self) -> None:
         self._tokens.clear()
 
     def send_webhook(self, reference: str, **changes: str) -> int:
@@ -113,37 +113,42 @@ class Sandbox:
 
         `changes`: parameters to override.
         """
-        fields = {**_webhook_parameters(self.transactions[reference]), "signature": self._signature(), **changes}
-        kind = "params" if self.webhook_method == "GET" else "data"
+        fields = {**_webhook_parameters(self.transactions[reference]), "signature": self._create_signature(), **changes}
+        fields_argument = "params" if self.webhook_method == "GET" else "data"
         try:
             with requests.Session() as session:
                 session.trust_env = False
-                answer = session.request(self.webhook_method, self.webhook_url, timeout=WEBHOOK_S, **{kind: fields})  # type: ignore[arg-type]
+                response = session.request(
+                    self.webhook_method,
+                    self.webhook_url,
+                    timeout=WEBHOOK_TIMEOUT_S,
+                    **{fields_argument: fields},  # type: ignore[arg-type]
+                )
         except requests.RequestException as error:
             self._tell(f"webhook for {reference}: {type(error).__name__}")
             return 0
-        self._tell(f"webhook for {reference}: {answer.status_code}")
-        return answer.status_code
+        self._tell(f"webhook for {reference}: {response.status_code}")
+        return response.status_code
 
-    def _signature(self) -> str:
+    def _create_signature(self) -> str:
         now = int(time.time())
-        return signature_of({"iat": now, "exp": now + SIGNED_FOR_S}, self._key) if self._key else ""
+        return sign_claims({"iat": now, "exp": now + SIGNATURE_LIFETIME_S}, self._key) if self._key else ""
 
     # Transaction steps
 
-    def _start(self, transaction: Transaction) -> None:
-        if transaction.steps_done < len(play_of(transaction.phone).steps):
-            task = asyncio.get_running_loop().create_task(self._play(transaction))
+    def _start(self, transaction: SandboxTransaction) -> None:
+        if transaction.steps_done < len(get_scenario(transaction.phone).steps):
+            task = asyncio.get_running_loop().create_task(self._run_scenario(transaction))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
 
-    async def _play(self, transaction: Transaction) -> None:
+    async def _run_scenario(self, transaction: SandboxTransaction) -> None:
         """Run the remaining steps of a transaction's scenario, each at its scheduled time.
 
         Each step sets the status and then calls the gateway's webhook `rings` times. Steps completed before a restart
         are skipped.
         """
-        steps = play_of(transaction.phone).steps
+        steps = get_scenario(transaction.phone).steps
         for number, step in enumerate(steps, 1):
             if number <= transaction.steps_done:
                 continue
@@ -152,38 +157,40 @@ class Sandbox:
             if number <= transaction.steps_done:
                 return
             transaction.steps_done = number
-            self._become(transaction, step.status)
+            self._set_status(transaction, step.status)
             for _ in range(step.rings if self.webhook_url else 0):
                 await asyncio.to_thread(self.send_webhook, transaction.reference)
 
-    def _become(self, transaction: Transaction, status: str) -> None:
-        transaction.become(status)
+    def _set_status(self, transaction: SandboxTransaction, status: str) -> None:
+        transaction.set_status(status)
         self._ledger.put(transaction)
         self._tell(f"transaction {transaction.reference}: {status}")
 
     # The HTTP API
 
-    def _build(self) -> Starlette:
+    def _build_app(self) -> Starlette:
         """Build the web application with Campay's routes. Requests are counted, so that tests can check them."""
         routes = [
-            Route("/api/token/", self._counted(self._token), methods=["POST"]),
-            Route("/api/collect/", self._counted(self._signed_in(self._collect)), methods=["POST"]),
-            Route("/api/transaction/{reference}/", self._counted(self._signed_in(self._transaction))),
-            Route("/api/history/", self._counted(self._signed_in(self._history)), methods=["GET", "POST"]),
-            Route("/api/balance/", self._counted(self._signed_in(self._balance))),
+            Route("/api/token/", self._count_requests(self._issue_token), methods=["POST"]),
+            Route("/api/collect/", self._count_requests(self._require_token(self._collect)), methods=["POST"]),
+            Route("/api/transaction/{reference}/", self._count_requests(self._require_token(self._get_transaction))),
+            Route(
+                "/api/history/", self._count_requests(self._require_token(self._get_history)), methods=["GET", "POST"]
+            ),
+            Route("/api/balance/", self._count_requests(self._require_token(self._get_balance))),
         ]
         app = Starlette(routes=routes)
         app.router.redirect_slashes = False
         return app
 
-    def _counted(self, answer: Handler) -> Handler:
+    def _count_requests(self, answer: Handler) -> Handler:
         async def count(request: Request) -> Response:
             self.requests["/" + request.url.path.split("/")[2] + "/"] += 1
             return await answer(request)
 
         return count
 
-    def _signed_in(self, answer: Handler) -> Handler:
+    def _require_token(self, answer: Handler) -> Handler:
         async def check(request: Request) -> Response:
             kind, _, token = request.headers.get("authorization", "").partition(" ")
             if kind != "Token" or time.monotonic() >= self._tokens.get(token, 0):
@@ -192,8 +199,8 @@ class Sandbox:
 
         return check
 
-    async def _token(self, request: Request) -> Response:
-        fields = await _fields(request)
+    async def _issue_token(self, request: Request) -> Response:
+        fields = await _read_json_fields(request)
         if (fields.get("username"), fields.get("password")) != self._credentials:
             self._tell("token: rejected, incorrect username or password")
             return JSONResponse({"non_field_errors": ["Unable to log in with provided credentials."]}, 400)
@@ -207,99 +214,103 @@ class Sandbox:
         A scenario may reject the request or create a transaction, possibly for the wrong amount. `_reply` starts the
         transaction's steps, and may deliberately delay or break the response.
         """
-        fields = await _fields(request)
+        fields = await _read_json_fields(request)
         phone = str(fields.get("from", ""))
-        amount = whole_xaf(fields.get("amount"))
-        operator = _operator(phone)
-        if operator is None:
-            return self._refused("ER101", "Invalid phone number. It must begin with 237")
-        if not operator:
-            return self._refused("ER102", "Unsupported phone number carrier. Only MTN and Orange are accepted")
+        amount = parse_whole_xaf(fields.get("amount"))
+        network = _detect_network(phone)
+        if network is None:
+            return self._reject("ER101", "Invalid phone number. It must begin with 237")
+        if not network:
+            return self._reject("ER102", "Unsupported phone number carrier. Only MTN and Orange are accepted")
         if amount is None or not 1 <= amount <= MAX_XAF or fields.get("currency", "XAF") != "XAF":
-            return self._refused("ER201", "Invalid amount. Decimal numbers are not allowed")
-        play = play_of(phone)
-        self._tell(f"collect {amount} XAF from {masked(phone)}: {play.words}")
-        if play.reply is Reply.REFUSED:
-            return self._refused("ER301", "Insufficient balance")
-        if not play.is_made:
-            return _throttled() if play.reply is Reply.THROTTLED else _server_error()
-        made = Transaction(
+            return self._reject("ER201", "Invalid amount. Decimal numbers are not allowed")
+        scenario = get_scenario(phone)
+        self._tell(f"collect {amount} XAF from {mask(phone)}: {scenario.words}")
+        if scenario.reply is SandboxReply.REFUSED:
+            return self._reject("ER301", "Insufficient balance")
+        if not scenario.is_made:
+            return _throttled_response() if scenario.reply is SandboxReply.THROTTLED else _server_error()
+        transaction = SandboxTransaction(
             external_reference=str(fields.get("external_reference", "")),
             phone=phone,
-            operator=NAMES[operator],
-            amount=amount + play.extra_xaf,
+            operator=NETWORK_NAMES[network],
+            amount=amount + scenario.extra_xaf,
             description=str(fields.get("description", "")),
         )
-        self._ledger.put(made)
-        return await self._reply(request, play, made, USSD[operator])
+        self._ledger.put(transaction)
+        return await self._reply(request, scenario, transaction, USSD[network])
 
-    async def _reply(self, request: Request, play: Scenario, made: Transaction, ussd_code: str) -> Response:
+    async def _reply(
+        self, request: Request, scenario: SandboxScenario, transaction: SandboxTransaction, ussd_code: str
+    ) -> Response:
         """Start the transaction and respond as its scenario says: normally, late, with an error or not at all.
 
         The transaction always starts. This simulates a customer who may be charged even though the gateway got no
         response.
         """
-        if play.reply is Reply.LATE:
-            await _until_gone(request, self.late_s)
-        self._start(made)
-        if play.reply is Reply.CUT:
-            return await _cut(request)
-        if play.reply is Reply.ERROR:
+        if scenario.reply is SandboxReply.LATE:
+            await _wait_for_disconnect(request, self.late_s)
+        self._start(transaction)
+        if scenario.reply is SandboxReply.CUT:
+            return await _drop_connection(request)
+        if scenario.reply is SandboxReply.ERROR:
             return _server_error()
-        return JSONResponse({"reference": made.reference, "ussd_code": ussd_code, "operator": made.operator.lower()})
+        return JSONResponse(
+            {"reference": transaction.reference, "ussd_code": ussd_code, "operator": transaction.operator.lower()}
+        )
 
-    def _refused(self, code: str, words: str) -> Response:
+    def _reject(self, code: str, words: str) -> Response:
         self._tell(f"collect: rejected, {code}: {words}")
         return JSONResponse({"message": words, "error_code": code}, 400)
 
-    async def _transaction(self, request: Request) -> Response:
+    async def _get_transaction(self, request: Request) -> Response:
         transaction = self.transactions.get(request.path_params["reference"])
         if transaction is None:
             return JSONResponse({"message": "Transaction not found"}, 404)
         return JSONResponse(transaction.record())
 
-    async def _history(self, request: Request) -> Response:
+    async def _get_history(self, request: Request) -> Response:
         """Respond with the transactions created from `start_date` to `end_date` inclusive, in UTC."""
-        fields = {**request.query_params, **await _fields(request)}
+        fields = {**request.query_params, **await _read_json_fields(request)}
         try:
             first, last = (datetime.fromisoformat(str(fields[key])).date() for key in ("start_date", "end_date"))
         except (KeyError, ValueError):
             return JSONResponse({"message": "start_date and end_date must be YYYY-MM-DD"}, 400)
-        within = [
+        entries = [
             transaction.entry()
             for transaction in self.transactions.values()
             if first <= datetime.fromtimestamp(transaction.made_at, UTC).date() <= last
         ]
-        return JSONResponse({"data": within})
+        return JSONResponse({"data": entries})
 
-    async def _balance(self, _request: Request) -> Response:
-        sums = dict.fromkeys(NAMES.values(), 0.0)
+    async def _get_balance(self, _request: Request) -> Response:
+        sums = dict.fromkeys(NETWORK_NAMES.values(), 0.0)
         for transaction in self.transactions.values():
             sums[transaction.operator] += transaction.net_xaf if transaction.status == SUCCESSFUL else 0
-        by_operator = {f"{name.lower()}_balance": round(amount, 2) for name, amount in sums.items()}
-        return JSONResponse({"total_balance": round(sum(sums.values()), 2), **by_operator, "currency": "XAF"})
+        by_network = {f"{name.lower()}_balance": round(amount, 2) for name, amount in sums.items()}
+        return JSONResponse({"total_balance": round(sum(sums.values()), 2), **by_network, "currency": "XAF"})
 
 
-def _operator(phone: str) -> str | None:
+def _detect_network(phone: str) -> str | None:
     """Return a phone number's mobile network: None if the number is invalid, "" if it's unsupported."""
     if not (phone.isascii() and phone.isdigit() and phone.startswith(COUNTRY)):
         return None
     if len(phone) != len(COUNTRY) + LOCAL_DIGITS:
         return None
-    sold = Payments()
+    defaults = Payments()
     try:
-        return operator_of(phone, {"mtn_momo": sold.mtn_prefixes, "orange_money": sold.orange_prefixes})
+        return get_network(phone, {"mtn_momo": defaults.mtn_prefixes, "orange_money": defaults.orange_prefixes})
     except PhoneWrong:
         return ""
 
 
-def _webhook_parameters(transaction: Transaction) -> dict[str, str]:
+def _webhook_parameters(transaction: SandboxTransaction) -> dict[str, str]:
     names = ("status", "reference", "currency", "operator", "code", "operator_reference", "external_reference")
     record = transaction.record()
     return {**{name: str(record[name]) for name in names}, "amount": str(transaction.amount), "external_user": ""}
 
 
-async def _fields(request: Request) -> dict[str, Any]:
+async def _read_json_fields(request: Request) -> dict[str, Any]:
     try:
         fields = await request.json()
     except ValueError:
@@ -307,7 +318,7 @@ async def _fields(request: Request) -> dict[str, Any]:
     return fields if isinstance(fields, dict) else {}
 
 
-async def _until_gone(request: Request, timeout_s: float) -> None:
+async def _wait_for_disconnect(request: Request, timeout_s: float) -> None:
     """Wait up to `timeout_s` seconds for the client to disconnect."""
     try:
         async with asyncio.timeout(timeout_s):
@@ -317,15 +328,15 @@ async def _until_gone(request: Request, timeout_s: float) -> None:
         pass
 
 
-async def _cut(request: Request) -> Response:
+async def _drop_connection(request: Request) -> Response:
     """Drop the connection without responding. ASGI can't do this, so `HttpListener` provides a hook."""
     request.scope["cloudgrpc.abort"]()
-    await _until_gone(request, 1.0)
+    await _wait_for_disconnect(request, 1.0)
     # This response is never sent.
     return Response()
 
 
-def _throttled() -> Response:
+def _throttled_response() -> Response:
     return JSONResponse({"message": "Rate limit per phone number exceeded"}, 400)
 
 

@@ -22,7 +22,7 @@ FEE_PERCENT = 2
 
 
 @dataclass
-class Transaction:
+class SandboxTransaction:
     """A payment in the sandbox. Amounts are in XAF."""
 
     external_reference: str
@@ -42,7 +42,7 @@ class Transaction:
     def net_xaf(self) -> float:
         return round(self.amount * (100 - FEE_PERCENT) / 100, 2)
 
-    def become(self, status: str) -> None:
+    def set_status(self, status: str) -> None:
         """Set the status and the fields that depend on it."""
         self.status = status
         self.reason = "The payer declined on the phone" if status == FAILED else ""
@@ -84,11 +84,11 @@ class Transaction:
         }
 
 
-class Ledger:
+class SandboxLedger:
     """All transactions, keyed by reference. If `journal` is None, they're only kept in memory. Raises: LocalFile."""
 
     def __init__(self, journal: Path | None) -> None:
-        self.transactions: dict[str, Transaction] = {}
+        self.transactions: dict[str, SandboxTransaction] = {}
         self._journal = journal
         if journal is None:
             return
@@ -99,7 +99,7 @@ class Ledger:
         except OSError as error:
             raise LocalFile(path=journal, reason=error.strerror or error) from error
 
-    def put(self, transaction: Transaction) -> None:
+    def put(self, transaction: SandboxTransaction) -> None:
         self.transactions[transaction.reference] = transaction
         if self._journal is not None:
             with self._journal.open("a", encoding="utf-8") as journal:
@@ -113,11 +113,11 @@ class Ledger:
         text = journal.read_text(encoding="utf-8", errors="replace")
         for line in text.splitlines():
             try:
-                transaction = Transaction(**json.loads(line))
+                transaction = SandboxTransaction(**json.loads(line))
             except (ValueError, TypeError):
                 # A sandbox that was killed may have left an incomplete line.
                 continue
             self.transactions[transaction.reference] = transaction
         if text and not text.endswith("\n"):
-            with journal.open("a", encoding="utf-8") as torn:
-                torn.write("\n")
+            with journal.open("a", encoding="utf-8") as file:
+                file.write("\n")

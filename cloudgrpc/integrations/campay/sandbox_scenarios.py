@@ -6,15 +6,15 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 # Prefixes of the test numbers. Two more digits follow.
-MTN_NUMBERS = "2376700000"
+MTN_TEST_PREFIX = "2376700000"
 
-ORANGE_NUMBERS = "2376900000"
+ORANGE_TEST_PREFIX = "2376900000"
 SUCCESSFUL = "SUCCESSFUL"
 FAILED = "FAILED"
 PENDING = "PENDING"
 
 
-class Reply(StrEnum):
+class SandboxReply(StrEnum):
     """How the sandbox responds to /collect/."""
 
     TOLD = "told"
@@ -31,7 +31,7 @@ class Reply(StrEnum):
 
 
 @dataclass(frozen=True)
-class Step:
+class SandboxStep:
     """A change in a transaction's status.
 
     `after_s`: seconds since the transaction was created. `rings`: how many times the webhook is called after the
@@ -44,58 +44,66 @@ class Step:
 
 
 @dataclass(frozen=True)
-class Scenario:
+class SandboxScenario:
     """The sandbox's behaviour for a test phone number.
 
     `is_made`: whether a transaction is created. `extra_xaf`: how much the transaction exceeds the requested amount by.
     """
 
     words: str
-    steps: tuple[Step, ...] = ()
-    reply: Reply = Reply.TOLD
+    steps: tuple[SandboxStep, ...] = ()
+    reply: SandboxReply = SandboxReply.TOLD
     is_made: bool = True
     extra_xaf: int = 0
 
 
-AT_ONCE = Scenario("succeeds immediately", (Step(0, SUCCESSFUL, 1),))
-ANY_OTHER = Scenario("pending for 5 s, then succeeds", (Step(5, SUCCESSFUL, 1),))
+IMMEDIATE_SUCCESS = SandboxScenario("succeeds immediately", (SandboxStep(0, SUCCESSFUL, 1),))
+DEFAULT_SCENARIO = SandboxScenario("pending for 5 s, then succeeds", (SandboxStep(5, SUCCESSFUL, 1),))
 
 # Keyed by the last two digits of the test number.
-PLAYS: dict[int, Scenario] = {
-    **dict.fromkeys(range(1, 11), AT_ONCE),
-    11: Scenario("fails after 2 s: declined on the phone", (Step(2, FAILED, 1),)),
-    12: Scenario("stays pending forever"),
-    13: Scenario("succeeds late, after 20 s", (Step(20, SUCCESSFUL, 1),)),
-    14: Scenario("succeeds immediately; the webhook is called twice", (Step(0, SUCCESSFUL, 2),)),
-    15: Scenario("succeeds after 3 s; the webhook is never called", (Step(3, SUCCESSFUL, 0),)),
-    16: Scenario(
+SCENARIOS: dict[int, SandboxScenario] = {
+    **dict.fromkeys(range(1, 11), IMMEDIATE_SUCCESS),
+    11: SandboxScenario("fails after 2 s: declined on the phone", (SandboxStep(2, FAILED, 1),)),
+    12: SandboxScenario("stays pending forever"),
+    13: SandboxScenario("succeeds late, after 20 s", (SandboxStep(20, SUCCESSFUL, 1),)),
+    14: SandboxScenario("succeeds immediately; the webhook is called twice", (SandboxStep(0, SUCCESSFUL, 2),)),
+    15: SandboxScenario("succeeds after 3 s; the webhook is never called", (SandboxStep(3, SUCCESSFUL, 0),)),
+    16: SandboxScenario(
         "/collect/ responds after your timeout; succeeds 1 s later, without a webhook",
-        (Step(1, SUCCESSFUL, 0),),
-        Reply.LATE,
+        (SandboxStep(1, SUCCESSFUL, 0),),
+        SandboxReply.LATE,
     ),
-    17: Scenario("/collect/ returns 500; no transaction is created", reply=Reply.ERROR, is_made=False),
-    18: Scenario(
+    17: SandboxScenario("/collect/ returns 500; no transaction is created", reply=SandboxReply.ERROR, is_made=False),
+    18: SandboxScenario(
         "/collect/ returns 500, but the payment succeeds after 1 s, without a webhook",
-        (Step(1, SUCCESSFUL, 0),),
-        Reply.ERROR,
+        (SandboxStep(1, SUCCESSFUL, 0),),
+        SandboxReply.ERROR,
     ),
-    19: Scenario("fails after 2 s, then succeeds after 20 s", (Step(2, FAILED, 1), Step(20, SUCCESSFUL, 1))),
-    20: Scenario("rejected: insufficient balance (ER301)", reply=Reply.REFUSED, is_made=False),
-    21: Scenario("succeeds immediately, but for 1 XAF more than requested", (Step(0, SUCCESSFUL, 1),), extra_xaf=1),
-    22: Scenario(
+    19: SandboxScenario(
+        "fails after 2 s, then succeeds after 20 s", (SandboxStep(2, FAILED, 1), SandboxStep(20, SUCCESSFUL, 1))
+    ),
+    20: SandboxScenario("rejected: insufficient balance (ER301)", reply=SandboxReply.REFUSED, is_made=False),
+    21: SandboxScenario(
+        "succeeds immediately, but for 1 XAF more than requested", (SandboxStep(0, SUCCESSFUL, 1),), extra_xaf=1
+    ),
+    22: SandboxScenario(
         "/collect/ disconnects without responding; succeeds after 1 s, with a webhook",
-        (Step(1, SUCCESSFUL, 1),),
-        Reply.CUT,
+        (SandboxStep(1, SUCCESSFUL, 1),),
+        SandboxReply.CUT,
     ),
-    23: Scenario("rejected: too many requests for this number", reply=Reply.THROTTLED, is_made=False),
+    23: SandboxScenario("rejected: too many requests for this number", reply=SandboxReply.THROTTLED, is_made=False),
 }
 
 
-def play_of(phone: str) -> Scenario:
+def get_scenario(phone: str) -> SandboxScenario:
     """Return the scenario for a phone number, given as 237 followed by nine digits."""
-    head = phone[:-2]
-    tail = phone[-2:]
-    return PLAYS.get(int(tail), ANY_OTHER) if head in (MTN_NUMBERS, ORANGE_NUMBERS) else ANY_OTHER
+    prefix = phone[:-2]
+    suffix = phone[-2:]
+    return (
+        SCENARIOS.get(int(suffix), DEFAULT_SCENARIO)
+        if prefix in (MTN_TEST_PREFIX, ORANGE_TEST_PREFIX)
+        else DEFAULT_SCENARIO
+    )
 
 
 def table() -> list[str]:
@@ -103,13 +111,15 @@ def table() -> list[str]:
 
     The first few numbers all succeed immediately, so they share a line.
     """
-    numbers = sorted(PLAYS)
-    first_of_all = numbers[0]
-    last_at_once = max(number for number in numbers if PLAYS[number] is AT_ONCE)
-    rows = [(f"{first_of_all:02}-{last_at_once:02}", AT_ONCE.words)]
-    rows += [(f"{number:02}", PLAYS[number].words) for number in numbers if PLAYS[number] is not AT_ONCE]
+    numbers = sorted(SCENARIOS)
+    first = numbers[0]
+    last_immediate = max(number for number in numbers if SCENARIOS[number] is IMMEDIATE_SUCCESS)
+    rows = [(f"{first:02}-{last_immediate:02}", IMMEDIATE_SUCCESS.words)]
+    rows += [
+        (f"{number:02}", SCENARIOS[number].words) for number in numbers if SCENARIOS[number] is not IMMEDIATE_SUCCESS
+    ]
     return [
-        f"  MTN {MTN_NUMBERS}NN, Orange {ORANGE_NUMBERS}NN, where NN is",
-        *(f"    {digits:<6} {words}" for digits, words in rows),
-        f"  any other number: {ANY_OTHER.words}",
+        f"  MTN {MTN_TEST_PREFIX}NN, Orange {ORANGE_TEST_PREFIX}NN, where NN is",
+        *(f"    {digits:<6} {description}" for digits, description in rows),
+        f"  any other number: {DEFAULT_SCENARIO.words}",
     ]

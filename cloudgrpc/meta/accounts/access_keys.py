@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.access_keys import FIRST_USE_US
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.access_keys import FIRST_USE_TIMEOUT_US
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import (
     AccessKeyTaken,
@@ -36,8 +36,8 @@ from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import Upload
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.accounts.access_keys import KeyTerms
-    from cloudgrpc.meta.files.tree import Limits
+    from cloudgrpc.core.accounts.access_keys import AccessKeyOptions
+    from cloudgrpc.meta.files.tree import DriveLimits
 
 # The maximum number of keys per account.
 MAX_KEYS = 100
@@ -67,7 +67,7 @@ class ListedKey:
     link_count: int
 
 
-def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> ListedKey:
+def create(user: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> ListedKey:
     """Create a key. If the key can write and its folder doesn't exist, create the folder too.
 
     `digest` is the key's keyed digest; the key itself is never stored. `limits` restricts the depth and path length of
@@ -77,20 +77,23 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
     Raises: UserUnknown, NoServiceAccount, InvalidField, AccessKeyTaken, TooManyAccessKeys, TooDeep, PathTooLong.
     """
     account_id = users.find(user).account_id
-    is_by_operator = bool(cause.get("operator"))
+    is_by_admin = bool(cause.get("operator"))
     tree.lock([account_id])
     account = users.find(account_id)
     # An admin key must not give access to a real person's files.
-    if is_by_operator and account.last_login_at is not None:
+    if is_by_admin and account.last_login_at is not None:
         raise NoServiceAccount(email=account.email)
     if terms.until_at is not None and terms.until_at <= now():
-        raise InvalidField(field="until", reason=faults.NotInFuture())
-    AccessKey.delete().where(AccessKey.account == account_id, _is_lapsed()).execute()
-    names = [key.name for key in _of(account_id)]
+        raise InvalidField(field="until", reason=field_errors.NotInFuture())
+    AccessKey.delete().where(AccessKey.account == account_id, _is_expired_unused()).execute()
+    names = [key.name for key in _list_keys(account_id)]
     # Two phones of the same model report the same name, so add a number to a device name that's already taken.
     if terms.is_for_device:
         numbered = (f"{terms.name} ({number})" for number in itertools.count(2))
-        terms = replace(terms, name=next(one for one in itertools.chain([terms.name], numbered) if one not in names))
+        terms = replace(
+            terms,
+            name=next(candidate for candidate in itertools.chain([terms.name], numbered) if candidate not in names),
+        )
     if terms.name in names:
         raise AccessKeyTaken(name=terms.name)
     if len(names) >= MAX_KEYS:
@@ -100,17 +103,17 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         account=account_id,
         digest=digest,
         name=terms.name,
-        folder_id=_folder_id(account, terms, limits),
+        folder_id=_resolve_folder(account, terms, limits),
         is_read_only=terms.is_read_only,
         is_for_backups=terms.is_for_backups,
         is_for_device=terms.is_for_device,
-        is_by_operator=is_by_operator,
+        is_by_operator=is_by_admin,
         created_at=now(),
         # A device key expires unless it's used in time. Its first use clears the expiry.
-        until_at=now() + FIRST_USE_US if terms.is_for_device else terms.until_at,
+        until_at=now() + FIRST_USE_TIMEOUT_US if terms.is_for_device else terms.until_at,
     )
-    listed = _view(account, key)
-    added = kinds.KeyAdded(
+    listed = _to_listed_key(account, key)
+    added = kinds.AccessKeyAdded(
         name=key.name,
         key_id=key.key_id,
         folder=listed.folder,
@@ -122,7 +125,7 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
     return listed
 
 
-def create_once(account_id: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> None:
+def create_if_missing(account_id: str, terms: AccessKeyOptions, digest: str, limits: DriveLimits, **cause: Any) -> None:
     """Create a key unless the account already has it.
 
     Raises: DeviceLinkEnded if another account has the key, and the same errors as `create`.
@@ -135,7 +138,7 @@ def create_once(account_id: str, terms: KeyTerms, digest: str, limits: Limits, *
         raise DeviceLinkEnded
 
 
-def waiting_owner(digest: str) -> str:
+def find_pending_owner(digest: str) -> str:
     """Return the owner's email address if this device key is still awaiting its first use, or "" if not."""
     query = Account.select(Account.email).join(AccessKey).where(AccessKey.digest == digest)
     return str(query.where(AccessKey.is_for_device, AccessKey.until_at > now()).scalar() or "")
@@ -144,62 +147,62 @@ def waiting_owner(digest: str) -> str:
 def list_all(user: str) -> list[ListedKey]:
     """Return an account's keys, newest first. Raises: UserUnknown."""
     account = users.find(user)
-    return [_view(account, key) for key in _of(account.account_id)]
+    return [_to_listed_key(account, key) for key in _list_keys(account.account_id)]
 
 
-def end(user: str, name: str, *, with_links: bool = False, **cause: Any) -> None:
+def revoke(user: str, name: str, *, with_links: bool = False, **cause: Any) -> None:
     """Revoke the key with this ID or name, and optionally disable the links it created.
 
     Raises: UserUnknown, AccessKeyUnknown.
     """
-    keys = _of(users.find(user).account_id)
+    keys = _list_keys(users.find(user).account_id)
     key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
     if key is None:
         raise AccessKeyUnknown(name=name)
-    _end(key, cause)
+    _revoke(key, cause)
     if with_links:
-        links.end_of_key(key.account_id, key.key_id, **cause)
+        links.disable_for_key(key.account_id, key.key_id, **cause)
 
 
-def end_all(account_id: str, **cause: Any) -> None:
-    for key in _of(account_id):
-        _end(key, cause)
+def revoke_all(account_id: str, **cause: Any) -> None:
+    for key in _list_keys(account_id):
+        _revoke(key, cause)
 
 
-def _end(key: AccessKey, cause: dict[str, Any]) -> None:
+def _revoke(key: AccessKey, cause: dict[str, Any]) -> None:
     """Delete a key and release the quota reserved by its unfinished uploads."""
-    is_its = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
+    is_key_upload = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
     # An upload to a shared folder reserves quota in the folder owner's drive, so lock that drive too.
-    owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_its)))
+    owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_key_upload)))
     tree.lock([key.account_id, *owners.values()])
     for upload_id in owners:
-        uploads.abandon(upload_id)
+        uploads.abort(upload_id)
     if key.delete_instance():
         # Record the revocation so that restoring an earlier backup doesn't bring the key back.
-        revocations.note(Kind.ACCESS_KEY, key.key_id)
-        events.record(kinds.KeyEnded(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
+        revocations.record(RevocationKind.ACCESS_KEY, key.key_id)
+        events.record(kinds.AccessKeyRevoked(name=key.name, key_id=key.key_id), account_id=key.account_id, **cause)
 
 
-def _of(account_id: str) -> list[AccessKey]:
-    query = AccessKey.select().where(AccessKey.account == account_id, ~_is_lapsed())
+def _list_keys(account_id: str) -> list[AccessKey]:
+    query = AccessKey.select().where(AccessKey.account == account_id, ~_is_expired_unused())
     return list(query.order_by(AccessKey.created_at.desc()))
 
 
-def _is_lapsed() -> Any:
+def _is_expired_unused() -> Any:
     """Return the SQL condition for device keys that expired before their first use."""
     return AccessKey.is_for_device & AccessKey.until_at.is_null(False) & (AccessKey.until_at <= now())
 
 
-def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
+def _resolve_folder(account: Account, terms: AccessKeyOptions, limits: DriveLimits) -> str:
     """Return the ID of the folder that a key is restricted to, or "" for the whole drive.
 
     `terms.folder` contains the components of the folder's path. Missing folders are created, unless the key is
     read-only.
     """
-    owner = users.Owner(account.account_id, account.email, account.root_id)
+    owner = users.AccountOwner(account.account_id, account.email, account.root_id)
     folder_id = ""
     for name in terms.folder:
-        child = tree.live_child(folder_id or account.root_id, name)
+        child = tree.find_live_child(folder_id or account.root_id, name)
         if child is None and terms.is_read_only:
             raise InvalidField(field="folder", reason="must already exist for a read-only key")
         if child is not None and child.kind != "folder":
@@ -208,13 +211,13 @@ def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
     return folder_id
 
 
-def _view(account: Account, key: AccessKey) -> ListedKey:
+def _to_listed_key(account: Account, key: AccessKey) -> ListedKey:
     folder_id = key.folder_id or account.root_id
     has_folder = tree.is_within(account.root_id, folder_id)
     return ListedKey(
         key_id=key.key_id,
         name=key.name,
-        folder=tree.visible_path(folder_id) if has_folder else "",
+        folder=tree.get_owner_path(folder_id) if has_folder else "",
         is_read_only=key.is_read_only,
         is_for_backups=key.is_for_backups,
         is_for_device=key.is_for_device,

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.notices import Created, Removed
-from cloudgrpc.core.accounts.trial_account import is_trial_address
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.notifications import AccountCreatedNotification, AccountRemovedNotification
+from cloudgrpc.core.accounts.smoke_test_account import is_smoke_test_address
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
@@ -16,9 +16,9 @@ from cloudgrpc.errors import InvalidField, PaymentOpen, PoolPromised, QuotaMoved
 from cloudgrpc.meta.accounts import (
     access_keys,
     accounts,
-    addresses,
     closed_accounts,
-    notices,
+    email_change,
+    notifications,
     overcommit,
     passkeys,
     users,
@@ -33,7 +33,7 @@ from cloudgrpc.meta.sharing import share_names
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 
@@ -42,7 +42,7 @@ def create(
     full_name: str,
     policy: OvercommitPolicy,
     operator: str,
-    visitor: Visitor,
+    visitor: PeerInfo,
     *,
     notify: bool,
     quota_bytes: int | None = None,
@@ -55,21 +55,21 @@ def create(
     Raises: EmailTaken, PoolPromised.
     """
     overcommit.lock_quotas()
-    addresses.check_free(email)
+    email_change.check_available(email)
     follows_disks = quota_bytes is None and overcommit.follows_disks(policy)
     if quota_bytes is None:
         quota_bytes = overcommit.new_quota_bytes(policy)
     # A sold-out server must still pass an upgrade's smoke test, whose account only exists briefly.
-    if not is_trial_address(email):
+    if not is_smoke_test_address(email):
         overcommit.check(quota_bytes, policy, PoolPromised)
     account_id: str = accounts.create(email, full_name, quota_bytes, follows_disks=follows_disks).account_id
     events.record(kinds.AccountCreated(email=email), account_id=account_id, operator=operator, visitor=visitor)
     if notify:
-        notices.add(email, Created(email=email))
+        notifications.add(email, AccountCreatedNotification(email=email))
     return account_id
 
 
-def rename(user: str, full_name: str, email: str, operator: str, visitor: Visitor) -> str:
+def rename(user: str, full_name: str, email: str, operator: str, visitor: PeerInfo) -> str:
     """Change an account's name and email address, and return its ID. Pass "" to leave a value unchanged.
 
     `user` is the account's ID or current email address. Changing the address also revokes all sessions, access keys and
@@ -78,21 +78,21 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
     Raises: UserUnknown, EmailTaken.
     """
     overcommit.lock_quotas()
-    account = _locked(user)
+    account = _lock_account(user)
     cause = _cause(operator, visitor)
     if full_name not in {"", account.full_name}:
         Account.update(full_name=full_name).where(Account.account_id == account.account_id).execute()
-        events.record(kinds.RenamedByOperator(email=account.email), account_id=account.account_id, **cause)
+        events.record(kinds.AccountRenamedByAdmin(email=account.email), account_id=account.account_id, **cause)
     if email not in {"", account.email}:
-        addresses.check_free(email)
+        email_change.check_available(email)
         Session.delete().where(Session.account == account.account_id).execute()
-        access_keys.end_all(account.account_id, **cause)
+        access_keys.revoke_all(account.account_id, **cause)
         passkeys.remove(account.account_id, **cause)
-        addresses.move(account, email, **cause)
+        email_change.move(account, email, **cause)
     return str(account.account_id)
 
 
-def remove(user: str, confirmation: str, operator: str, visitor: Visitor, if_match: str = "") -> None:
+def remove(user: str, confirmation: str, operator: str, visitor: PeerInfo, if_match: str = "") -> None:
     """Remove an account and the shares that it received.
 
     Unlike closing by the owner, this has no grace period. `confirmation` is the account's address, which the operator
@@ -101,10 +101,10 @@ def remove(user: str, confirmation: str, operator: str, visitor: Visitor, if_mat
     """
     # No payment can start while this lock is held.
     overcommit.lock_quotas()
-    account = _locked(user)
+    account = _lock_account(user)
     if confirmation.strip().lower() != account.email:
-        raise InvalidField(field="confirmation", reason=faults.NotConfirmed())
-    preconditions.check(if_match, lambda: users.change_tokens([account])[account.account_id], account.email)
+        raise InvalidField(field="confirmation", reason=field_errors.ConfirmationMismatch())
+    preconditions.check(if_match, lambda: users.get_change_tokens([account])[account.account_id], account.email)
     # Anyone can place an order to pay by transfer, so only a claimed transfer blocks the removal.
     is_unclaimed = (Payment.mode == TRANSFER) & Payment.claimed_at.is_null()
     if (
@@ -114,9 +114,9 @@ def remove(user: str, confirmation: str, operator: str, visitor: Visitor, if_mat
     ):
         raise PaymentOpen(user=account.email)
     Share.delete().where(Share.email == account.email).execute()
-    share_names.forget(account.email)
+    share_names.release_all(account.email)
     closed_accounts.erase(account, **_cause(operator, visitor))
-    notices.add(account.email, Removed(email=account.email))
+    notifications.add(account.email, AccountRemovedNotification(email=account.email))
 
 
 def set_quota(
@@ -124,7 +124,7 @@ def set_quota(
     quota_bytes: int,
     expected_bytes: int | None,
     operator: str,
-    visitor: Visitor,
+    visitor: PeerInfo,
     *,
     follows_disks: bool = False,
 ) -> str:
@@ -136,7 +136,7 @@ def set_quota(
 
     Raises: UserUnknown, QuotaMoved.
     """
-    account = _locked(user)
+    account = _lock_account(user)
     before = account.quota_bytes
     if expected_bytes is not None and before != expected_bytes:
         raise QuotaMoved(user=account.email, now=format_size(before), expected=format_size(expected_bytes))
@@ -148,7 +148,7 @@ def set_quota(
     return str(account.account_id)
 
 
-def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
+def disable(user: str, reason: str, operator: str, visitor: PeerInfo) -> str:
     """Disable an account, signing out its sessions and rejecting all sign-ins. Return the account's ID.
 
     The files are kept, and the account's shares and links work again once it's re-enabled. If the account is already
@@ -156,43 +156,43 @@ def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
 
     Raises: UserUnknown.
     """
-    account = _locked(user)
+    account = _lock_account(user)
     if account.disabled_at is not None and account.disabled_reason == reason:
         return str(account.account_id)
     Account.update(disabled_at=account.disabled_at or now(), disabled_reason=reason).where(
         Account.account_id == account.account_id
     ).execute()
-    accounts.end_operator_link(account.account_id)
+    accounts.revoke_sign_in_link(account.account_id)
     # Keep the sessions as tombstones until the account is re-enabled, so that clients can be told why they were signed
     # out.
     is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
-    ended = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
-    revocations.note(Kind.ACCOUNT, account.account_id)
-    disabled = kinds.Disabled(email=account.email, reason=reason, sessions_ended=ended)
+    session_count = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
+    revocations.record(RevocationKind.ACCOUNT, account.account_id)
+    disabled = kinds.AccountDisabledEvent(email=account.email, reason=reason, sessions_ended=session_count)
     events.record(disabled, account_id=account.account_id, visitor=visitor, operator=operator)
     return str(account.account_id)
 
 
-def enable(user: str, operator: str, visitor: Visitor) -> str:
+def enable(user: str, operator: str, visitor: PeerInfo) -> str:
     """Re-enable a disabled account and return its ID. Raises: UserUnknown."""
-    account = _locked(user)
+    account = _lock_account(user)
     if account.disabled_at is not None:
         # These sessions are the tombstones left by `disable`.
         Session.delete().where(Session.account == account.account_id).execute()
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
         # Enabling is journalled just like disabling, so that restoring an earlier backup doesn't undo it.
-        revocations.note(Kind.ACCOUNT, account.account_id)
+        revocations.record(RevocationKind.ACCOUNT, account.account_id)
         events.record(
-            kinds.Enabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator
+            kinds.AccountEnabled(email=account.email), account_id=account.account_id, visitor=visitor, operator=operator
         )
     return str(account.account_id)
 
 
-def _cause(operator: str, visitor: Visitor) -> dict[str, Any]:
+def _cause(operator: str, visitor: PeerInfo) -> dict[str, Any]:
     return {"operator": operator, "visitor": visitor}
 
 
-def _locked(user: str) -> Account:
+def _lock_account(user: str) -> Account:
     """Lock an account's row and return its current values. Raises: UserUnknown."""
     account_id = users.find(user).account_id
     account: Account | None = locked(

@@ -9,10 +9,10 @@ from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import otp, parties
+from cloudgrpc.core.accounts import anonymous_limits, otp
 from cloudgrpc.core.accounts.clients import IMPORT_CLIENT, is_shell
-from cloudgrpc.core.accounts.otp import SentCode, Verdict
-from cloudgrpc.core.accounts.rate_limit import in_seconds
+from cloudgrpc.core.accounts.otp import CodeVerdict, SentCode
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
 from cloudgrpc.errors import (
     AccountDisabled,
@@ -26,9 +26,9 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, pairing, rate_limits
-from cloudgrpc.meta.accounts.mail_budget import Grant
+from cloudgrpc.meta.accounts.email_budget import EmailGrant
 from cloudgrpc.meta.accounts.models import Account, OperatorLink, OtpChallenge, Proof, Session, UsedChallenge
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.accounts.rate_limit import RateLimit
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 
@@ -94,7 +94,7 @@ ACCOUNT_COLUMNS = [getattr(Account, column.name) for column in fields(AccountRow
 
 
 @prepared.row(OtpChallenge)
-def _code(email: str) -> Any:
+def _lock_code(email: str) -> Any:
     return locked(OtpChallenge.select().where(OtpChallenge.email == email))
 
 
@@ -111,18 +111,18 @@ def _store_code(*, email: str, digest: str, expires_at: int, attempts: int, seed
 
 
 @prepared.change
-def _forget_code(email: str) -> Any:
+def _delete_code(email: str) -> Any:
     return OtpChallenge.delete().where(OtpChallenge.email == email)
 
 
 @prepared.row(_SessionRow)
 def _session_by_digest(digest: str, moment: int) -> Any:
-    return _callers(moment).where(Session.digest == digest)
+    return _live_sessions_query(moment).where(Session.digest == digest)
 
 
 @prepared.row(_SessionRow)
 def _session_by_id(session_id: str, moment: int) -> Any:
-    return _callers(moment).where(Session.session_id == session_id)
+    return _live_sessions_query(moment).where(Session.session_id == session_id)
 
 
 @dataclass(frozen=True)
@@ -131,29 +131,29 @@ class NewSession:
 
     digest: str
     valid_us: int
-    visitor: Visitor
+    visitor: PeerInfo
     # Whether each use extends the session by another `valid_us`.
     is_renewed: bool = False
 
 
 @dataclass(frozen=True)
-class Remembered:
+class CodeStorageResult:
     """Whether an email may be sent, and the seed of the code that it must contain."""
 
-    grant: Grant
+    grant: EmailGrant
     seed: str
 
 
-def remember_code(
+def issue_code(
     email: str,
     digest: str,
     rules: Sequence[RateLimit],
-    visitor: Visitor,
-    spend: Callable[[], Grant] | None = None,
+    visitor: PeerInfo,
+    spend: Callable[[], EmailGrant] | None = None,
     *,
     seed: str = "",
     link_digest: str = "",
-) -> Remembered:
+) -> CodeStorageResult:
     """Store a new sign-in code for an email address, or extend the current one if it's still valid.
 
     This way there's never more than one code to guess, and requesting another doesn't give any extra attempts.
@@ -168,64 +168,64 @@ def remember_code(
     """
     wait = rate_limits.take(rules)
     if wait:
-        raise TooManyCodes(seconds=in_seconds(wait))
-    grant = spend() if spend else Grant.MAIL
-    if grant is Grant.NO_MAIL:
+        raise TooManyCodes(seconds=ceil_seconds(wait))
+    grant = spend() if spend else EmailGrant.MAIL
+    if grant is EmailGrant.NO_MAIL:
         # A code that isn't emailed must never match. It could only be matched by guessing, and the email limits don't
         # count guesses.
         digest = "unsent"
         seed = ""
         link_digest = ""
-    moment = now()
+    now_us = now()
     # Devices that have verified the address before get a separate code, which other callers can't invalidate.
-    subject = parties.subject(email, visitor)
+    subject = anonymous_limits.subject_key(email, visitor)
     sent = _sent_code(subject)
-    valid = sent if sent and sent.is_valid(moment) else None
-    if valid and valid.seed:
-        seed = valid.seed
-        update_row(OtpChallenge.email, subject, expires_at=moment + otp.VALID_US)
+    valid_code = sent if sent and sent.is_valid(now_us) else None
+    if valid_code and valid_code.seed:
+        seed = valid_code.seed
+        update_row(OtpChallenge.email, subject, expires_at=now_us + otp.VALID_US)
     else:
         _store_code(
             email=subject,
             digest=digest,
-            expires_at=moment + otp.VALID_US,
-            attempts=valid.attempts if valid else 0,
+            expires_at=now_us + otp.VALID_US,
+            attempts=valid_code.attempts if valid_code else 0,
             seed=seed,
             link_digest=link_digest,
         )
-    events.record(kinds.CodeMade(email=email), visitor=visitor)
-    return Remembered(grant, seed)
+    events.record(kinds.SignInCodeCreated(email=email), visitor=visitor)
+    return CodeStorageResult(grant, seed)
 
 
-def resend_limit(subject: str) -> str:
+def resend_limit_name(subject: str) -> str:
     """Return the name of the rate limit that spaces out codes sent to the same address."""
     return f"code {subject}"
 
 
-def wait_with_valid_code(subject: str, rule: RateLimit) -> int:
+def resend_wait_us(subject: str, rule: RateLimit) -> int:
     """Return the microseconds until `rule` allows another code, or 0 if the last code is no longer usable."""
     is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
     return (
-        rate_limits.wait([rule])
+        rate_limits.get_wait_us([rule])
         if OtpChallenge.select().where((OtpChallenge.email == subject) & is_valid).exists()
         else 0
     )
 
 
-def forget_code(email: str, digest: str, rule: str, visitor: Visitor) -> None:
+def discard_code(email: str, digest: str, rule: str, visitor: PeerInfo) -> None:
     """Delete the code with this digest because it couldn't be delivered. A code from an earlier email is kept.
 
     Also reset the rate limit named `rule`, so that a new email can be requested.
     """
-    subject = parties.subject(email, visitor)
+    subject = anonymous_limits.subject_key(email, visitor)
     OtpChallenge.delete().where(OtpChallenge.email == subject, OtpChallenge.digest == digest).execute()
-    rate_limits.give_back(rule)
+    rate_limits.reset(rule)
     events.record(kinds.CodeUndelivered(email=email), visitor=visitor)
 
 
-def judge_code(
-    email: str, digest: str, proof_digest: str, rules: Sequence[RateLimit], visitor: Visitor
-) -> tuple[Verdict, int]:
+def verify_code(
+    email: str, digest: str, proof_digest: str, rules: Sequence[RateLimit], visitor: PeerInfo
+) -> tuple[CodeVerdict, int]:
     """Check a typed code, record the attempt, and return the verdict and the number of attempts left.
 
     A correct code is deleted, and proof that the address was verified is stored under `proof_digest`. A wrong code
@@ -235,82 +235,82 @@ def judge_code(
     """
     wait = rate_limits.take(rules)
     if wait:
-        raise TooManyTries(seconds=in_seconds(wait))
-    moment = now()
+        raise TooManyTries(seconds=ceil_seconds(wait))
+    now_us = now()
     # Devices that have verified the address before have a separate code. For other callers, the subject is just the
     # email address.
-    subject = parties.subject(email, visitor)
+    subject = anonymous_limits.subject_key(email, visitor)
     sent = _sent_code(subject)
-    verdict = otp.check_code(sent, digest, moment)
+    verdict = otp.check_code(sent, digest, now_us)
     # The code may have been requested on another device.
-    if subject != email and (sent is None or verdict is Verdict.WRONG):
-        other = _sent_code(email)
-        if sent is None or otp.check_code(other, digest, moment) is Verdict.OK:
+    if subject != email and (sent is None or verdict is CodeVerdict.WRONG):
+        other_code = _sent_code(email)
+        if sent is None or otp.check_code(other_code, digest, now_us) is CodeVerdict.OK:
             subject = email
-            sent = other
-            verdict = otp.check_code(other, digest, moment)
-    if sent and verdict is Verdict.WRONG:
+            sent = other_code
+            verdict = otp.check_code(other_code, digest, now_us)
+    if sent and verdict is CodeVerdict.WRONG:
         OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == subject).execute()
-        left = otp.MAX_ATTEMPTS - sent.attempts - 1
-        events.record(kinds.CodeWrong(email=email, left=left), visitor=visitor)
-        return verdict, left
-    if verdict is Verdict.OK:
-        _accept(email, subject, proof_digest, visitor)
+        attempts_left = otp.MAX_ATTEMPTS - sent.attempts - 1
+        events.record(kinds.WrongCodeEntered(email=email, left=attempts_left), visitor=visitor)
+        return verdict, attempts_left
+    if verdict is CodeVerdict.OK:
+        _mark_verified(email, subject, proof_digest, visitor)
     return verdict, 0
 
 
-def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) -> str:
-    """Exchange an emailed link for a proof, as `judge_code` does for a code. Return the link's subject key.
+def use_link(email: str, link_digest: str, proof_digest: str, visitor: PeerInfo) -> str:
+    """Exchange an emailed link for a proof, as `verify_code` does for a code. Return the link's subject key.
 
     A link can't be guessed, so it has no attempt limit, and wrong codes entered by someone else don't invalidate it.
 
     Raises: SignInLinkWrong.
     """
-    moment = now()
+    now_us = now()
     # Try both subjects, because the link could be opened in any browser.
-    for subject in (parties.on_known_devices(email), email):
-        row = _code(subject)
-        if row and row.link_digest == link_digest and moment < row.expires_at:
-            _accept(email, subject, proof_digest, visitor)
+    for subject in (anonymous_limits.known_device_key(email), email):
+        row = _lock_code(subject)
+        if row and row.link_digest == link_digest and now_us < row.expires_at:
+            _mark_verified(email, subject, proof_digest, visitor)
             return subject
     raise SignInLinkWrong(email=email)
 
 
-def _accept(email: str, subject: str, proof_digest: str, visitor: Visitor) -> None:
+def _mark_verified(email: str, subject: str, proof_digest: str, visitor: PeerInfo) -> None:
     """Replace a code and its link with proof that the address was verified.
 
-    `subject` is the key that the code is stored under, from `parties.subject`.
+    `subject` is the key that the code is stored under, from `anonymous_limits.subject_key`.
     """
-    _forget_code(subject)
+    _delete_code(subject)
     # The owner may need another code straight away for a second device.
-    rate_limits.give_back(resend_limit(subject))
+    rate_limits.reset(resend_limit_name(subject))
     add_proof(email, proof_digest, visitor)
     events.record(kinds.CodeVerified(email=email), visitor=visitor)
 
 
-def add_proof(email: str, proof_digest: str, visitor: Visitor) -> None:
+def add_proof(email: str, proof_digest: str, visitor: PeerInfo) -> None:
     """Store proof that the visitor owns an email address.
 
     For a short time, the visitor's connection can use the proof without a token.
     """
-    moment = now()
+    now_us = now()
     insert_row(
         Proof,
         digest=proof_digest,
         email=email,
-        expires_at=moment + otp.PROOF_VALID_US,
+        expires_at=now_us + otp.PROOF_VALID_US,
         peer=visitor.connection,
-        peer_expires_at=moment + otp.PEER_PROOF_VALID_US,
+        peer_expires_at=now_us + otp.PEER_PROOF_VALID_US,
     )
 
 
-def end_operator_link(account_id: str) -> None:
+def revoke_sign_in_link(account_id: str) -> None:
     """Revoke the account's unused sign-in link, if an admin has created one."""
     OperatorLink.delete().where(OperatorLink.account == account_id).execute()
 
 
 def _sent_code(subject: str) -> SentCode | None:
-    row = _code(subject)
+    row = _lock_code(subject)
     return SentCode(row.digest, row.expires_at, row.attempts, row.seed) if row else None
 
 
@@ -332,15 +332,15 @@ def enroll(
     """
     use_proof(email, proof, session.visitor)
     overcommit.lock_quotas()
-    existing = _account(email)
+    existing = _account_status(email)
     if existing is not None:
         check_enabled(*existing)
         raise AlreadyEnrolled(email=email)
-    invitations.check_admitted(email, site)
+    invitations.check_can_sign_up(email, site)
     account = create(
-        email, full_name, overcommit.free_storage(email, policy), follows_disks=overcommit.follows_disks(policy)
+        email, full_name, overcommit.get_free_quota(email, policy), follows_disks=overcommit.follows_disks(policy)
     )
-    events.record(kinds.Enrolled(email=email), account_id=account.account_id, visitor=session.visitor)
+    events.record(kinds.UserEnrolled(email=email), account_id=account.account_id, visitor=session.visitor)
     return open_session(account, session)
 
 
@@ -349,7 +349,7 @@ def create(
 ) -> Account:
     """Create an account with its root folder, and consume its invitation."""
     invitations.discard(email)
-    moment = now()
+    now_us = now()
     account_id = account_id or new_id()
     root_id = new_id()
     account: Account = Account.create(
@@ -359,7 +359,7 @@ def create(
         quota_bytes=quota_bytes,
         follows_disks=follows_disks,
         root_id=root_id,
-        created_at=moment,
+        created_at=now_us,
     )
     insert_row(
         Entry,
@@ -368,8 +368,8 @@ def create(
         kind="folder",
         name="",
         name_key="",
-        created_at=moment,
-        modified_at=moment,
+        created_at=now_us,
+        modified_at=now_us,
     )
     # Record that this mailbox has had its free storage. A mailbox only gets it once, whichever of its addresses is
     # used.
@@ -390,14 +390,14 @@ def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEF
         use_proof(email, proof, session.visitor)
     if account is None:
         # If this address can't enrol either, raise NotInvited instead of AccountUnknown.
-        invitations.check_admitted(email, site)
+        invitations.check_can_sign_up(email, site)
         raise AccountUnknown(email=email)
     return open_session(account, session)
 
 
-def change_name(caller: Caller, full_name: str, visitor: Visitor) -> None:
+def change_name(caller: Caller, full_name: str, visitor: PeerInfo) -> None:
     Account.update(full_name=full_name).where(Account.account_id == caller.account_id).execute()
-    events.record(kinds.Renamed(email=caller.email), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.AccountRenamed(email=caller.email), account_id=caller.account_id, visitor=visitor)
 
 
 def find_caller(digest: str) -> Caller:
@@ -405,27 +405,27 @@ def find_caller(digest: str) -> Caller:
 
     Raises: AccountDisabled, or SessionEnded if there is no such session or it has expired.
     """
-    moment = now()
-    row = _session_by_digest(digest, moment)
+    now_us = now()
+    row = _session_by_digest(digest, now_us)
     if row is None:
-        if _of_disabled_account(digest):
+        if _is_disabled_account_session(digest):
             raise SessionEnded.told(SessionEnded.DISABLED, {"is_disabled": True})
         raise SessionEnded
-    return _caller(row, moment)
+    return _to_caller(row, now_us)
 
 
-def find_caller_again(caller: Caller) -> Caller:
+def refresh_caller(caller: Caller) -> Caller:
     """Recheck a session during a long-running request. Raises: same as `find_caller`."""
-    moment = now()
-    row = _session_by_id(caller.session_id, moment)
+    now_us = now()
+    row = _session_by_id(caller.session_id, now_us)
     if row is None:
         if account := Account.get_or_none(Account.account_id == caller.account_id):
             check_enabled(account.disabled_at, account.disabled_reason)
         raise SessionEnded
-    return _caller(row, moment)
+    return _to_caller(row, now_us)
 
 
-def _caller(row: _SessionRow, moment: int) -> Caller:
+def _to_caller(row: _SessionRow, moment: int) -> Caller:
     check_enabled(row.disabled_at, row.disabled_reason)
     return Caller(
         account_id=row.account_id,
@@ -445,12 +445,12 @@ def _caller(row: _SessionRow, moment: int) -> Caller:
 
 
 @prepared.exists
-def _of_disabled_account(digest: str) -> Any:
+def _is_disabled_account_session(digest: str) -> Any:
     query = Session.select(Session.digest).join(Account)
     return query.where(Session.digest == digest, Account.disabled_at.is_null(False))
 
 
-def _callers(moment: int) -> Any:
+def _live_sessions_query(moment: int) -> Any:
     query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at, Session.client)
     return query.join(Account).where(Session.expires_at > moment)
 
@@ -464,12 +464,12 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 def sweep() -> None:
     """Delete expired codes, proofs, challenges, sessions and revocations, and inactive rate limits."""
     # The time is 0 while the clock is unconfirmed, so a wrong clock can't cause codes or sessions to be deleted.
-    moment = confirmed_now()
-    _sweep_codes(moment)
-    _sweep_proofs(moment)
-    _sweep_challenges(moment)
+    now_us = confirmed_now()
+    _sweep_codes(now_us)
+    _sweep_proofs(now_us)
+    _sweep_challenges(now_us)
     # The query skips the tombstone sessions left by `account_admin.disable`, whose `expires_at` is 0.
-    for digest, account_id, email in _expired_sessions(moment):
+    for digest, account_id, email in _expired_sessions(now_us):
         Session.delete().where(Session.digest == digest).execute()
         events.record(kinds.SessionExpired(email=email), account_id=account_id, by="")
     rate_limits.sweep()
@@ -483,21 +483,21 @@ def open_session(account: Account, session: NewSession) -> Caller:
     """
     update_row(Account.account_id, account.account_id, last_login_at=now())
     caller = store_session(account, session)
-    events.record(kinds.SignedIn(email=account.email), account_id=account.account_id, visitor=session.visitor)
+    events.record(kinds.UserSignedIn(email=account.email), account_id=account.account_id, visitor=session.visitor)
     return caller
 
 
 def store_session(account: Account, session: NewSession) -> Caller:
     """Store a session and return the caller. Raises: AccountDisabled, which rolls back the transaction."""
-    moment = now()
+    now_us = now()
     insert_row(
         Session,
         digest=session.digest,
         session_id=new_id(),
         account=account.account_id,
-        created_at=moment,
-        last_used_at=moment,
-        expires_at=moment + session.valid_us,
+        created_at=now_us,
+        last_used_at=now_us,
+        expires_at=now_us + session.valid_us,
         renewal_us=session.valid_us if session.is_renewed else 0,
         peer=session.visitor.host,
         client=session.visitor.client,
@@ -505,7 +505,7 @@ def store_session(account: Account, session: NewSession) -> Caller:
     return find_caller(session.digest)
 
 
-def use_proof(email: str, proof: str, visitor: Visitor) -> None:
+def use_proof(email: str, proof: str, visitor: PeerInfo) -> None:
     """Consume the proof that the caller controls the email address, so that it can only be used once.
 
     Clients using the original protocol have no verification token, so `proof` is "". Instead, the connection on which
@@ -513,16 +513,16 @@ def use_proof(email: str, proof: str, visitor: Visitor) -> None:
 
     Raises: ProofMissing.
     """
-    moment = now()
-    by_token = (Proof.digest == proof) & (Proof.expires_at > moment)
-    by_peer = (Proof.peer == visitor.connection) & (Proof.peer != "") & (Proof.peer_expires_at > moment)
+    now_us = now()
+    by_token = (Proof.digest == proof) & (Proof.expires_at > now_us)
+    by_peer = (Proof.peer == visitor.connection) & (Proof.peer != "") & (Proof.peer_expires_at > now_us)
     used = Proof.delete().where((Proof.email == email) & (by_token if proof else by_peer)).execute()
     if not used:
         raise ProofMissing(email=email)
 
 
 @prepared.row(tuple[int | None, str])
-def _account(email: str) -> Any:
+def _account_status(email: str) -> Any:
     return Account.select(Account.disabled_at, Account.disabled_reason).where(Account.email == email)
 
 

@@ -9,12 +9,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.operators import CONSOLE_SESSION_S, Operator, Role
+from cloudgrpc.core.accounts.admin_roles import CONSOLE_SESSION_S, AdminIdentity, AdminRole
 from cloudgrpc.errors import AdminKeyTaken, AdminKeyUnknown, AdminKeyWrong
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.accounts.models import AdminKey, ConsoleSignOut
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.text.collation import sort_key
@@ -36,26 +36,26 @@ class KeyLookup:
     """
 
     wait_us: int
-    operator: Operator | None
+    operator: AdminIdentity | None
     is_stale: bool
 
 
-def look(digest: str, rules: Sequence[RateLimit]) -> KeyLookup:
+def look_up(digest: str, rules: Sequence[RateLimit]) -> KeyLookup:
     """Look up the admin whose key has this digest, and how long the rate limits make the caller wait."""
-    wait_us = rate_limits.wait(rules)
-    row = _live(digest)
+    wait_us = rate_limits.get_wait_us(rules)
+    row = _find_active(digest)
     if row is None:
         return KeyLookup(wait_us, None, is_stale=False)
     name, role, last_used_at = row
     is_stale = last_used_at is None or now() - last_used_at >= 60 * MINUTE_US
-    return KeyLookup(wait_us, Operator(name, Role(role)), is_stale)
+    return KeyLookup(wait_us, AdminIdentity(name, AdminRole(role)), is_stale)
 
 
-def is_live(name: str) -> bool:
+def is_active(name: str) -> bool:
     return bool(AdminKey.select().where((AdminKey.name == name) & AdminKey.revoked_at.is_null()).exists())
 
 
-def end_session(session_id: str) -> None:
+def sign_out(session_id: str) -> None:
     """Record an admin console sign-out, and delete old sign-outs whose cookies have expired."""
     # Sign-outs are kept for twice the session length, because the gateways' clocks may differ.
     is_old = ConsoleSignOut.ended_at < confirmed_now() - 2 * CONSOLE_SESSION_S * 1_000_000
@@ -69,12 +69,12 @@ def check_session(session_id: str) -> None:
         raise AdminKeyWrong
 
 
-def note_use(name: str) -> None:
-    moment = now()
-    AdminKey.update(last_used_at=moment - moment % MINUTE_US).where(AdminKey.name == name).execute()
+def record_use(name: str) -> None:
+    now_us = now()
+    AdminKey.update(last_used_at=now_us - now_us % MINUTE_US).where(AdminKey.name == name).execute()
 
 
-def add(name: str, role: Role, digest: str, operator: str) -> None:
+def add(name: str, role: AdminRole, digest: str, operator: str) -> None:
     """Store a new key. `operator` is the name of the key used to create it. Raises: AdminKeyTaken."""
     if AdminKey.get_or_none(AdminKey.name == name) is not None:
         raise AdminKeyTaken(name=name)
@@ -94,12 +94,12 @@ def revoke(name: str, operator: str) -> bool:
     return True
 
 
-def everything() -> list[AdminKey]:
+def list_all() -> list[AdminKey]:
     """Return all keys, including revoked ones, in natural sort order by name."""
     return sorted(AdminKey.select(), key=lambda key: sort_key(key.name))
 
 
 @prepared.row(tuple[str, str, int | None])
-def _live(digest: str) -> Any:
+def _find_active(digest: str) -> Any:
     query = AdminKey.select(AdminKey.name, AdminKey.role, AdminKey.last_used_at)
     return query.where((AdminKey.digest == digest) & AdminKey.revoked_at.is_null())

@@ -8,27 +8,27 @@ from __future__ import annotations
 
 from peewee import fn
 
-from cloudgrpc.core.accounts.notices import BackupCheckDue
+from cloudgrpc.core.accounts.notifications import BackupCheckDue
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.webdav.phones import ANDROID, phone_of
-from cloudgrpc.meta.accounts import notices
+from cloudgrpc.core.webdav.phones import ANDROID, detect_phone
+from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import AccessKey, Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now
 
 INTERVAL_US = 30 * DAY_US
 
 
-def remind() -> None:
+def queue_due() -> None:
     """Queue the reminders that are due. Skip phones that have never sent a photo or are no longer in use."""
-    moment = now()
+    now_us = now()
     since_at = fn.COALESCE(AccessKey.reminded_at, AccessKey.created_at)
     is_due = (since_at < confirmed_now() - INTERVAL_US) & (AccessKey.last_used_at > since_at)
     # Only a wrong clock could have written a timestamp this far in the future.
-    lies_ahead = AccessKey.reminded_at > moment + INTERVAL_US
+    is_in_future = AccessKey.reminded_at > now_us + INTERVAL_US
     is_active = Account.closes_at.is_null() & Account.disabled_at.is_null()
     keys = AccessKey.select(AccessKey, Account).join(Account)
-    for key in list(keys.where(is_due | lies_ahead, is_active, AccessKey.last_photo_at.is_null(False))):
-        if phone_of(key.client) == ANDROID:
-            AccessKey.update(reminded_at=moment).where(AccessKey.key_id == key.key_id).execute()
-            notices.add(key.account.email, BackupCheckDue(device=key.name))
+    for key in list(keys.where(is_due | is_in_future, is_active, AccessKey.last_photo_at.is_null(False))):
+        if detect_phone(key.client) == ANDROID:
+            AccessKey.update(reminded_at=now_us).where(AccessKey.key_id == key.key_id).execute()
+            notifications.add(key.account.email, BackupCheckDue(device=key.name))

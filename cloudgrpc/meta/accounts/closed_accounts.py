@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
 from cloudgrpc.meta.accounts.models import AccessKey, Account, ListedNotice, Mailbox, OperatorLink, Passkey, Session
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -30,11 +30,11 @@ from cloudgrpc.meta.transfers.models import Original, Upload
 from cloudgrpc.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-def close(caller: Caller, proof: str, grace_us: int, visitor: Visitor) -> int:
+def close(caller: Caller, proof: str, grace_us: int, visitor: PeerInfo) -> int:
     """Close the account, sign out its other sessions, and return when its files will be deleted.
 
     Closing an account that's already closed has no effect.
@@ -49,26 +49,26 @@ def close(caller: Caller, proof: str, grace_us: int, visitor: Visitor) -> int:
     is_open = (Account.account_id == caller.account_id) & Account.closes_at.is_null()
     if not Account.update(closes_at=closes_at).where(is_open).execute():
         return Account.get_by_id(caller.account_id).closes_at or closes_at
-    sessions.end_others(caller, visitor)
-    revocations.note(Kind.ACCOUNT, caller.account_id)
-    closed = kinds.AccountClosed(email=caller.email, closes_at=closes_at)
+    sessions.revoke_others(caller, visitor)
+    revocations.record(RevocationKind.ACCOUNT, caller.account_id)
+    closed = kinds.AccountClosedEvent(email=caller.email, closes_at=closes_at)
     events.record(closed, account_id=caller.account_id, visitor=visitor)
     return closes_at
 
 
-def reopen(caller: Caller, visitor: Visitor) -> bool:
+def reopen(caller: Caller, visitor: PeerInfo) -> bool:
     """Reopen a closed account. Return False if it was not closed."""
     is_closed = (Account.account_id == caller.account_id) & Account.closes_at.is_null(False) & _HAS_ROOT_FOLDER
     if not Account.update(closes_at=None).where(is_closed).execute():
         return False
-    revocations.note(Kind.ACCOUNT, caller.account_id)
+    revocations.record(RevocationKind.ACCOUNT, caller.account_id)
     events.record(kinds.AccountReopened(email=caller.email), account_id=caller.account_id, visitor=visitor)
     return True
 
 
-def due(limit: int) -> list[str]:
+def list_due(limit: int) -> list[str]:
     """Return the IDs of closed accounts whose grace period is over."""
-    return _due(confirmed_now(), limit)
+    return _due_ids(confirmed_now(), limit)
 
 
 def remove(account_id: str) -> bool:
@@ -95,11 +95,11 @@ def erase(account: Account, **cause: Any) -> None:
         table.delete().where(table.account == account_id).execute()
     Payment.update(sealed_phone="", payer="").where(Payment.account_id == account_id).execute()
     # Do the reversals first, because they're looked up by the transactions' payers.
-    reversals.forget_payers(account_id)
-    transactions.forget_payers(account_id)
-    revocations.note(Kind.ACCOUNT, account_id)
+    reversals.erase_payers(account_id)
+    transactions.erase_payers(account_id)
+    revocations.record(RevocationKind.ACCOUNT, account_id)
     quota.clear(account_id)
-    contacts.forget(account.email)
+    contacts.delete_for_account(account.email)
     # Clearing the key makes all of the account's encrypted content unreadable, wherever copies of it remain.
     Account.update(
         email=f"removed {account_id}",
@@ -109,7 +109,7 @@ def erase(account: Account, **cause: Any) -> None:
         quota_bytes=0,
         wrapped_key="",
     ).where(Account.account_id == account_id).execute()
-    authors.follow(account_id, account.email)
+    authors.update_email(account_id, account.email)
     events.record(kinds.AccountRemoved(email=account.email, bytes=account.used_bytes), account_id=account_id, **cause)
 
 
@@ -120,18 +120,18 @@ def erase_contents(account_id: str, root_id: str = "") -> None:
     open_uploads = Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))
     upload_ids = [upload_id for (upload_id,) in rows(open_uploads.limit(ITEMS_PER_STEP))]
     for upload_id in upload_ids:
-        uploads.abandon(upload_id)
+        uploads.abort(upload_id)
     entry_updates.apply([entry_updates.EraseDrive(account_id, root_id)])
     has_trash = Entry.select().where(Entry.account == account_id, Entry.trashed_at.is_null(False)).exists()
-    has_jobs = queue.remove_of_account(account_id) == ROWS_PER_STEP
+    has_jobs = queue.remove_for_account(account_id) == ROWS_PER_STEP
     if len(upload_ids) == ITEMS_PER_STEP or has_trash or has_jobs:
         continuations.add(Step.ERASE_ACCOUNT, account_id)
 
 
-def forget(limit: int) -> bool:
+def delete_emptied(limit: int) -> bool:
     """Delete the rows of removed accounts whose files and folders are gone. Return whether to call this again."""
     row_count = 0
-    for account_id in _emptied(limit):
+    for account_id in _emptied_ids(limit):
         for table in _LARGE_TABLES:
             row_count += table.delete().where(first_rows(table, table.account == account_id)).execute()
             if row_count >= ROWS_PER_STEP:
@@ -148,12 +148,12 @@ _HAS_ROOT_FOLDER = Account.root_id != ""
 
 
 @prepared.rows(str)
-def _due(moment: int, limit: int) -> Any:
+def _due_ids(moment: int, limit: int) -> Any:
     query = Account.select(Account.account_id).where(Account.closes_at <= moment, _HAS_ROOT_FOLDER)
     return query.order_by(Account.closes_at).limit(limit)
 
 
 @prepared.rows(str)
-def _emptied(limit: int) -> Any:
+def _emptied_ids(limit: int) -> Any:
     query = Account.select(Account.account_id).where(Account.closes_at.is_null(False), ~_HAS_ROOT_FOLDER)
     return query.where(~fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id))).limit(limit)

@@ -15,18 +15,18 @@ from typing import TYPE_CHECKING, Any
 from peewee import Case, fn
 
 from cloudgrpc import errors
-from cloudgrpc.core.accounts import notices as kinds
-from cloudgrpc.core.accounts.quota import FULL_PART
+from cloudgrpc.core.accounts import notifications as kinds
+from cloudgrpc.core.accounts.quota import NEARLY_FULL_DIVISOR
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.paths import without_controls
-from cloudgrpc.core.photos.media import kind_of
-from cloudgrpc.core.units import Size
-from cloudgrpc.core.webdav.phones import phone_of
+from cloudgrpc.core.files.paths import replace_control_chars
+from cloudgrpc.core.photos.media import detect_kind
+from cloudgrpc.core.units import SizeFact
+from cloudgrpc.core.webdav.phones import detect_phone
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices, quota
+from cloudgrpc.meta.accounts import notifications, quota
 from cloudgrpc.meta.accounts.models import AccessKey, Account, MissingFile
 from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
@@ -34,26 +34,26 @@ from cloudgrpc.meta.files.models import Entry
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
-# Clients control the names and sizes of rejected files, so everything stored about them is capped. `MAX_MISSING` is the
-# maximum number of these files per account.
-MAX_MISSING = 2000
-MAX_NAME_LETTERS = 255
+# Clients control the names and sizes of rejected files, so everything stored about them is capped. `MAX_MISSING_FILES`
+# is the maximum number of these files per account.
+MAX_MISSING_FILES = 2000
+MAX_NAME_CHARS = 255
 MAX_FILE_BYTES = 1 << 40
 
 # A phone counts as silent if it hasn't sent a photo for this long. A phone with fewer than `MIN_BACKED_UP_PHOTOS`
 # photos wasn't backing up in the first place.
-SILENT_US = 14 * DAY_US
+SILENT_AFTER_US = 14 * DAY_US
 MIN_BACKED_UP_PHOTOS = 10
 
 # If a device stays in use for this long without retrying a rejected file, assume it no longer has the file.
-GIVEN_UP_US = 30 * DAY_US
+GIVE_UP_AFTER_US = 30 * DAY_US
 
 # Only these errors mark a file as missing. After any other error, the device's next attempt may succeed without help.
-_STORAGE_REFUSALS = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
-REFUSALS = (
-    *_STORAGE_REFUSALS,
+_STORAGE_ERRORS = (errors.QuotaExceeded, errors.TooManyEntries, errors.TooManyVersions)
+REJECTION_ERRORS = (
+    *_STORAGE_ERRORS,
     errors.InvalidField,
     errors.TooDeep,
     errors.PathTooLong,
@@ -63,7 +63,7 @@ REFUSALS = (
 
 
 @dataclass(frozen=True)
-class Backup:
+class DeviceBackupStatus:
     """The state of one device's backup. Missing files are sorted by their last rejection, newest first."""
 
     last_photo: str
@@ -100,18 +100,18 @@ class StoredFile:
     was_missing: bool
 
 
-def backups(account_id: str) -> dict[str, Backup]:
+def get_backups(account_id: str) -> dict[str, DeviceBackupStatus]:
     """Return the backup state of each of the account's devices, keyed by access key ID."""
-    missing = _missing(account_id)
+    missing = _list_missing(account_id)
     keys = AccessKey.select().where(AccessKey.account == account_id, AccessKey.is_for_device)
-    found = {}
+    backups_by_key = {}
     for key in keys:
-        its_missing = [file for file in missing if file.key_id == key.key_id]
-        found[key.key_id] = Backup(key.last_photo, key.last_photo_at, its_missing)
-    return found
+        device_missing = [file for file in missing if file.key_id == key.key_id]
+        backups_by_key[key.key_id] = DeviceBackupStatus(key.last_photo, key.last_photo_at, device_missing)
+    return backups_by_key
 
 
-def note_stored(files: Sequence[StoredFile], moment: int) -> None:
+def record_stored(files: Sequence[StoredFile], moment: int) -> None:
     """Record that these files are no longer missing, and update each device's last photo.
 
     Every upload commit calls this. It doesn't run any SQL unless a file was missing or is a photo from a device.
@@ -119,45 +119,49 @@ def note_stored(files: Sequence[StoredFile], moment: int) -> None:
     photos = defaultdict[str, list[str]](list)
     for file in files:
         if file.was_missing:
-            _forget_missing(file)
-        if file.device_key_id and kind_of(file.name, file.mime_type) in {"picture", "video"}:
+            _clear_missing(file)
+        if file.device_key_id and detect_kind(file.name, file.mime_type) in {"picture", "video"}:
             photos[file.device_key_id].append(file.name)
     for key_id, names in sorted(photos.items()):
-        _note_photos(key_id, name=names[-1], count=len(names), moment=moment)
+        _record_photos(key_id, name=names[-1], count=len(names), moment=moment)
 
 
-def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
+def record_rejected(person: Principal, name: str, error: errors.CloudError) -> None:
     """Record that a device's file was rejected, and notify the owner.
 
     The owner isn't notified again while this device has a file missing for the same reason and the quota is unchanged.
     """
     tree.lock([person.account_id])
-    key = AccessKey.get_or_none(AccessKey.key_id == tree.key_id_of(person))
+    key = AccessKey.get_or_none(AccessKey.key_id == tree.get_key_id(person))
     if key is None:
         return
-    name = without_controls(name[:MAX_NAME_LETTERS])
+    name = replace_control_chars(name[:MAX_NAME_CHARS])
     device_files = MissingFile.select().where(MissingFile.key == key.key_id)
-    earlier_refusal = device_files.where(MissingFile.name == name).first()
+    earlier_rejection = device_files.where(MissingFile.name == name).first()
 
     # An error that names an owner comes from a shared folder, where buying storage wouldn't help this user.
-    notice: kinds.Notice
-    if isinstance(error, _STORAGE_REFUSALS) and not error.owner:
+    notification: kinds.Notification
+    if isinstance(error, _STORAGE_ERRORS) and not error.owner:
         size_bytes = min(MAX_FILE_BYTES, _min_size_bytes(error))
         # The shortage already includes the size recorded by any earlier rejection of this file.
-        recorded_bytes = earlier_refusal.size_bytes if earlier_refusal else 0
-        notice = _shortage_notice(person.account_id, size_bytes - recorded_bytes, device=key.name, name=name)
-        quota_bytes = notice.quota_bytes
+        recorded_bytes = earlier_rejection.size_bytes if earlier_rejection else 0
+        notification = _shortage_notification(
+            person.account_id, size_bytes - recorded_bytes, device=key.name, name=name
+        )
+        quota_bytes = notification.quota_bytes
     else:
         size_bytes = 0
-        notice = kinds.FileRefused(device=key.name, name=name)
+        notification = kinds.FileRejected(device=key.name, name=name)
         quota_bytes = None
-    was_reported = device_files.where(MissingFile.kind == notice.code, MissingFile.quota_bytes == quota_bytes).exists()
+    was_reported = device_files.where(
+        MissingFile.kind == notification.code, MissingFile.quota_bytes == quota_bytes
+    ).exists()
 
     account_files = MissingFile.select().where(MissingFile.account == person.account_id)
     # Each file has a single row, so the new rejection replaces the earlier one.
-    if earlier_refusal:
-        earlier_refusal.delete_instance()
-    elif account_files.count() >= MAX_MISSING:
+    if earlier_rejection:
+        earlier_rejection.delete_instance()
+    elif account_files.count() >= MAX_MISSING_FILES:
         if was_reported:
             return
         # A new reason needs a row, or it would be reported on every rejection, so evict the oldest row.
@@ -168,24 +172,24 @@ def note_refused(person: Person, name: str, error: errors.CloudError) -> None:
         name=name,
         refused_at=now(),
         size_bytes=size_bytes,
-        kind=notice.code,
+        kind=notification.code,
         quota_bytes=quota_bytes,
     )
 
     if was_reported:
         return
-    notices.add(person.email, notice)
+    notifications.add(person.email, notification)
     if quota_bytes is not None:
         # The owner now knows that the drive is full, so `check` must not warn them that it's nearly full.
         Account.update(warned_quota_bytes=quota_bytes).where(Account.account_id == person.account_id).execute()
 
 
-def to_check() -> list[str]:
+def list_accounts_to_check() -> list[str]:
     """Return the IDs of the accounts that `check` may have work for. This scans all accounts and keys."""
-    found = rows(_active_accounts().where(_is_newly_full() | _has_recovered()))
-    found += rows(AccessKey.select(AccessKey.account).where(_is_silent()))
-    found += rows(MissingFile.select(MissingFile.account).where(_is_given_up()).distinct())
-    return sorted({account_id for (account_id,) in found})
+    id_rows = rows(_active_accounts().where(_is_newly_full() | _has_recovered()))
+    id_rows += rows(AccessKey.select(AccessKey.account).where(_is_silent()))
+    id_rows += rows(MissingFile.select(MissingFile.account).where(_is_given_up()).distinct())
+    return sorted({account_id for (account_id,) in id_rows})
 
 
 def check(account_id: str) -> None:
@@ -199,7 +203,7 @@ def check(account_id: str) -> None:
     _check_phones(account)
 
 
-def _forget_missing(file: StoredFile) -> None:
+def _clear_missing(file: StoredFile) -> None:
     """Remove a newly uploaded file from the list of missing files.
 
     The name alone isn't enough, because every phone starts counting at IMG_0001. So an upload from a device only
@@ -211,15 +215,15 @@ def _forget_missing(file: StoredFile) -> None:
     else:
         # A size of 0 means the size is unknown.
         is_same_file = (MissingFile.size_bytes == file.size_bytes) & (MissingFile.size_bytes > 0)
-    has_its_name = (MissingFile.account == file.account_id) & (MissingFile.name == file.name)
-    MissingFile.delete().where(has_its_name, is_same_file).execute()
+    has_same_name = (MissingFile.account == file.account_id) & (MissingFile.name == file.name)
+    MissingFile.delete().where(has_same_name, is_same_file).execute()
 
 
 def _check_storage(account: Account) -> None:
     """Warn once when the drive becomes nearly full, and re-arm the warning when it has free space again."""
     is_this_account = Account.account_id == account.account_id
     if _active_accounts().where(is_this_account, _is_newly_full()).exists():
-        notices.add(account.email, _shortage_notice(account.account_id))
+        notifications.add(account.email, _shortage_notification(account.account_id))
         Account.update(warned_quota_bytes=Account.quota_bytes).where(is_this_account).execute()
     elif _active_accounts().where(is_this_account, _has_recovered()).exists():
         Account.update(warned_quota_bytes=None).where(is_this_account).execute()
@@ -232,35 +236,37 @@ def _check_phones(account: Account) -> None:
     for key in silent_keys:
         # Reset the count, so that the device can only be reported as silent again after it has resumed backing up.
         AccessKey.update(photo_count=0).where(AccessKey.key_id == key.key_id).execute()
-        if is_active and phone_of(key.client):
-            notices.add(account.email, kinds.PhoneSilent(device=key.name, last_at=key.last_photo_at or 0))
+        if is_active and detect_phone(key.client):
+            notifications.add(account.email, kinds.PhoneBackupStopped(device=key.name, last_at=key.last_photo_at or 0))
 
 
-def _shortage_notice(account_id: str, waiting_bytes: int = 0, *, device: str = "", name: str = "") -> kinds.NearlyFull:
+def _shortage_notification(
+    account_id: str, waiting_bytes: int = 0, *, device: str = "", name: str = ""
+) -> kinds.StorageNearlyFull:
     """Build the notification for a full drive.
 
     It suggests freeing the trash and previous versions if that would be enough, or otherwise buying storage. `device`
-    and `name` identify the rejected file, if any. `waiting_bytes` is passed on to `quota.shortage`.
+    and `name` identify the rejected file, if any. `waiting_bytes` is passed on to `quota.get_shortage`.
     """
-    shortage = quota.shortage(account_id, waiting_bytes)
-    facts: dict[str, Any] = {
+    shortage = quota.get_shortage(account_id, waiting_bytes)
+    values: dict[str, Any] = {
         "used_bytes": shortage.kept_bytes,
         "quota_bytes": shortage.quota_bytes,
         "device": device,
         "name": name,
     }
     if shortage.is_freeing_enough:
-        proposal_to_free = kinds.DeviceRefusedForPast if device else kinds.NearlyFullOfPast
-        return proposal_to_free(past_bytes=shortage.past_bytes, **facts)
-    proposal_to_buy = kinds.DeviceRefused if device else kinds.NearlyFull
-    return proposal_to_buy(needed_bytes=shortage.needed_bytes, **facts)
+        free_up_type = kinds.DeviceUploadRejectedFreeable if device else kinds.StorageNearlyFullFreeable
+        return free_up_type(past_bytes=shortage.past_bytes, **values)
+    buy_more_type = kinds.DeviceUploadRejected if device else kinds.StorageNearlyFull
+    return buy_more_type(needed_bytes=shortage.needed_bytes, **values)
 
 
 def _min_size_bytes(error: errors.CloudError) -> int:
     """Return a lower bound for a rejected file's size, based on the details in its error."""
     if not isinstance(error, errors.QuotaExceeded):
         return 0
-    if isinstance(error.needed, Size):
+    if isinstance(error.needed, SizeFact):
         return error.needed.size_bytes
     # The upload didn't declare its size, so all we know is that it was larger than the free space.
     return int(error.left.facts["size_bytes"]) + 1
@@ -279,7 +285,7 @@ def _kept_bytes() -> Any:
 
 def _is_newly_full() -> Any:
     """Return the SQL condition for a nearly full drive whose owner hasn't been warned at the current quota."""
-    margin_bytes = Account.quota_bytes / FULL_PART
+    margin_bytes = Account.quota_bytes / NEARLY_FULL_DIVISOR
     is_nearly_full = (_kept_bytes() > 0) & (_kept_bytes() >= Account.quota_bytes - margin_bytes)
     is_unwarned = Account.warned_quota_bytes.is_null() | (Account.warned_quota_bytes != Account.quota_bytes)
     return is_nearly_full & is_unwarned
@@ -291,7 +297,7 @@ def _has_recovered() -> Any:
     For hysteresis, this requires twice the warning's margin. Otherwise a drive at the threshold would trigger an email
     every day.
     """
-    margin_bytes = Account.quota_bytes / FULL_PART
+    margin_bytes = Account.quota_bytes / NEARLY_FULL_DIVISOR
     was_warned = Account.warned_quota_bytes.is_null(False)
     return was_warned & (_kept_bytes() < Account.quota_bytes - margin_bytes * 2)
 
@@ -301,20 +307,20 @@ def _is_silent() -> Any:
 
     A device whose files are being rejected doesn't count as silent, as its owner has been notified of the rejections.
     """
-    since_at = uptime.before(confirmed_now(), SILENT_US)
-    refusals = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
+    since_at = uptime.time_before(confirmed_now(), SILENT_AFTER_US)
+    rejections = MissingFile.select().where(MissingFile.key == AccessKey.key_id, MissingFile.refused_at >= since_at)
     was_backing_up = AccessKey.photo_count >= MIN_BACKED_UP_PHOTOS
-    return was_backing_up & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(refusals)
+    return was_backing_up & (AccessKey.last_photo_at < since_at) & ~fn.EXISTS(rejections)
 
 
 def _is_given_up() -> Any:
     """Return the SQL condition for a missing file that its device, though in use, has long stopped retrying."""
     last_used_at = AccessKey.select(AccessKey.last_used_at).where(AccessKey.key_id == MissingFile.key)
-    return MissingFile.refused_at + GIVEN_UP_US < last_used_at
+    return MissingFile.refused_at + GIVE_UP_AFTER_US < last_used_at
 
 
 @prepared.rows(Missing)
-def _missing(account_id: str) -> Any:
+def _list_missing(account_id: str) -> Any:
     lacks_storage = MissingFile.quota_bytes.is_null(False).alias("lacks_storage")
     columns = MissingFile.key.alias("key_id"), MissingFile.name, MissingFile.size_bytes, MissingFile.refused_at
     query = MissingFile.select(*columns, lacks_storage).where(MissingFile.account == account_id)
@@ -322,6 +328,6 @@ def _missing(account_id: str) -> Any:
 
 
 @prepared.change
-def _note_photos(key_id: str, name: str, count: int, moment: int) -> Any:
+def _record_photos(key_id: str, name: str, count: int, moment: int) -> Any:
     query = AccessKey.update(last_photo=name, last_photo_at=moment, photo_count=AccessKey.photo_count + count)
     return query.where(AccessKey.key_id == key_id)

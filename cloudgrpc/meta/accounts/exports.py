@@ -15,7 +15,7 @@ from cloudgrpc.meta.files import authors, favourites
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.tree import Person, batches
+from cloudgrpc.meta.files.tree import Principal, split_batches
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.links.models import Album, AlbumMember
 from cloudgrpc.meta.payments import payment_lists
@@ -27,15 +27,15 @@ from cloudgrpc.meta.transfers.models import Original
 Row = dict[str, Any]
 
 # A pagination cursor: the position that a page starts after, or None for the first page.
-After = Any
+Cursor = Any
 
-# A page's rows and the `After` cursor for the next page, which is None if there are no more pages.
-Page = tuple[list[Row], After]
+# A page's rows and the `Cursor` cursor for the next page, which is None if there are no more pages.
+Page = tuple[list[Row], Cursor]
 
-Section = Callable[[Person, After, int], Page]
+Section = Callable[[Principal, Cursor, int], Page]
 
 
-def person(account_id: str) -> Row:
+def read_profile(account_id: str) -> Row:
     """Return the account with its accepted terms, sessions, passkeys and access keys."""
     account = Account.get_by_id(account_id)
     sessions = Session.select().where(Session.account == account_id).order_by(Session.created_at)
@@ -57,7 +57,7 @@ def person(account_id: str) -> Row:
             "last_login_at": rfc3339(account.last_login_at),
             "closes_at": rfc3339(account.closes_at),
         },
-        "accepted_terms": terms.accepted_by(account_id),
+        "accepted_terms": terms.list_accepted(account_id),
         "sessions": [
             {
                 "id": session.session_id,
@@ -98,16 +98,16 @@ def person(account_id: str) -> Row:
     }
 
 
-def entries(person: Person, after: After, limit: int) -> Page:
+def entries(person: Principal, after: Cursor, limit: int) -> Page:
     """Return all folders and files ordered by ID, including those in the trash.
 
     An entry with no parent is either the root folder or was itself moved to the trash. Only the latter has
     `trashed_at`.
     """
     query = Entry.select().where((Entry.account == person.account_id) & (Entry.entry_id > (after or "")))
-    found = list(query.order_by(Entry.entry_id).limit(limit))
+    page = list(query.order_by(Entry.entry_id).limit(limit))
     ancestry = Ancestry()
-    ancestry.learn(entry.entry_id for entry in found)
+    ancestry.load(entry.entry_id for entry in page)
     exported = [
         {
             "id": entry.entry_id,
@@ -124,25 +124,25 @@ def entries(person: Person, after: After, limit: int) -> Page:
             "trashed_from_id": entry.trashed_from_id,
             "trashed_from": entry.trashed_path,
         }
-        for entry in found
+        for entry in page
         if not ancestry.is_purged(entry.entry_id)
     ]
-    return exported, found[-1].entry_id if found else None
+    return exported, page[-1].entry_id if page else None
 
 
-def versions(person: Person, after: After, limit: int) -> Page:
+def versions(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the versions of all files, ordered by file ID and version number."""
     query = Version.select(Version, Entry).join(Entry).where(Entry.account == person.account_id)
     if after:
         file_id, number = after
         # The first condition is redundant, but the database can't use an index without it.
         query = query.where((Entry.entry_id >= file_id) & ((Entry.entry_id > file_id) | (Version.number > number)))
-    found = list(query.order_by(Entry.entry_id, Version.number).limit(limit))
+    page = list(query.order_by(Entry.entry_id, Version.number).limit(limit))
     # Rows for permanently deleted files remain for a while, so filter them out by their ancestry.
     ancestry = Ancestry()
-    ancestry.learn({version.entry_id for version in found})
-    owners_key = sealing.wrapped_of(person.account_id)
-    photos = {photo.version_id: photo for photo in _photos_among([version.version_id for version in found])}
+    ancestry.load({version.entry_id for version in page})
+    owners_key = sealing.get_wrapped_key(person.account_id)
+    photos = {photo.version_id: photo for photo in _find_photos([version.version_id for version in page])}
     exported = [
         {
             "id": version.version_id,
@@ -153,48 +153,52 @@ def versions(person: Person, after: After, limit: int) -> Page:
             # The checksum is "" if it's only a client's claim that this user shouldn't rely on.
             "checksum": trusted_digest(version, owners_key, person),
             "created_at": rfc3339(version.created_at),
-            "made_by": authors.visible_address(version.made_by, person),
+            "made_by": authors.visible_email(version.made_by, person),
             "modified_ns": version.modified_ns,
             "creation_s": version.creation_s,
             "mode": version.mode,
             "link_target": version.link_target,
-            **_date_of(photos.get(version.version_id)),
+            **_photo_date_fields(photos.get(version.version_id)),
         }
-        for version in found
+        for version in page
         if not ancestry.is_purged(version.entry_id)
     ]
-    return exported, (found[-1].entry_id, found[-1].number) if found else None
+    return exported, (page[-1].entry_id, page[-1].number) if page else None
 
 
-def _photos_among(version_ids: list[str]) -> list[Media]:
+def _find_photos(version_ids: list[str]) -> list[Media]:
     photos = Media.select().where(Media.kind != "pdf")
-    return [photo for batch in batches(version_ids) for photo in photos.where(Media.version.in_(batch))]
+    return [photo for batch in split_batches(version_ids) for photo in photos.where(Media.version.in_(batch))]
 
 
-def _date_of(photo: Media | None) -> Row:
+def _photo_date_fields(photo: Media | None) -> Row:
     """Return when a photo was taken, in local time, and whether its owner corrected the date."""
     if photo is None:
         return {}
     return {"taken_at": dates.text(photo.taken_at), "is_date_corrected": photo.dated_by == "owner"}
 
 
-def originals(person: Person, after: After, limit: int) -> Page:
+def originals(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the records kept about backed-up photos, including deleted ones.
 
     An original's `mark` is a keyed digest that a device uses to recognise its file. Here it's only used for pagination.
     """
     query = Original.select().where(Original.account == person.account_id, Original.mark > (after or ""))
-    found = list(query.order_by(Original.mark).limit(limit))
+    page = list(query.order_by(Original.mark).limit(limit))
     return [
-        {"size_bytes": one.size_bytes, "version_id": one.version_id, "created_at": rfc3339(one.created_at)}
-        for one in found
-    ], found[-1].mark if found else None
+        {
+            "size_bytes": original.size_bytes,
+            "version_id": original.version_id,
+            "created_at": rfc3339(original.created_at),
+        }
+        for original in page
+    ], page[-1].mark if page else None
 
 
-def shares(person: Person, after: After, limit: int) -> Page:
+def shares(person: Principal, after: Cursor, limit: int) -> Page:
     """Return what the user has shared with others, newest first."""
     # An empty entry ID selects the shares of all entries.
-    found, last = sharing.mine(person, "", after, limit)
+    page, cursor = sharing.list_owned(person, "", after, limit)
     return [
         {
             "id": share.share_id,
@@ -205,13 +209,13 @@ def shares(person: Person, after: After, limit: int) -> Page:
             "created_at": rfc3339(share.created_at),
             "until": rfc3339(share.terms.until_at),
         }
-        for share in found
-    ], last
+        for share in page
+    ], cursor
 
 
-def shared_with_me(person: Person, after: After, limit: int) -> Page:
+def shared_with_me(person: Principal, after: Cursor, limit: int) -> Page:
     """Return what others have shared with the user, newest first."""
-    found, last = sharing.with_me(person, after, limit)
+    page, cursor = sharing.list_received(person, after, limit)
     return [
         {
             "id": share.share_id,
@@ -222,31 +226,31 @@ def shared_with_me(person: Person, after: After, limit: int) -> Page:
             "created_at": rfc3339(share.created_at),
             "until": rfc3339(share.terms.until_at),
         }
-        for share in found
-    ], last
+        for share in page
+    ], cursor
 
 
-def favourite_entries(person: Person, after: After, limit: int) -> Page:
+def favourite_entries(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the favourites that the user can access, ordered by ID."""
-    found, last = favourites.reachable(person, after or "", limit)
-    return [{"entry_id": one.entry_id, "path": one.seen_path} for one in found], last or None
+    page, cursor = favourites.list_accessible(person, after or "", limit)
+    return [{"entry_id": favourite.entry_id, "path": favourite.seen_path} for favourite in page], cursor or None
 
 
-def captions(person: Person, after: After, limit: int) -> Page:
+def captions(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the captions of the user's photos and the names of the people in them, ordered by file ID."""
     is_next = (StoredCaption.account_id == person.account_id) & (StoredCaption.entry > (after or ""))
-    found = list(StoredCaption.select().where(is_next).order_by(StoredCaption.entry).limit(limit))
+    page = list(StoredCaption.select().where(is_next).order_by(StoredCaption.entry).limit(limit))
     ancestry = Ancestry()
-    ancestry.learn(one.entry_id for one in found)
+    ancestry.load(caption.entry_id for caption in page)
     exported = [
-        {"file_id": one.entry_id, "text": one.text, "people": one.people.splitlines()}
-        for one in found
-        if not ancestry.is_purged(one.entry_id)
+        {"file_id": caption.entry_id, "text": caption.text, "people": caption.people.splitlines()}
+        for caption in page
+        if not ancestry.is_purged(caption.entry_id)
     ]
-    return exported, found[-1].entry_id if found else None
+    return exported, page[-1].entry_id if page else None
 
 
-def own_albums(person: Person, after: After, _limit: int) -> Page:
+def own_albums(person: Principal, after: Cursor, _limit: int) -> Page:
     """Return the user's next album or selection with its member IDs, of which there may be thousands."""
     is_next = (Album.account == person.account_id) & (Album.album_id > (after or ""))
     album = Album.select().where(is_next).order_by(Album.album_id).first()
@@ -264,9 +268,9 @@ def own_albums(person: Person, after: After, _limit: int) -> Page:
     ], album.album_id
 
 
-def public_links(person: Person, after: After, limit: int) -> Page:
+def public_links(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the user's public links, newest first, without the URLs that would give access to the files."""
-    found, last = links.mine(person, "", after, limit)
+    page, cursor = links.list_own(person, "", after, limit)
     return [
         {
             "id": link.link_id,
@@ -290,13 +294,13 @@ def public_links(person: Person, after: After, limit: int) -> Page:
             "uploaded_bytes": link.uploaded_bytes,
             "sent_bytes": link.sent_bytes,
         }
-        for link in found
-    ], last
+        for link in page
+    ], cursor
 
 
-def payments(person: Person, after: After, limit: int) -> Page:
+def payments(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the user's payments, newest first."""
-    found, last = payment_lists.page(payment_lists.Filter(account_id=person.account_id), after, limit)
+    page, cursor = payment_lists.get_page(payment_lists.PaymentListFilter(account_id=person.account_id), after, limit)
     return [
         {
             "id": payment.payment_id,
@@ -325,13 +329,13 @@ def payments(person: Person, after: After, limit: int) -> Page:
             "is_gift": payment.is_gift,
             "seller": payment.seller,
         }
-        for payment in found
-    ], last
+        for payment in page
+    ], cursor
 
 
-def events(person: Person, after: After, limit: int) -> Page:
+def events(person: Principal, after: Cursor, limit: int) -> Page:
     """Return the events that the user is allowed to see, newest first."""
-    found, last = history.happenings(person, after or history.NEWEST, limit)
+    page, cursor = history.list_events(person, after or history.MAX_EVENT_ID, limit)
     return [
         {
             "id": event.event_id,
@@ -341,8 +345,8 @@ def events(person: Person, after: After, limit: int) -> Page:
             "details": event.details,
             "by": event.by_email,
         }
-        for event in found
-    ], last
+        for event in page
+    ], cursor
 
 
 SECTIONS: dict[str, Section] = {

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.units import day
+from cloudgrpc.core.units import format_day
 from cloudgrpc.errors import AccountClosed
 from cloudgrpc.meta.accounts import accounts, users
 from cloudgrpc.meta.events import events
@@ -13,6 +13,6 @@ def begin(user: str, session: accounts.NewSession, folder_name: str, operator: s
     """Open the session, and note that in the owner's history. Raises: UserUnknown, AccountDisabled, AccountClosed."""
     caller = accounts.store_session(users.find(user), session)
     if caller.closes_at is not None:
-        raise AccountClosed(closes_at=day(caller.closes_at))
-    event = kinds.ImportBegun(name=folder_name)
+        raise AccountClosed(closes_at=format_day(caller.closes_at))
+    event = kinds.ImportStarted(name=folder_name)
     events.record(event, account_id=caller.account_id, visitor=session.visitor, operator=operator)

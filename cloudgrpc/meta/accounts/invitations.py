@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import Invited
+from cloudgrpc.core.accounts.notifications import InvitationNotification
 from cloudgrpc.core.accounts.site import CLOSED
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
-from cloudgrpc.meta.accounts import notices, overcommit, site
+from cloudgrpc.meta.accounts import notifications, overcommit, site
 from cloudgrpc.meta.accounts.models import Account, Invitation, Notice
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
 
 
-def check_admitted(email: str, configured: SiteSettings) -> None:
+def check_can_sign_up(email: str, configured: SiteSettings) -> None:
     """Check that an email address is allowed to create an account.
 
     The caller must already have proved that they own the address.
 
     Raises: NotInvited.
     """
-    if not site.current(configured).admits(email, is_invited=_is_invited(email)):
+    if not site.get_current(configured).can_sign_up(email, is_invited=_is_invited(email)):
         raise NotInvited(email=email)
 
 
@@ -41,21 +41,21 @@ def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, no
     Raises: JoiningClosed.
     """
     overcommit.lock_quotas()
-    settings = site.current(configured)
+    settings = site.get_current(configured)
     if settings.join == CLOSED:
         raise JoiningClosed
     invited = [email for email in emails if not Account.select().where(Account.email == email).exists()]
     for email in invited:
         if not _is_invited(email):
             Invitation.create(email=email, created_at=now(), created_by=operator)
-            events.record(kinds.Invited(email=email), operator=operator)
+            events.record(kinds.UserInvited(email=email), operator=operator)
         if notify:
-            _cancel_mail(email)
-            notices.add(email, Invited(title=settings.title))
+            _cancel_email(email)
+            notifications.add(email, InvitationNotification(title=settings.title))
     return invited
 
 
-def page(after: str, limit: int) -> list[Invitation]:
+def list_page(after: str, limit: int) -> list[Invitation]:
     return list(Invitation.select().where(Invitation.email > after).order_by(Invitation.email).limit(limit))
 
 
@@ -64,13 +64,13 @@ def revoke(email: str, operator: str) -> None:
     overcommit.lock_quotas()
     if not discard(email):
         raise Missing(what=f"An invitation for {email}")
-    revocations.note(Kind.INVITATION, email)
+    revocations.record(RevocationKind.INVITATION, email)
     events.record(kinds.InvitationRevoked(email=email), operator=operator)
 
 
 def discard(email: str) -> bool:
     """Delete an invitation and its unsent email. Return False if there was no invitation."""
-    _cancel_mail(email)
+    _cancel_email(email)
     return bool(Invitation.delete().where(Invitation.email == email).execute())
 
 
@@ -78,5 +78,5 @@ def _is_invited(email: str) -> bool:
     return bool(Invitation.select().where(Invitation.email == email).exists())
 
 
-def _cancel_mail(email: str) -> None:
-    Notice.delete().where((Notice.email == email) & (Notice.kind == Invited.code)).execute()
+def _cancel_email(email: str) -> None:
+    Notice.delete().where((Notice.email == email) & (Notice.kind == InvitationNotification.code)).execute()

@@ -14,19 +14,19 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.models import Account
 
 
-def of(account: Account | None, default_zone: tzinfo) -> Locale:
+def for_account(account: Account | None, default_zone: tzinfo) -> Locale:
     """Return an account's locale. Without an account, the language is unknown and the default zone is used."""
     if account is None:
         return Locale(language="", zone=default_zone)
-    return Locale(account.language, zone(account.time_zone, default_zone))
+    return Locale(account.language, get_zone(account.time_zone, default_zone))
 
 
-def is_zone(name: str) -> bool:
+def is_known_zone(name: str) -> bool:
     """Return whether this machine knows the named time zone, such as "Africa/Nairobi"."""
-    return zone(name, default=UTC) is not UTC
+    return get_zone(name, default=UTC) is not UTC
 
 
-def zone(name: str, default: tzinfo) -> tzinfo:
+def get_zone(name: str, default: tzinfo) -> tzinfo:
     """Return the named time zone, such as "Africa/Douala", or `default` if this machine doesn't know it."""
     if not name:
         return default

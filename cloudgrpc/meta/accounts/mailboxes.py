@@ -7,7 +7,7 @@ from cloudgrpc.meta.accounts.models import Account, Mailbox
 from cloudgrpc.meta.db import rows
 
 
-def has_free_storage(email: str) -> bool:
+def has_claimed_free_storage(email: str) -> bool:
     """Return whether an existing account has already received the free storage for this address's mailbox."""
     return Mailbox.select().where(Mailbox.digest == mailbox_digest(email)).exists()
 
@@ -16,7 +16,7 @@ def record(email: str, account_id: str) -> None:
     Mailbox.insert(digest=mailbox_digest(email), account=account_id).on_conflict_ignore().execute()
 
 
-def follow(account_id: str, email: str) -> None:
+def record_new_address(account_id: str, email: str) -> None:
     """Count an account's free storage against its new mailbox too.
 
     The old mailbox stays recorded. Otherwise, changing address would let it claim free storage again.
@@ -25,7 +25,7 @@ def follow(account_id: str, email: str) -> None:
         record(email, account_id)
 
 
-def record_existing() -> None:
+def backfill() -> None:
     """Backfill mailboxes for accounts from releases that didn't track them or ignored all dots.
 
     The accounts keep their storage. An empty table means that mailboxes weren't tracked, so each one is assigned to its

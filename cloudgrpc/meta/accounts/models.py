@@ -31,7 +31,7 @@ class Account(Table):
     used_bytes = BigIntegerField(default=0, constraints=[Check("used_bytes >= 0")])
     # Bytes reserved by open uploads.
     reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])
-    # Counters for the limits in `core.accounts.items`. They include the trash but not the root folder.
+    # Counters for the limits in `core.accounts.item_limits`. They include the trash but not the root folder.
     entry_count = BigIntegerField(default=0)
     version_count = BigIntegerField(default=0)
     property_bytes = BigIntegerField(default=0)
@@ -58,7 +58,7 @@ class Account(Table):
     wants_sms = BooleanField(default=False)
     # Whether the web app shows photos from this day in previous years above the timeline.
     shows_on_this_day = BooleanField(default=True)
-    # Whether screenshots are hidden from the timeline. See `photos.hidden`.
+    # Whether screenshots are hidden from the timeline. See `photos.hidden_filter`.
     hides_screenshots = BooleanField(default=False)
     # When an admin's export of the files was last recorded in the history. Null before the first export.
     exported_at = BigIntegerField(null=True)
@@ -76,7 +76,7 @@ class Account(Table):
 class OtpChallenge(Table):
     """The sign-in code sent to an email address. Further emails resend the same code for as long as it is valid."""
 
-    # The email address or, for known devices, the name returned by `core.accounts.parties.subject`.
+    # The email address or, for known devices, the name returned by `core.accounts.anonymous_limits.subject_key`.
     email = TextField(primary_key=True)
     # Keyed digest of the code. The code itself isn't stored.
     digest = TextField()
@@ -94,7 +94,7 @@ class MailedCode(Table):
 
     mail_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
-    # See `core.accounts.mail_order` for the ranks.
+    # See `core.accounts.email_priority` for the ranks.
     rank = IntegerField(default=9)
 
 
@@ -333,13 +333,13 @@ class Notice(Table):
 
     notice_id = TextField(primary_key=True)
     email = TextField(index=True)
-    # See `core.accounts.notices` for the kinds.
+    # See `core.accounts.notifications` for the kinds.
     kind = TextField()
     line = TextField()
     # JSON, or "" for notifications from before 0.4.0.
     facts = TextField(default="")
     created_at = BigIntegerField()
-    # See `core.accounts.mail_order` for the ranks.
+    # See `core.accounts.email_priority` for the ranks.
     rank = IntegerField(default=4)
 
 
@@ -364,7 +364,7 @@ class ListedNotice(Table):
 class MutedMailbox(Table):
     """A mailbox that has unsubscribed from emails on a topic, such as shares."""
 
-    # Identifies both the mailbox and the topic. Computed by `MailTopic.subscription_key`.
+    # Identifies both the mailbox and the topic. Computed by `EmailTopic.subscription_key`.
     digest = TextField(primary_key=True)
 
     class Meta:

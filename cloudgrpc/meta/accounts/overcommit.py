@@ -10,17 +10,17 @@ from peewee import SQL, Case, Select, fn
 from cloudgrpc.core.accounts.shared_quotas import is_measured_quota
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.pool import storable_bytes, zone_safe_bytes
-from cloudgrpc.core.units import Size
+from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import PoolPromised, SoldOut
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import mailboxes
 from cloudgrpc.meta.accounts.models import AccessKey, Account, Session
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import DATABASE, Cluster
-from cloudgrpc.meta.payments import places
+from cloudgrpc.meta.payments import payment_numbers
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.meta.prepared import Sum
-from cloudgrpc.meta.replication.spread import all_members
+from cloudgrpc.meta.replication.spread import load_members
 
 IDLE_US = 30 * DAY_US
 
@@ -62,10 +62,10 @@ def lock_quotas() -> Any:
     return locked(Cluster.select(Cluster.cluster_id))
 
 
-def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | SoldOut]) -> None:
+def check(needed: int, policy: OvercommitPolicy, error_type: type[PoolPromised | SoldOut]) -> None:
     """Check that the total quota can grow by `needed` bytes.
 
-    Raises: an error of type `refusal`, which includes the sizes.
+    Raises: an error of type `error_type`, which includes the sizes.
     """
     lock_quotas()
     if policy.has_shared_quotas:
@@ -73,7 +73,9 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[PoolPromised | So
     limit = limit_bytes(policy)
     promised = promised_bytes()
     if promised + needed > limit:
-        raise refusal(needed=Size(size_bytes=needed), promised=Size(size_bytes=promised), limit=Size(size_bytes=limit))
+        raise error_type(
+            needed=SizeFact(size_bytes=needed), promised=SizeFact(size_bytes=promised), limit=SizeFact(size_bytes=limit)
+        )
 
 
 def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> None:
@@ -90,27 +92,29 @@ def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> N
     unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)
     limit = limit_bytes(policy)
     promised = promised_bytes()
-    buyer = Account.get_by_id(account_id)
-    needed = quota_bytes - max(buyer.quota_bytes, buyer.used_bytes)
+    customer = Account.get_by_id(account_id)
+    needed = quota_bytes - max(customer.quota_bytes, customer.used_bytes)
     if promised + needed > limit:
         promised -= int(unused.scalar() or 0)
     if promised + needed > limit:
-        raise SoldOut(needed=Size(size_bytes=needed), promised=Size(size_bytes=promised), limit=Size(size_bytes=limit))
+        raise SoldOut(
+            needed=SizeFact(size_bytes=needed), promised=SizeFact(size_bytes=promised), limit=SizeFact(size_bytes=limit)
+        )
 
 
-def free_storage(email: str, policy: OvercommitPolicy) -> int:
+def get_free_quota(email: str, policy: OvercommitPolicy) -> int:
     """Return the free quota for a new account.
 
     Raises: PoolPromised if there is no free storage left and none can be bought.
     """
     # A mailbox only gets free storage once, whichever of its addresses is used.
-    if mailboxes.has_free_storage(email):
+    if mailboxes.has_claimed_free_storage(email):
         return 0
     try:
         check(policy.new_account_bytes, policy, PoolPromised)
     except PoolPromised:
         # An account with no quota is only useful if it can buy some. If the limit is 0, there is nothing to sell.
-        can_sell = policy.sells or bool(places.current())
+        can_sell = policy.sells or bool(payment_numbers.get_current())
         if not can_sell or not limit_bytes(policy):
             raise
         return 0
@@ -135,28 +139,28 @@ def is_idle(since_at: int) -> Any:
 
 def limit_bytes(policy: OvercommitPolicy) -> int:
     """Return the maximum total quota in bytes or, if accounts share their space, the size of that space."""
-    staying = [one for one in all_members().values() if one.is_staying]
-    staying.sort(key=lambda one: one.registered_at)
+    staying = [node for node in load_members().values() if node.is_staying]
+    staying.sort(key=lambda node: node.registered_at)
     if policy.has_shared_quotas:
         # A disk that is dead, distrusted or being replaced reduces the number of copies, but mustn't make accounts
         # read-only.
         accepted = min(policy.accepted_copies or policy.copies, max(1, len(staying)))
-        return storable_bytes([one.capacity_bytes for one in staying], policy.copies, accepted)
+        return storable_bytes([node.capacity_bytes for node in staying], policy.copies, accepted)
     if policy.accepted_copies:
         # This kind of cluster keeps accepting uploads while a node is offline, so a sleeping remote node mustn't reduce
         # its capacity.
-        capacities = [one.capacity_bytes for one in staying if one.is_trusted]
+        capacities = [node.capacity_bytes for node in staying if node.is_trusted]
         return int(storable_bytes(capacities, policy.copies, policy.accepted_copies) * policy.overcommit)
-    fitting_bytes = storable_bytes([one.capacity_bytes for one in staying], policy.copies)
+    fitting_bytes = storable_bytes([node.capacity_bytes for node in staying], policy.copies)
     # Don't sell the capacity of offline or distrusted nodes.
-    usable_bytes = sum(one.capacity_bytes for one in staying if one.is_online and one.is_trusted)
+    usable_bytes = sum(node.capacity_bytes for node in staying if node.is_online and node.is_trusted)
     return int(min(fitting_bytes, usable_bytes // policy.copies) * policy.overcommit)
 
 
 def safe_across_zones_bytes(policy: OvercommitPolicy) -> int:
     """Return how many bytes of files the trusted nodes can store with each copy in a different zone."""
-    relied_on = [one for one in all_members().values() if one.is_staying and one.is_trusted]
-    return zone_safe_bytes([(one.zone, one.capacity_bytes) for one in relied_on], policy.copies)
+    trusted_nodes = [node for node in load_members().values() if node.is_staying and node.is_trusted]
+    return zone_safe_bytes([(node.zone, node.capacity_bytes) for node in trusted_nodes], policy.copies)
 
 
 def promised_bytes() -> int:
@@ -166,7 +170,7 @@ def promised_bytes() -> int:
     a single unpaid order could block all sales. Open transfers don't count at all, because a false claim can stay open
     for days.
     """
-    return sum(int(each or 0) for each in _sums()[0])
+    return sum(int(total or 0) for total in _get_promised_sums()[0])
 
 
 _IS_OVER = Account.used_bytes > Account.quota_bytes
@@ -175,7 +179,7 @@ _IS_OVER = Account.used_bytes > Account.quota_bytes
 # Use a single statement, because a payment that completed between two statements would be missed by both. The states
 # are literals because SQLite only uses a partial index if the query repeats its condition.
 @prepared.rows(tuple[Sum, Sum, Sum])
-def _sums() -> Any:
+def _get_promised_sums() -> Any:
     """Select the bytes promised to accounts, to open payments and to unredeemed gifts.
 
     An open payment counts as one tier and an open transfer doesn't count, so that unpaid orders can't block all sales.

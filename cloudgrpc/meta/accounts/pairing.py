@@ -10,47 +10,47 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import DevicePaired
+from cloudgrpc.core.accounts.notifications import DevicePaired
 from cloudgrpc.core.accounts.sessions import PAIRING_VALID_US
 from cloudgrpc.errors import PairingCodeEnded
-from cloudgrpc.meta.accounts import notices
+from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def make(person: Person, session_id: str, digest: str, visitor: Visitor) -> int:
+def create(person: Principal, session_id: str, digest: str, visitor: PeerInfo) -> int:
     """Store a pairing code, replacing the session's previous one, and return its expiry time."""
     expires_at = now() + PAIRING_VALID_US
     change = Session.update(pairing_digest=digest, pairing_expires_at=expires_at)
     change.where(Session.session_id == session_id).execute()
-    events.record(kinds.PairingCodeMade(email=person.email), account_id=person.account_id, visitor=visitor)
+    events.record(kinds.PairingCodeCreated(email=person.email), account_id=person.account_id, visitor=visitor)
     return expires_at
 
 
-def verify(email: str, digest: str, proof_digest: str, visitor: Visitor) -> None:
+def verify(email: str, digest: str, proof_digest: str, visitor: PeerInfo) -> None:
     """Exchange a code for a verification token, and notify the user. Raises: PairingCodeEnded."""
     account = locked(Account.select().where(Account.email == email)).first()
-    if account is None or not _replace(account.account_id, digest, proof_digest):
+    if account is None or not _replace_digest(account.account_id, digest, proof_digest):
         raise PairingCodeEnded(email=email)
     events.record(kinds.PairingCodeUsed(email=email), account_id=account.account_id, visitor=visitor)
-    notices.add(email, DevicePaired(at=now()))
+    notifications.add(email, DevicePaired(at=now()))
 
 
 def use_token(account_id: str, proof_digest: str) -> bool:
     """Consume a pairing code's verification token. Return False if the account has no such token."""
-    return _replace(account_id, proof_digest, new_digest=None)
+    return _replace_digest(account_id, proof_digest, new_digest=None)
 
 
-def end_all(account_id: str) -> None:
+def revoke_all(account_id: str) -> None:
     Session.update(pairing_digest=None).where(Session.account == account_id).execute()
 
 
-def _replace(account_id: str, digest: str, new_digest: str | None) -> bool:
+def _replace_digest(account_id: str, digest: str, new_digest: str | None) -> bool:
     moment = now()
     change = Session.update(pairing_digest=new_digest).where(
         Session.account == account_id,

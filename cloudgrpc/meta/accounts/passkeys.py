@@ -10,11 +10,11 @@ from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_US
-from cloudgrpc.core.accounts.notices import PasskeyAdded
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.accounts.device_links import USED_CHALLENGE_RETENTION_US
+from cloudgrpc.core.accounts.notifications import PasskeyAddedNotification
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.errors import PasskeyRefused, TooManyPasskeys
-from cloudgrpc.meta.accounts import accounts, notices
+from cloudgrpc.meta.accounts import accounts, notifications
 from cloudgrpc.meta.accounts.models import Account, Passkey, Session, UsedChallenge
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
@@ -24,7 +24,7 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records, update_row
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller, NewSession
 
 # The limit per account.
@@ -58,11 +58,11 @@ def find(credential_id: str, email: str) -> ListedPasskey:
     query = _select_listed().where(Passkey.credential_id == credential_id)
     if email:
         query = query.join(Account).where(Account.email == email)
-    found = records(ListedPasskey, query)
-    if not found:
-        is_of_another_account = Passkey.select().where(Passkey.credential_id == credential_id).exists()
-        raise PasskeyRefused(is_unknown=not is_of_another_account)
-    return found[0]
+    matches = records(ListedPasskey, query)
+    if not matches:
+        belongs_to_other_account = Passkey.select().where(Passkey.credential_id == credential_id).exists()
+        raise PasskeyRefused(is_unknown=not belongs_to_other_account)
+    return matches[0]
 
 
 def find_owner_email(passkey: ListedPasskey) -> str:
@@ -73,7 +73,7 @@ def find_owner_email(passkey: ListedPasskey) -> str:
     return email
 
 
-def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: Visitor) -> None:
+def add(caller: Caller, credential_id: str, credential: str, host: str, visitor: PeerInfo) -> None:
     """Store a passkey and notify its owner. Retrying has no effect.
 
     `credential` contains the public key, and `credential_id` is the browser's ID for it. `host` is the server's
@@ -83,12 +83,12 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
     """
     tree.lock([caller.account_id])
     # The session may have been signed out while this transaction was waiting for the lock.
-    accounts.find_caller_again(caller)
+    accounts.refresh_caller(caller)
 
     existing = Passkey.get_or_none(Passkey.credential_id == credential_id)
     if existing:
-        is_repeated_call = existing.account_id == caller.account_id and existing.credential == credential
-        if is_repeated_call:
+        is_retry = existing.account_id == caller.account_id and existing.credential == credential
+        if is_retry:
             return
         raise PasskeyRefused
     if len(list_all(caller.account_id)) >= MAX_PASSKEYS:
@@ -106,7 +106,7 @@ def add(caller: Caller, credential_id: str, credential: str, host: str, visitor:
         created_at=now(),
     )
     events.record(kinds.PasskeyAdded(passkey_id=passkey_id), account_id=caller.account_id, visitor=visitor)
-    notices.add(caller.email, PasskeyAdded(added_at=now()))
+    notifications.add(caller.email, PasskeyAddedNotification(added_at=now()))
 
 
 def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
@@ -127,14 +127,14 @@ def log_in(passkey: ListedPasskey, nonce: str, session: NewSession) -> Caller:
     return caller
 
 
-def remove_own(caller: Caller, passkey_id: str, visitor: Visitor) -> None:
+def remove_own(caller: Caller, passkey_id: str, visitor: PeerInfo) -> None:
     """Remove a passkey if it belongs to the caller, and sign out its sessions except the current one."""
-    removed_count = remove(caller.account_id, Passkey.passkey_id == tree.without_nul(passkey_id), visitor=visitor)
+    removed_count = remove(caller.account_id, Passkey.passkey_id == tree.replace_nul(passkey_id), visitor=visitor)
     if removed_count:
         Session.delete().where(Session.passkey_id == passkey_id, Session.session_id != caller.session_id).execute()
 
 
-def remove_of_session(caller: Caller, session_id: str, visitor: Visitor) -> None:
+def remove_for_session(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
     """Remove the passkeys that a session added or signed in with, so that a lost phone can't sign in again."""
     was_added_by_session = Passkey.made_in == session_id
     has_opened_session = Passkey.passkey_id.in_(
@@ -149,17 +149,17 @@ def remove(account_id: str, *conditions: Any, **cause: Any) -> int:
     `cause` contains keyword arguments for `events.record` that identify who is removing them.
     """
     tree.lock([account_id])
-    found = list(Passkey.select().where(Passkey.account == account_id, *conditions))
-    for passkey in found:
+    matches = list(Passkey.select().where(Passkey.account == account_id, *conditions))
+    for passkey in matches:
         passkey.delete_instance()
-        revocations.note(Kind.PASSKEY, passkey.passkey_id)
+        revocations.record(RevocationKind.PASSKEY, passkey.passkey_id)
         events.record(kinds.PasskeyRemoved(passkey_id=passkey.passkey_id), account_id=account_id, **cause)
-    return len(found)
+    return len(matches)
 
 
 def _use_challenge(nonce: str) -> None:
     """Mark a challenge as used. Raises: PasskeyRefused if it has been used before."""
-    insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_CHALLENGE_US)
+    insert = UsedChallenge.insert(nonce=nonce, expires_at=now() + USED_CHALLENGE_RETENTION_US)
     is_new = insert.on_conflict_ignore().as_rowcount().execute()
     if not is_new:
         raise PasskeyRefused

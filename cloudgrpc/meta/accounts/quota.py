@@ -1,6 +1,6 @@
 """Track each drive's storage use and item counts. No other module writes an account's counters.
 
-The rules are in `core.accounts.quota` and `core.accounts.items`. The caller must have locked the drive.
+The rules are in `core.accounts.quota` and `core.accounts.item_limits`. The caller must have locked the drive.
 """
 
 from __future__ import annotations
@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.accounts.items import ItemLimit, Items
-from cloudgrpc.core.accounts.quota import Balance, Shortage, credit_for
-from cloudgrpc.core.units import Size, day
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.accounts.item_limits import ItemCounts, ItemLimit
+from cloudgrpc.core.accounts.quota import QuotaBalance, QuotaShortage, credit_for
+from cloudgrpc.core.units import SizeFact, format_day
 from cloudgrpc.errors import (
     CloudError,
     Missing,
@@ -26,7 +26,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account, MissingFile
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import holds, item_counts, past, tree
+from cloudgrpc.meta.files import holds, item_counts, trash_and_versions, tree
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.payments.models import Plan
 from cloudgrpc.meta.transfers import reservations
@@ -35,14 +35,14 @@ from cloudgrpc.meta.transfers.models import Upload
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # One claim aborts at most this many uploads, to keep its transaction short. A retried upload aborts the next ones.
 MAX_ABORTED_UPLOADS = 200
 
 
 @dataclass(frozen=True)
-class Claim:
+class QuotaClaim:
     """The quota that an upload needs. `name` is the file name to use in error messages."""
 
     owner_id: str
@@ -57,11 +57,11 @@ class Claim:
 
 
 @dataclass(frozen=True)
-class Addition:
+class ItemAddition:
     """The items that a change adds to a drive. `pushes_out` means that its new version displaces an old one."""
 
     owner_id: str
-    items: Items
+    items: ItemCounts
     pushes_out: bool = False
     # The account making the change, if known.
     actor_id: str = ""
@@ -69,26 +69,26 @@ class Addition:
     is_by_owner: bool = False
 
 
-def balance_of(owner_id: str) -> Balance:
+def get_balance(owner_id: str) -> QuotaBalance:
     """Return the account's balance. Raises: Missing."""
-    balance = _balance(owner_id)
+    balance = _read_balance(owner_id)
     if balance is None:
         raise Missing(what=f"Account {owner_id}")
     return balance
 
 
-def shortage(owner_id: str, waiting_bytes: int = 0) -> Shortage:
+def get_shortage(owner_id: str, waiting_bytes: int = 0) -> QuotaShortage:
     """Return the drive's storage shortfall for its devices' rejected uploads, plus `waiting_bytes` more."""
-    return _shortage(owner_id, balance_of(owner_id), waiting_bytes, "")
+    return _calculate_shortage(owner_id, get_balance(owner_id), waiting_bytes, "")
 
 
-def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
+def calculate_credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
     """Return the credit for a new version that will displace `freed_bytes` of the file's old versions."""
-    promised_bytes = _promised(owner_id, file_id) if freed_bytes else 0
+    promised_bytes = _get_promised_credit(owner_id, file_id) if freed_bytes else 0
     return credit_for(size_bytes, freed_bytes, promised_bytes)
 
 
-def check_credit(claim: Claim, freed_bytes: int) -> bool:
+def check_credit(claim: QuotaClaim, freed_bytes: int) -> bool:
     """Recheck the quota if a commit frees less than its credit. Return whether the commit overdraws it.
 
     An upload's credit is the size of the old versions that its commit was expected to displace. `freed_bytes` is the
@@ -99,150 +99,153 @@ def check_credit(claim: Claim, freed_bytes: int) -> bool:
     """
     if freed_bytes >= claim.credit_bytes:
         return False
-    balance = balance_of(claim.owner_id)
-    if balance.may_commit(0 if claim.has_credit_ended else claim.credit_bytes, freed_bytes):
+    balance = get_balance(claim.owner_id)
+    if balance.can_commit(0 if claim.has_credit_ended else claim.credit_bytes, freed_bytes):
         return False
-    if not _may_overdraw(balance, claim, 0, claim.credit_bytes):
-        raise _exceeded(balance, claim, claim.credit_bytes - freed_bytes)
+    if not _can_overdraw(balance, claim, 0, claim.credit_bytes):
+        raise _build_claim_error(balance, claim, claim.credit_bytes - freed_bytes)
     return True
 
 
 @prepared.change
-def end_credits(owner_id: str, file_id: str) -> Any:
+def cancel_credits(owner_id: str, file_id: str) -> Any:
     """Cancel the credits of open uploads to a file that is losing a version."""
     query = Upload.update(entry_id=None)
     return query.where((Upload.account == owner_id) & (Upload.state == "open"), Upload.entry_id == file_id)
 
 
-def end_purged_credits(owner_id: str) -> None:
+def cancel_purged_credits(owner_id: str) -> None:
     """Cancel the credits of open uploads to files that have been permanently deleted."""
-    for file_id in _credited(owner_id):
-        if not tree.is_kept(file_id):
-            end_credits(owner_id, file_id)
+    for file_id in _list_credited_file_ids(owner_id):
+        if not tree.is_retained(file_id):
+            cancel_credits(owner_id, file_id)
 
 
-def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
+def reserve(claims: Sequence[QuotaClaim]) -> list[QuotaClaim | CloudError]:
     """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error.
 
     A claim's credit is the size of the old versions that its commit will push out. A claim that does not fit may still
     overdraw the quota, if older data can be deleted for it at its commit. It is then granted with the uncovered bytes
     as a credit that has ended. Before that, other people's unsent uploads give way to the owner's claim.
     """
-    before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
+    before = {owner_id: get_balance(owner_id) for owner_id in {claim.owner_id for claim in claims}}
     after = dict(before)
-    outcomes = list[Claim | CloudError]()
+    outcomes = list[QuotaClaim | CloudError]()
     for claim in claims:
         balance = after[claim.owner_id] = _reclaim_unsent(after[claim.owner_id], claim)
-        if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
-            after[claim.owner_id] = balance.reserving(claim.size_bytes, claim.credit_bytes)
+        if balance.can_reserve(claim.size_bytes, claim.credit_bytes):
+            after[claim.owner_id] = balance.with_reservation(claim.size_bytes, claim.credit_bytes)
             outcomes.append(claim)
-        elif _may_overdraw(balance, claim, claim.size_bytes):
-            after[claim.owner_id], uncovered_bytes = balance.overdrawing(claim.size_bytes)
+        elif _can_overdraw(balance, claim, claim.size_bytes):
+            after[claim.owner_id], uncovered_bytes = balance.with_overdraft(claim.size_bytes)
             outcomes.append(replace(claim, credit_bytes=uncovered_bytes, has_credit_ended=True))
         else:
-            outcomes.append(_exceeded(balance, claim, claim.size_bytes - claim.credit_bytes))
+            outcomes.append(_build_claim_error(balance, claim, claim.size_bytes - claim.credit_bytes))
     for owner_id, balance in after.items():
-        _add(owner_id, reserved_bytes=balance.reserved_bytes - before[owner_id].reserved_bytes)
+        _adjust_usage(owner_id, reserved_bytes=balance.reserved_bytes - before[owner_id].reserved_bytes)
     return outcomes
 
 
 def settle(owner_id: str, size_bytes: int) -> None:
     """Move the bytes of committed uploads from reserved to used storage."""
-    _add(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
+    _adjust_usage(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
 
 
 def unreserve(owner_id: str, size_bytes: int) -> None:
     """Release an aborted upload's reservation."""
-    _add(owner_id, reserved_bytes=-size_bytes)
+    _adjust_usage(owner_id, reserved_bytes=-size_bytes)
 
 
-def charge(person: Person, owner_id: str, name: str, size: int, freed: int = 0, *, file_id: str | None = None) -> bool:
+def charge(
+    person: Principal, owner_id: str, name: str, size: int, freed: int = 0, *, file_id: str | None = None
+) -> bool:
     """Add `size` bytes to the used storage, and return whether this overdraws the quota.
 
     `freed` is the number of bytes that the same transaction will release. The transaction must then call
-    `auto_free.repay`, and also `auto_free.make_way` if a new version of `file_id` causes an overdraft.
+    `auto_free.repay_overdraft`, and also `auto_free.free_file_versions` if a new version of `file_id` causes an
+    overdraft.
 
     Raises: QuotaExceeded.
     """
-    claim = Claim(owner_id, name, size, freed, person.account_id == owner_id, file_id=file_id)
-    before = balance_of(owner_id)
+    claim = QuotaClaim(owner_id, name, size, freed, person.account_id == owner_id, file_id=file_id)
+    before = get_balance(owner_id)
     balance = before if before.fits(size - freed) else _reclaim_unsent(before, claim)
     unreserve(owner_id, before.reserved_bytes - balance.reserved_bytes)
     is_overdrawn = not balance.fits(size - freed)
-    if is_overdrawn and not _may_overdraw(balance, claim, size):
-        raise _exceeded(balance, claim, size - freed)
-    _add(owner_id, used_bytes=size)
+    if is_overdrawn and not _can_overdraw(balance, claim, size):
+        raise _build_claim_error(balance, claim, size - freed)
+    _adjust_usage(owner_id, used_bytes=size)
     return is_overdrawn
 
 
 def release(owner_id: str, size: int) -> None:
-    _add(owner_id, used_bytes=-size)
+    _adjust_usage(owner_id, used_bytes=-size)
 
 
 def clear(owner_id: str) -> None:
     """Release all the storage used by an account that is being removed."""
-    release(owner_id, balance_of(owner_id).used_bytes)
-    count(owner_id, -_held(owner_id)[1])
+    release(owner_id, get_balance(owner_id).used_bytes)
+    count(owner_id, -_get_quota_and_items(owner_id)[1])
 
 
-def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
+def build_exceeded_error(person: Principal, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has grown beyond `left_bytes`."""
-    claim = Claim(owner_id, name, left_bytes + 1, 0, person.account_id == owner_id)
-    return _error(claim, needed, left_bytes, balance_of(owner_id))
+    claim = QuotaClaim(owner_id, name, left_bytes + 1, 0, person.account_id == owner_id)
+    return _build_quota_error(claim, needed, left_bytes, get_balance(owner_id))
 
 
-def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
+def check_item_limits(additions: Sequence[ItemAddition]) -> list[CloudError | None]:
     """Check each addition against the item limits, in order. Return None for each that fits, or its error."""
-    drives = {owner_id: _held(owner_id) for owner_id in {one.owner_id for one in additions}}
-    refusals = list[CloudError | None]()
-    for one in additions:
-        quota_bytes, held = drives[one.owner_id]
-        excess = items.exceeded(held, one.items, quota_bytes, pushes_out=one.pushes_out)
-        if excess and one.is_by_owner:
-            own = replace(held, uploads=held.uploads - reservations.count_by_others(one.owner_id))
-            excess = items.exceeded(own, one.items, quota_bytes, pushes_out=one.pushes_out)
+    drives = {owner_id: _get_quota_and_items(owner_id) for owner_id in {addition.owner_id for addition in additions}}
+    errors = list[CloudError | None]()
+    for addition in additions:
+        quota_bytes, counts = drives[addition.owner_id]
+        excess = item_limits.find_exceeded_limit(counts, addition.items, quota_bytes, pushes_out=addition.pushes_out)
+        if excess and addition.is_by_owner:
+            own = replace(counts, uploads=counts.uploads - reservations.count_by_others(addition.owner_id))
+            excess = item_limits.find_exceeded_limit(own, addition.items, quota_bytes, pushes_out=addition.pushes_out)
         if excess:
-            refusals.append(_too_many(*excess, whose(one.owner_id, one.actor_id)))
+            errors.append(_build_item_limit_error(*excess, get_owner_for_error(addition.owner_id, addition.actor_id)))
         else:
-            drives[one.owner_id] = quota_bytes, held + one.items
-            refusals.append(None)
-    return refusals
+            drives[addition.owner_id] = quota_bytes, counts + addition.items
+            errors.append(None)
+    return errors
 
 
-def add(owner_id: str, added: Items, *, pushes_out: bool = False, actor_id: str = "") -> None:
+def add_items(owner_id: str, added: ItemCounts, *, pushes_out: bool = False, actor_id: str = "") -> None:
     """Check the item limits for a single change, and update the counters.
 
     Raises: TooManyEntries, TooManyVersions, PropertiesFull.
     """
-    (refusal,) = admit([Addition(owner_id, added, pushes_out, actor_id)])
-    if refusal:
-        raise refusal
+    (error,) = check_item_limits([ItemAddition(owner_id, added, pushes_out, actor_id)])
+    if error:
+        raise error
     count(owner_id, added)
 
 
-def count(owner_id: str, change: Items) -> None:
+def count(owner_id: str, change: ItemCounts) -> None:
     """Update the item counters for items that passed the limit check, or were removed (negative numbers).
 
     Uploads don't have a counter.
     """
-    if change != items.NO_ITEMS:
-        _count(owner_id, change.entries, change.versions, change.property_bytes)
+    if change != item_limits.NO_ITEMS:
+        _add_item_counts(owner_id, change.entries, change.versions, change.property_bytes)
 
 
 def recount_items() -> None:
     """Recalculate the item counters of all accounts, after a migration or after restoring an older backup."""
     account_ids = [account_id for (account_id,) in rows(Account.select(Account.account_id))]
     Account.update(entry_count=0, version_count=0, property_bytes=0).execute()
-    for account_id, held in item_counts.of_drives(account_ids).items():
-        count(account_id, held)
+    for account_id, counts in item_counts.count_drives(account_ids).items():
+        count(account_id, counts)
 
 
-def limit_of(owner_id: str, limit: ItemLimit) -> int:
+def get_item_limit(owner_id: str, limit: ItemLimit) -> int:
     """Return the value of an item limit that has no counter, based on this account's quota."""
-    return limit.of(_held(owner_id)[0])
+    return limit.for_quota(_get_quota_and_items(owner_id)[0])
 
 
-def whose(owner_id: str, actor_id: str) -> str | None:
+def get_owner_for_error(owner_id: str, actor_id: str) -> str | None:
     """Return the owner's email address, so that an error can tell a member whose limit was reached.
 
     Return None if the actor is the owner or is unknown.
@@ -250,18 +253,18 @@ def whose(owner_id: str, actor_id: str) -> str | None:
     return None if actor_id in {"", owner_id} else str(Account.get_by_id(owner_id).email)
 
 
-def _held(owner_id: str) -> tuple[int, Items]:
+def _get_quota_and_items(owner_id: str) -> tuple[int, ItemCounts]:
     """Return the account's quota and item counts. Raises: Missing."""
-    row = _item_counts(owner_id)
+    row = _read_item_counts(owner_id)
     if row is None:
         raise Missing(what=f"Account {owner_id}")
     quota_bytes, entries, versions, property_bytes, uploads = row
-    return quota_bytes, Items(entries=entries, versions=versions, property_bytes=property_bytes, uploads=uploads)
+    return quota_bytes, ItemCounts(entries=entries, versions=versions, property_bytes=property_bytes, uploads=uploads)
 
 
-def _too_many(field: str, limit: int, owner: str | None) -> CloudError:
+def _build_item_limit_error(field: str, limit: int, owner: str | None) -> CloudError:
     if field == "property_bytes":
-        return PropertiesFull(most=Size(size_bytes=limit), owner=owner)
+        return PropertiesFull(most=SizeFact(size_bytes=limit), owner=owner)
     if field == "entries":
         return TooManyEntries(most=limit, owner=owner)
     if field == "versions":
@@ -269,29 +272,29 @@ def _too_many(field: str, limit: int, owner: str | None) -> CloudError:
     return TooManyUploads(most=limit, owner=owner)
 
 
-def _reclaim_unsent(balance: Balance, claim: Claim) -> Balance:
+def _reclaim_unsent(balance: QuotaBalance, claim: QuotaClaim) -> QuotaBalance:
     """Abort other people's uploads if their unsent bytes are what keeps the owner's claim from fitting.
 
     Return the balance without these uploads. The caller must write its `reserved_bytes` to the account.
     """
-    if not claim.is_by_owner or balance.may_reserve(claim.size_bytes, claim.credit_bytes):
+    if not claim.is_by_owner or balance.can_reserve(claim.size_bytes, claim.credit_bytes):
         return balance
     unsent = reservations.unsent_by_others(claim.owner_id)
     if not unsent:
         return balance
-    best_case = balance.reserving(-sum(one.unsent_bytes for one in unsent), 0)
-    fits = best_case.may_reserve(claim.size_bytes, claim.credit_bytes)
-    if not fits and not _may_overdraw(best_case, claim, claim.size_bytes):
+    best_case = balance.with_reservation(-sum(one.unsent_bytes for one in unsent), 0)
+    fits = best_case.can_reserve(claim.size_bytes, claim.credit_bytes)
+    if not fits and not _can_overdraw(best_case, claim, claim.size_bytes):
         return balance
     for reservation in unsent[:MAX_ABORTED_UPLOADS]:
         if upload := reservations.abort(reservation.upload_id):
             balance = balance.releasing(upload.size_bytes, upload.credit_bytes, has_credit_ended=not upload.entry_id)
-        if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
+        if balance.can_reserve(claim.size_bytes, claim.credit_bytes):
             break
     return balance
 
 
-def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes: int = 0) -> bool:
+def _can_overdraw(balance: QuotaBalance, claim: QuotaClaim, size_bytes: int, credit_bytes: int = 0) -> bool:
     """Return whether a claim can exceed the quota because older data can be deleted to make up for it.
 
     That data is the versions of the file being replaced and, with `auto_free`, also the trash and all previous
@@ -300,103 +303,107 @@ def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int, credit_bytes:
     """
     if not claim.is_by_owner:
         return False
-    newest_bytes, all_bytes = past.replaceable(claim.file_id)
+    newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(claim.file_id)
     # Without this bound, uploads to a single file could pile up.
     is_bounded = balance.reserved_bytes + size_bytes <= balance.quota_bytes
-    if is_bounded and balance.may_replace(size_bytes + credit_bytes, all_bytes):
+    if is_bounded and balance.can_replace(size_bytes + credit_bytes, all_bytes):
         return True
-    return balance.auto_free and past.holds(claim.owner_id, balance.lacking_bytes(size_bytes) - newest_bytes)
+    return balance.auto_free and trash_and_versions.can_free(
+        claim.owner_id, balance.shortfall_bytes(size_bytes) - newest_bytes
+    )
 
 
-def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceeded:
-    needed = Size(size_bytes=needed_bytes)
-    return _error(claim, needed, balance.left_bytes, balance)
+def _build_claim_error(balance: QuotaBalance, claim: QuotaClaim, needed_bytes: int) -> QuotaExceeded:
+    needed = SizeFact(size_bytes=needed_bytes)
+    return _build_quota_error(claim, needed, balance.left_bytes, balance)
 
 
-def _shortage(owner_id: str, balance: Balance, waiting_bytes: int, waiting_name: str) -> Shortage:
+def _calculate_shortage(owner_id: str, balance: QuotaBalance, waiting_bytes: int, waiting_name: str) -> QuotaShortage:
     """Return the figures needed to calculate a drive's storage shortfall.
 
     `waiting_bytes` is added to the total size of the devices' rejected uploads. A rejected file named `waiting_name` is
     excluded so that it isn't counted twice. `past_bytes` covers the trash and previous versions.
     """
-    live_bytes, missing_bytes = _live_and_missing(owner_id, waiting_name) or (0, 0)
+    live_bytes, missing_bytes = _read_live_and_missing_bytes(owner_id, waiting_name) or (0, 0)
     past_bytes = max(0, balance.used_bytes - live_bytes)
     freeable_bytes = past_bytes if balance.auto_free else 0
     kept_bytes = balance.used_bytes + balance.reserved_bytes - freeable_bytes
-    return Shortage(balance.quota_bytes, kept_bytes, waiting_bytes + missing_bytes, past_bytes - freeable_bytes)
+    return QuotaShortage(balance.quota_bytes, kept_bytes, waiting_bytes + missing_bytes, past_bytes - freeable_bytes)
 
 
-def _error(claim: Claim, needed: Size | str, left_bytes: int, balance: Balance) -> QuotaExceeded:
+def _build_quota_error(
+    claim: QuotaClaim, needed: SizeFact | str, left_bytes: int, balance: QuotaBalance
+) -> QuotaExceeded:
     """Build the error for a claim that exceeds the quota.
 
     The owner is told what is using their storage, when their plan expired, and how much more quota would be `enough`.
     They are also told about any hold, because it stops previous versions and the trash from being deleted to free space
     as usual. Other users are told whose storage is full, but not what is using it. Link visitors get LinkFull instead.
     """
-    left = Size(size_bytes=max(0, left_bytes))
-    quota = Size(size_bytes=balance.quota_bytes)
+    left = SizeFact(size_bytes=max(0, left_bytes))
+    quota = SizeFact(size_bytes=balance.quota_bytes)
     name = claim.name
     owner_id = claim.owner_id
     if not claim.is_by_owner:
         return QuotaExceeded(name=name, needed=needed, left=left, quota=quota, owner=Account.get_by_id(owner_id).email)
-    held = past.measure(owner_id)
+    past_usage = trash_and_versions.measure(owner_id)
     ended_at = Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()
-    trash_bytes = held.trash_bytes + held.held_trash_bytes
-    enough_bytes = _shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
+    trash_bytes = past_usage.trash_bytes + past_usage.held_trash_bytes
+    enough_bytes = _calculate_shortage(owner_id, balance, claim.size_bytes, name).needed_bytes
     # Even without a hold, only the replaced file's own versions are deleted to free space, unless the owner has turned
     # on `auto_free`.
     usually_frees_storage = balance.auto_free or claim.file_id is not None
-    is_held = usually_frees_storage and bool(holds.held_moments(owner_id))
+    is_held = usually_frees_storage and bool(holds.list_timestamps(owner_id))
     return QuotaExceeded(
         name=name,
         needed=needed,
         left=left,
         quota=quota,
-        ended=day(ended_at) if ended_at else None,
+        ended=format_day(ended_at) if ended_at else None,
         is_held=is_held or None,
-        trash=Size(size_bytes=trash_bytes) if trash_bytes or held.version_bytes else None,
-        versions=Size(size_bytes=held.version_bytes),
-        uploads=Size(size_bytes=balance.reserved_bytes) if balance.reserved_bytes else None,
-        enough=Size(size_bytes=enough_bytes) if enough_bytes else None,
+        trash=SizeFact(size_bytes=trash_bytes) if trash_bytes or past_usage.version_bytes else None,
+        versions=SizeFact(size_bytes=past_usage.version_bytes),
+        uploads=SizeFact(size_bytes=balance.reserved_bytes) if balance.reserved_bytes else None,
+        enough=SizeFact(size_bytes=enough_bytes) if enough_bytes else None,
     )
 
 
-def _add(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None:
+def _adjust_usage(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None:
     if used_bytes or reserved_bytes:
         _add_bytes(owner_id, used_bytes, reserved_bytes)
 
 
-def _credits(which: Any, owner_id: str) -> Any:
+def _select_credit_sum(which: Any, owner_id: str) -> Any:
     total = fn.COALESCE(fn.SUM(Upload.credit_bytes), 0).cast("BIGINT")
     return Upload.select(total).where((Upload.account == owner_id) & (Upload.state == "open"), which)
 
 
 @prepared.rows(str)
-def _credited(owner_id: str) -> Any:
+def _list_credited_file_ids(owner_id: str) -> Any:
     query = Upload.select(Upload.entry_id).distinct()
     return query.where((Upload.account == owner_id) & (Upload.state == "open"), Upload.entry_id.is_null(False))
 
 
 @prepared.number
-def _promised(owner_id: str, file_id: str) -> Any:
-    return _credits(Upload.entry_id == file_id, owner_id)
+def _get_promised_credit(owner_id: str, file_id: str) -> Any:
+    return _select_credit_sum(Upload.entry_id == file_id, owner_id)
 
 
-@prepared.row(Balance)
-def _balance(owner_id: str) -> Any:
+@prepared.row(QuotaBalance)
+def _read_balance(owner_id: str) -> Any:
     """Select an account's counters and its open uploads' credits. A credit with no `entry_id` has ended."""
     return Account.select(
         Account.quota_bytes,
         Account.used_bytes,
         Account.reserved_bytes,
-        _credits(Upload.entry_id.is_null(False), owner_id).alias("credit_bytes"),
-        _credits(Upload.entry_id.is_null(), owner_id).alias("ended_credit_bytes"),
+        _select_credit_sum(Upload.entry_id.is_null(False), owner_id).alias("credit_bytes"),
+        _select_credit_sum(Upload.entry_id.is_null(), owner_id).alias("ended_credit_bytes"),
         Account.auto_free,
     ).where(Account.account_id == owner_id)
 
 
 @prepared.row(tuple[int, int])
-def _live_and_missing(owner_id: str, except_name: str) -> Any:
+def _read_live_and_missing_bytes(owner_id: str, except_name: str) -> Any:
     missing = MissingFile.select(fn.COALESCE(fn.SUM(MissingFile.size_bytes), 0).cast("BIGINT"))
     missing = missing.where(MissingFile.account == owner_id, MissingFile.name != except_name)
     query = Account.select(Entry.total_bytes, missing).join(Entry, on=(Entry.entry_id == Account.root_id))
@@ -411,7 +418,7 @@ def _add_bytes(owner_id: str, used_bytes: int, reserved_bytes: int) -> Any:
 
 
 @prepared.row(tuple[int, int, int, int, int])
-def _item_counts(owner_id: str) -> Any:
+def _read_item_counts(owner_id: str) -> Any:
     return Account.select(
         Account.quota_bytes,
         Account.entry_count,
@@ -422,7 +429,7 @@ def _item_counts(owner_id: str) -> Any:
 
 
 @prepared.change
-def _count(owner_id: str, entries: int, versions: int, property_bytes: int) -> Any:
+def _add_item_counts(owner_id: str, entries: int, versions: int, property_bytes: int) -> Any:
     return Account.update(
         entry_count=Account.entry_count + entries,
         version_count=Account.version_count + versions,

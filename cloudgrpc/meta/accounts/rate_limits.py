@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.core.accounts.rate_limit import take_turn
+from cloudgrpc.core.accounts.rate_limit import try_acquire
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Pace
 from cloudgrpc.meta.db import now
@@ -22,26 +22,26 @@ def take(rules: Sequence[RateLimit]) -> int:
 
     Return the time to wait in microseconds, or 0 if the request was allowed and counted.
     """
-    dues = {}
-    wait = 0
+    due_times = {}
+    wait_us = 0
     # Always lock the limits in the same order to avoid deadlocks.
     for rule in sorted(rules, key=lambda rule: rule.name):
         _lock(rule.name)
-        last_due_at = _due_at(rule.name)
+        last_due_at = _get_due_at(rule.name)
         # Read the time only after acquiring the lock.
-        dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())
-        wait = max(wait, rule_wait)
-    if not wait:
-        for name, due_at in dues.items():
+        due_times[rule.name], rule_wait_us = try_acquire(rule, last_due_at, now())
+        wait_us = max(wait_us, rule_wait_us)
+    if not wait_us:
+        for name, due_at in due_times.items():
             prepared.update_row(Pace.name, name, due_at=due_at)
-    return wait
+    return wait_us
 
 
-def wait(rules: Sequence[RateLimit]) -> int:
+def get_wait_us(rules: Sequence[RateLimit]) -> int:
     """Return how many microseconds a request would have to wait, without counting it."""
-    due_times = {rule.name: _due_at(rule.name) for rule in rules}
+    due_times = {rule.name: _get_due_at(rule.name) for rule in rules}
     moment = now()
-    return max((take_turn(rule, due_times[rule.name], moment)[1] for rule in rules), default=0)
+    return max((try_acquire(rule, due_times[rule.name], moment)[1] for rule in rules), default=0)
 
 
 @prepared.change
@@ -61,7 +61,7 @@ def refund(rules: Sequence[RateLimit]) -> None:
 
 
 @prepared.change
-def give_back(name: str) -> Any:
+def reset(name: str) -> Any:
     """Reset a limit so that the next request is allowed immediately."""
     return Pace.delete().where(Pace.name == name)
 
@@ -72,7 +72,7 @@ def sweep() -> None:
 
 
 @prepared.number
-def _due_at(name: str) -> Any:
+def _get_due_at(name: str) -> Any:
     return Pace.select(fn.MAX(Pace.due_at)).where(Pace.name == name)
 
 

@@ -11,14 +11,14 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.errors import SessionUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import pairing, passkeys
-from cloudgrpc.meta.accounts.accounts import end_operator_link, find_caller
+from cloudgrpc.meta.accounts.accounts import find_caller, revoke_sign_in_link
 from cloudgrpc.meta.accounts.models import Session
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.prepared import records
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
@@ -51,14 +51,14 @@ def list_active(account_id: str) -> list[ActiveSession]:
     return records(ActiveSession, query)
 
 
-def log_out(digest: str, visitor: Visitor) -> None:
+def log_out(digest: str, visitor: PeerInfo) -> None:
     """Sign out the session whose token has this digest. Raises: SessionEnded."""
     caller = find_caller(digest)
     Session.delete().where(Session.digest == digest).execute()
-    events.record(kinds.SignedOut(email=caller.email), account_id=caller.account_id, visitor=visitor)
+    events.record(kinds.UserSignedOut(email=caller.email), account_id=caller.account_id, visitor=visitor)
 
 
-def end(caller: Caller, session_id: str, visitor: Visitor) -> None:
+def revoke(caller: Caller, session_id: str, visitor: PeerInfo) -> None:
     """Sign out one of the caller's sessions by ID.
 
     Unless it is the current session, also remove the passkeys that it added or signed in with, so that a lost device
@@ -67,32 +67,32 @@ def end(caller: Caller, session_id: str, visitor: Visitor) -> None:
     Raises: SessionUnknown.
     """
     if session_id != caller.session_id:
-        passkeys.remove_of_session(caller, session_id, visitor)
+        passkeys.remove_for_session(caller, session_id, visitor)
     if (
         not Session.delete()
         .where((Session.account == caller.account_id) & (Session.session_id == session_id))
         .execute()
     ):
         raise SessionUnknown(session_id=session_id)
-    ended = kinds.SessionEnded(email=caller.email, session_id=session_id)
-    events.record(ended, account_id=caller.account_id, visitor=visitor)
+    event = kinds.SessionSignedOut(email=caller.email, session_id=session_id)
+    events.record(event, account_id=caller.account_id, visitor=visitor)
 
 
-def end_others(caller: Caller, visitor: Visitor) -> int:
+def revoke_others(caller: Caller, visitor: PeerInfo) -> int:
     """Sign out all of the account's sessions except the current one, and return how many were signed out.
 
     All passkeys are removed too, because phones sync them with each other. Unused sign-in links and pairing codes are
     also revoked.
     """
-    end_operator_link(caller.account_id)
-    pairing.end_all(caller.account_id)
+    revoke_sign_in_link(caller.account_id)
+    pairing.revoke_all(caller.account_id)
     passkeys.remove(caller.account_id, visitor=visitor)
     others = (Session.account == caller.account_id) & (Session.session_id != caller.session_id)
-    ended = int(Session.delete().where(others).execute())
-    if ended:
-        event = kinds.OtherSessionsEnded(email=caller.email, ended=ended)
+    count = int(Session.delete().where(others).execute())
+    if count:
+        event = kinds.OtherSessionsSignedOut(email=caller.email, ended=count)
         events.record(event, account_id=caller.account_id, visitor=visitor)
-    return ended
+    return count
 
 
 def touch(digest: str, renewal_us: int) -> None:
@@ -103,9 +103,9 @@ def touch(digest: str, renewal_us: int) -> None:
 
 @prepared.change
 def _touch(digest: str, moment: int, renewal_us: int, renewed_until_at: int) -> Any:
-    stays = Session.renewal_us > 0
+    is_renewable = Session.renewal_us > 0
     return Session.update(
         last_used_at=moment,
-        renewal_us=Case(None, [(stays, renewal_us)], Session.renewal_us),
-        expires_at=Case(None, [(stays, renewed_until_at)], Session.expires_at),
+        renewal_us=Case(None, [(is_renewable, renewal_us)], Session.renewal_us),
+        expires_at=Case(None, [(is_renewable, renewed_until_at)], Session.expires_at),
     ).where(Session.digest == digest)

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 
-def outdated(policy: OvercommitPolicy) -> list[str]:
-    """Return the IDs of the accounts that `follow` would change."""
+def list_outdated(policy: OvercommitPolicy) -> list[str]:
+    """Return the IDs of the accounts that `update_quota` would change."""
     size_bytes = overcommit.limit_bytes(policy)
     # Without any nodes, the cluster's capacity is unknown.
     if not size_bytes:
@@ -25,7 +25,7 @@ def outdated(policy: OvercommitPolicy) -> list[str]:
     return [account_id for (account_id,) in rows(query)]
 
 
-def follow(account_id: str, policy: OvercommitPolicy) -> None:
+def update_quota(account_id: str, policy: OvercommitPolicy) -> None:
     """Set an account's quota to the cluster's capacity, but never below its used and reserved bytes."""
     size_bytes = overcommit.limit_bytes(policy)
     change = Account.update(quota_bytes=_target_bytes(size_bytes), follows_disks=True)
@@ -33,8 +33,8 @@ def follow(account_id: str, policy: OvercommitPolicy) -> None:
 
 
 def _target_bytes(size_bytes: int) -> Any:
-    held_bytes = Account.used_bytes + Account.reserved_bytes
-    return Case(None, [(held_bytes > size_bytes, held_bytes)], size_bytes)
+    occupied_bytes = Account.used_bytes + Account.reserved_bytes
+    return Case(None, [(occupied_bytes > size_bytes, occupied_bytes)], size_bytes)
 
 
 def _is_outdated(policy: OvercommitPolicy, size_bytes: int) -> Any:

@@ -19,20 +19,20 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
 
 # The logo is stored in a separate row so that it isn't loaded with the other settings.
-PICTURE = "picture"
+LOGO_ROW_NAME = "picture"
 
 
-def overrides() -> dict[str, Any]:
-    return {name: msgspec.json.decode(value) for name, value in _stored()}
+def get_overrides() -> dict[str, Any]:
+    return {name: msgspec.json.decode(value) for name, value in _read_overrides()}
 
 
-def current(configured: SiteSettings) -> SiteSettings:
-    return configured.overridden_by(overrides())
+def get_current(configured: SiteSettings) -> SiteSettings:
+    return configured.overridden_by(get_overrides())
 
 
-def logo() -> bytes:
+def get_logo() -> bytes:
     """Return the logo, or b"" if there is none."""
-    row = SiteSetting.get_or_none(SiteSetting.name == PICTURE)
+    row = SiteSetting.get_or_none(SiteSetting.name == LOGO_ROW_NAME)
     return msgspec.json.decode(row.value, type=bytes) if row else b""
 
 
@@ -46,7 +46,7 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     """
     # Sign-up takes this lock too, so no one can join under the old rules after this change.
     overcommit.lock_quotas()
-    before = overrides()
+    before = get_overrides()
     picture = values.get("logo", b"")
     after = {name: value for name, value in before.items() if name not in reset} | dict(values)
     if "logo" in values:
@@ -62,7 +62,7 @@ def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[
     for name in changed:
         _store(name, after.get(name))
     if "logo" in changed:
-        _store(PICTURE, picture or None)
+        _store(LOGO_ROW_NAME, picture or None)
     if changed:
         stored = {name: msgspec.to_builtins(getattr(settings, name)) for name in changed if name in FIELDS}
         events.record(kinds.SiteChanged(settings=stored), operator=operator)
@@ -75,5 +75,5 @@ def _store(name: str, value: object) -> None:
 
 
 @prepared.rows(tuple[str, str])
-def _stored() -> Any:
+def _read_overrides() -> Any:
     return SiteSetting.select(SiteSetting.name, SiteSetting.value).where(SiteSetting.name.in_(STORED_FIELDS))

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from peewee import fn
 
-from cloudgrpc.core.accounts import notices
+from cloudgrpc.core.accounts import notifications
 from cloudgrpc.core.accounts.rate_limit import per_day
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.jobs import EXPIRED, SMS
@@ -19,7 +19,7 @@ from cloudgrpc.meta import named_locks
 from cloudgrpc.meta.accounts import locales, rate_limits
 from cloudgrpc.meta.accounts.models import ListedNotice, SentSms
 from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed import confirmed_now, earliest_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
@@ -31,39 +31,39 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.locales import Locale
 
-PER_ACCOUNT_AND_DAY = 2
+MAX_PER_ACCOUNT_PER_DAY = 2
 GIVE_UP_US = 2 * DAY_US
 
 
 @dataclass(frozen=True)
-class Sms:
+class OutgoingSms:
     """An SMS that is ready to send."""
 
     account_id: str
     sealed_phone: str
     locale: Locale
-    notice: notices.Notice
-    attempt: queue.Attempt
+    notice: notifications.Notification
+    attempt: queue.JobAttempt
 
 
-def subject_of(account_id: str, number: int) -> str:
+def make_job_subject(account_id: str, number: int) -> str:
     """Return the job subject for the SMS of the listed notification with this number."""
     return f"{account_id} {number}"
 
 
 def add(account_id: str, number: int) -> None:
-    queue.add(SMS, subject_of(account_id, number), account_id=account_id)
+    queue.add(SMS, make_job_subject(account_id, number), account_id=account_id)
 
 
 def cancel(account_id: str, number: int) -> None:
-    queue.remove(SMS, subject_of(account_id, number))
+    queue.remove(SMS, make_job_subject(account_id, number))
 
 
 def is_any_due() -> bool:
     return queue.is_any_due(SMS)
 
 
-def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -> Sms | None:
+def take_next(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -> OutgoingSms | None:
     """Start an attempt to send the next account's SMS. Return None if it was postponed or dropped instead.
 
     `limit_per_day` is the budget for all accounts combined. `after_account_id` is the account that was served last, so
@@ -71,42 +71,42 @@ def take(limit_per_day: int, default_zone: tzinfo, after_account_id: str = "") -
     notification has been read.
     """
     named_locks.lock("sms")
-    due = queue.next_due(SMS, after_account_id)
-    attempt = queue.take(SMS, due.subject) if due else None
+    due = queue.find_next_due(SMS, after_account_id)
+    attempt = queue.claim(SMS, due.subject) if due else None
     if attempt is None:
         return None
     account_id, _, number = attempt.subject.partition(" ")
     listed = ListedNotice.get_or_none(ListedNotice.account == account_id, ListedNotice.number == int(number))
-    sealed_phone = paid_phone(account_id)
+    sealed_phone = get_paid_phone(account_id)
     if listed is None or listed.is_read or not sealed_phone or not listed.account.wants_sms:
         queue.remove(SMS, attempt.subject)
         return None
     if listed.created_at < confirmed_now() - GIVE_UP_US:
         # Don't warn the admin if the SMS expired while the server was off, because nothing is broken.
-        reason = EXPIRED if uptime.since(listed.created_at) >= GIVE_UP_US else ""
+        reason = EXPIRED if uptime.elapsed_since(listed.created_at) >= GIVE_UP_US else ""
         queue.give_up(SMS, attempt.subject, reason)
         return None
-    if wait_us := _count(account_id, limit_per_day):
+    if wait_us := _count_against_limits(account_id, limit_per_day):
         queue.postpone(attempt, wait_us)
         return None
-    locale = locales.of(listed.account, default_zone)
-    return Sms(account_id, sealed_phone, locale, notices.stored(listed.kind, listed.facts), attempt)
+    locale = locales.for_account(listed.account, default_zone)
+    return OutgoingSms(account_id, sealed_phone, locale, notifications.from_stored(listed.kind, listed.facts), attempt)
 
 
-def done(sms: Sms) -> None:
+def mark_sent(sms: OutgoingSms) -> None:
     queue.remove(SMS, sms.attempt.subject)
 
 
 def longest_wait_us() -> int:
     """Return the age of the oldest notification whose SMS hasn't been sent yet, or 0 if there is none."""
     subject = ListedNotice.account.concat(" ").concat(ListedNotice.number.cast("TEXT"))
-    is_its_notice = (ListedNotice.account == Job.account_id) & (subject == Job.subject)
-    query = Job.select(fn.MIN(ListedNotice.created_at)).join(ListedNotice, on=is_its_notice)
+    is_matching_notification = (ListedNotice.account == Job.account_id) & (subject == Job.subject)
+    query = Job.select(fn.MIN(ListedNotice.created_at)).join(ListedNotice, on=is_matching_notification)
     oldest_at = query.where(Job.kind == SMS.name, Job.due_at.is_null(False)).scalar()
-    return uptime.since(oldest_at) if oldest_at else 0
+    return uptime.elapsed_since(oldest_at) if oldest_at else 0
 
 
-def paid_phone(account_id: str) -> str:
+def get_paid_phone(account_id: str) -> str:
     """Return the encrypted phone number of the last completed payment, or "".
 
     Only completed payments count, because anyone can start a payment with someone else's number.
@@ -116,17 +116,17 @@ def paid_phone(account_id: str) -> str:
     return str(newest_first.scalar() or "")
 
 
-def _count(account_id: str, limit_per_day: int) -> int:
+def _count_against_limits(account_id: str, limit_per_day: int) -> int:
     """Count an SMS against the account and server limits and return 0, or return the microseconds to wait."""
-    own_limit = [per_day(f"sms to {account_id}", PER_ACCOUNT_AND_DAY)]
-    wait_us = max(rate_limits.wait(own_limit), _wait_for_budget_us(limit_per_day))
+    account_limit = [per_day(f"sms to {account_id}", MAX_PER_ACCOUNT_PER_DAY)]
+    wait_us = max(rate_limits.get_wait_us(account_limit), _get_budget_wait_us(limit_per_day))
     if not wait_us:
-        rate_limits.take(own_limit)
+        rate_limits.take(account_limit)
         SentSms.create(sms_id=new_id(), sent_at=now())
     return wait_us
 
 
-def _wait_for_budget_us(limit_per_day: int) -> int:
+def _get_budget_wait_us(limit_per_day: int) -> int:
     """Return the time until the number of SMS sent in the last 24 hours drops below the limit."""
     if not limit_per_day:
         return DAY_US

@@ -25,7 +25,7 @@ def is_accepted(account_id: str, versions: set[str]) -> bool:
     return Acceptance.select().where(Acceptance.account == account_id, Acceptance.version.in_(versions)).exists()
 
 
-def accepted_by(account_id: str) -> list[dict[str, Any]]:
+def list_accepted(account_id: str) -> list[dict[str, Any]]:
     """Return the versions that the account has accepted, oldest first, with their texts and acceptance times."""
     acceptances = Acceptance.select().where(Acceptance.account == account_id).order_by(Acceptance.accepted_at)
     accepted = []

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
-from cloudgrpc.core.accounts.operator_links import expand_user_name
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import UserUnknown
 from cloudgrpc.meta.accounts import sessions
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import event_lists
-from cloudgrpc.meta.files import descriptions, preconditions, stamps, storage_use, totals, tree
+from cloudgrpc.meta.files import change_tokens, descriptions, preconditions, storage_use, totals, tree
 from cloudgrpc.meta.files.models import DriveTotal, Entry
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.text.collation import fold
@@ -24,19 +24,19 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.sessions import ActiveSession
     from cloudgrpc.meta.events.event_lists import EventRecord
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.storage_use import Usage
+    from cloudgrpc.meta.files.storage_use import StorageBreakdown
 
 # Number of accounts read per query during a search.
-USERS_AT_ONCE = 1000
+USER_BATCH_SIZE = 1000
 
 # Number of files read per query when looking for files that aren't in the trash.
 FILES_AT_ONCE = 1000
 
 # Maximum number of files scanned to find an account's newest files.
-FILES_LOOKED_AT = 20_000
+MAX_FILES_SCANNED = 20_000
 
 # A pagination cursor: the creation time and ID of the last account on the previous page.
-Place = tuple[int, str]
+PageCursor = tuple[int, str]
 
 # Must match the condition of the partial index on files exactly, or SQLite will scan every entry.
 IS_FILE = SQL("kind = 'file'")
@@ -46,7 +46,7 @@ IS_NOT_REMOVED = Account.root_id != ""
 
 
 @dataclass(frozen=True)
-class User:
+class UserSummary:
     """An account as shown to admins."""
 
     account: Account
@@ -57,20 +57,20 @@ class User:
 
 
 @dataclass(frozen=True)
-class Details:
+class UserDetails:
     """An account with its newest files, sessions, payments and events."""
 
-    user: User
+    user: UserSummary
     files: list[File]
     sessions: list[ActiveSession]
     payments: list[Payment]
     events: list[EventRecord]
-    usage: Usage
+    usage: StorageBreakdown
 
 
 @dataclass(frozen=True)
-class Owner:
-    """An account's owner as a `tree.Person`, for calling functions that expect a signed-in user."""
+class AccountOwner:
+    """An account's owner as a `tree.Principal`, for calling functions that expect a signed-in user."""
 
     account_id: str
     email: str
@@ -78,79 +78,79 @@ class Owner:
     key: None = None
 
 
-def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Place | None]:
+def list_page(search: str, after: PageCursor | None, limit: int) -> tuple[list[UserSummary], PageCursor | None]:
     """Return a page of accounts, newest first, and the `after` value for the next page (None at the end).
 
     `search` is text that the email address or name must contain, ignoring case and accents.
     """
-    wanted = fold(search)
-    found = list[Account]()
-    while len(found) <= limit:
+    term = fold(search)
+    matches = list[Account]()
+    while len(matches) <= limit:
         # Compare in Python, because SQLite and PostgreSQL handle case-insensitive matching differently.
-        batch = list(_newest_accounts(after).limit(USERS_AT_ONCE if wanted else limit + 1))
+        batch = list(_select_newest_accounts(after).limit(USER_BATCH_SIZE if term else limit + 1))
         if not batch:
             break
-        found += [one for one in batch if wanted in fold(one.email) or wanted in fold(one.full_name)]
+        matches += [account for account in batch if term in fold(account.email) or term in fold(account.full_name)]
         after = (batch[-1].created_at, batch[-1].account_id)
-    last = found[limit - 1] if len(found) > limit else None
-    return _users(found[:limit]), (last.created_at, last.account_id) if last else None
+    last = matches[limit - 1] if len(matches) > limit else None
+    return _build_users(matches[:limit]), (last.created_at, last.account_id) if last else None
 
 
 def find(user: str) -> Account:
     """Return the account with this ID, email address or username. Raises: UserUnknown."""
-    wanted = tree.without_nul(user.strip())
+    identifier = tree.replace_nul(user.strip())
     # Use two separate queries so that each can use an index.
-    for is_it in (Account.account_id == wanted, Account.email == expand_user_name(wanted).lower()):
-        account = Account.get_or_none(IS_NOT_REMOVED & is_it)
+    for condition in (Account.account_id == identifier, Account.email == expand_user_name(identifier).lower()):
+        account = Account.get_or_none(IS_NOT_REMOVED & condition)
         if account is not None:
             return account
     raise UserUnknown(user=user)
 
 
-def existing_addresses(addresses: Sequence[str]) -> set[str]:
+def filter_existing_emails(addresses: Sequence[str]) -> set[str]:
     """Return the email addresses in `addresses` that have an account."""
     query = Account.select(Account.email).where(IS_NOT_REMOVED, Account.email.in_(addresses))
     return {address for (address,) in rows(query)}
 
 
-def names_of_open_accounts(limit: int) -> dict[str, str]:
+def get_open_account_names(limit: int) -> dict[str, str]:
     """Map email addresses to names for up to `limit` accounts that are neither closed nor disabled."""
     is_open = IS_NOT_REMOVED & Account.closes_at.is_null() & Account.disabled_at.is_null()
     return dict(rows(Account.select(Account.email, Account.full_name).where(is_open).limit(limit)))
 
 
-def user_of(account_id: str) -> User:
-    return _users([Account.get_by_id(account_id)])[0]
+def get_user(account_id: str) -> UserSummary:
+    return _build_users([Account.get_by_id(account_id)])[0]
 
 
-def change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
+def get_change_tokens(accounts: Sequence[Account]) -> dict[str, str]:
     """Return the change tokens that guard the deletion of these accounts, by account ID."""
     root_stamps = dict[str, int]()
-    for batch in tree.batches([account.root_id for account in accounts]):
+    for batch in tree.split_batches([account.root_id for account in accounts]):
         root_stamps |= dict(rows(Entry.select(Entry.entry_id, Entry.stamp).where(Entry.entry_id.in_(batch))))
-    fingerprint = stamps.fingerprint()
+    fingerprint = change_tokens.get_fingerprint()
     return {
         account.account_id: preconditions.account_token(account, root_stamps.get(account.root_id, 0), fingerprint)
         for account in accounts
     }
 
 
-def details(user: str, max_files: int, max_payments: int, max_events: int) -> Details:
+def get_details(user: str, max_files: int, max_payments: int, max_events: int) -> UserDetails:
     """Return an account with its recent activity. `user` is its ID or email address. Raises: UserUnknown."""
     account = find(user)
     account_id = account.account_id
     payments = Payment.select().where(Payment.account_id == account_id)
-    return Details(
-        user=_users([account])[0],
-        files=_newest_files(account, max_files),
+    return UserDetails(
+        user=_build_users([account])[0],
+        files=_list_newest_files(account, max_files),
         sessions=sessions.list_active(account_id),
         payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(max_payments)),
-        events=event_lists.newest_about(account_id, max_events),
-        usage=storage_use.usage(Owner(account_id, account.email, account.root_id)),
+        events=event_lists.list_for_account(account_id, max_events),
+        usage=storage_use.get_breakdown(AccountOwner(account_id, account.email, account.root_id)),
     )
 
 
-def _newest_accounts(after: Place | None) -> Any:
+def _select_newest_accounts(after: PageCursor | None) -> Any:
     query = Account.select().where(IS_NOT_REMOVED)
     if after:
         # The `created_at <= ...` condition is redundant, but the database needs it to use an index.
@@ -159,7 +159,7 @@ def _newest_accounts(after: Place | None) -> Any:
     return query.order_by(Account.created_at.desc(), Account.account_id.desc())
 
 
-def _users(accounts: Sequence[Account]) -> list[User]:
+def _build_users(accounts: Sequence[Account]) -> list[UserSummary]:
     """Return these accounts with their counts of files (excluding the trash) and active sessions."""
     prefer_indexes()
     ids = [account.account_id for account in accounts]
@@ -167,43 +167,43 @@ def _users(accounts: Sequence[Account]) -> list[User]:
     file_counts = dict[str, int]()
     trashed_counts = dict[str, int]()
     moment = now()
-    for batch in tree.batches(ids):
-        mine = Session.account.in_(batch) & (Session.expires_at > moment)
+    for batch in tree.split_batches(ids):
+        is_active = Session.account.in_(batch) & (Session.expires_at > moment)
         session_counts |= dict(
-            rows(Session.select(Session.account, fn.COUNT(Session.digest)).where(mine).group_by(Session.account))
+            rows(Session.select(Session.account, fn.COUNT(Session.digest)).where(is_active).group_by(Session.account))
         )
-        file_counts |= _files_of(batch)
-        trashed_counts |= _trashed_files_of(batch)
-    tokens = change_tokens(accounts)
+        file_counts |= _count_files(batch)
+        trashed_counts |= _count_trashed_files(batch)
+    tokens = get_change_tokens(accounts)
     return [
-        User(
-            one,
-            file_counts.get(one.account_id, 0) - trashed_counts.get(one.account_id, 0),
-            session_counts.get(one.account_id, 0),
-            tokens[one.account_id],
+        UserSummary(
+            user,
+            file_counts.get(user.account_id, 0) - trashed_counts.get(user.account_id, 0),
+            session_counts.get(user.account_id, 0),
+            tokens[user.account_id],
         )
-        for one in accounts
+        for user in accounts
     ]
 
 
-def _files_of(account_ids: Sequence[str]) -> dict[str, int]:
+def _count_files(account_ids: Sequence[str]) -> dict[str, int]:
     """Count each account's files, including those in the trash."""
-    kept = DriveTotal.select(DriveTotal.account, DriveTotal.item_count).where(DriveTotal.account.in_(account_ids))
-    return dict(rows(kept.where(DriveTotal.kind == totals.ENTRY, DriveTotal.name == "file")))
+    query = DriveTotal.select(DriveTotal.account, DriveTotal.item_count).where(DriveTotal.account.in_(account_ids))
+    return dict(rows(query.where(DriveTotal.kind == totals.ENTRY, DriveTotal.name == "file")))
 
 
-def _trashed_files_of(account_ids: Sequence[str]) -> dict[str, int]:
+def _count_trashed_files(account_ids: Sequence[str]) -> dict[str, int]:
     """Count each account's files in the trash."""
-    found = tree.below(Entry.account.in_(account_ids) & Entry.trashed_at.is_null(False))
-    counts = tree.entries_of(found, Entry.account, fn.COUNT(Entry.entry_id))
-    return dict(rows(counts.where(found.c.kind == "file").group_by(Entry.account)))
+    trashed = tree.subtree_cte(Entry.account.in_(account_ids) & Entry.trashed_at.is_null(False))
+    counts = tree.select_entries(trashed, Entry.account, fn.COUNT(Entry.entry_id))
+    return dict(rows(counts.where(trashed.c.kind == "file").group_by(Entry.account)))
 
 
-def _newest_files(account: Account, limit: int) -> list[File]:
+def _list_newest_files(account: Account, limit: int) -> list[File]:
     """Return the most recently modified files that aren't in the trash.
 
     The only way to tell whether a file is in the trash is to walk up to the root. So the newest files are checked in
-    batches, and the search stops after `FILES_LOOKED_AT` files even if it hasn't found enough.
+    batches, and the search stops after `MAX_FILES_SCANNED` files even if it hasn't found enough.
     """
     ids: list[str] = []
     newest = (
@@ -211,26 +211,27 @@ def _newest_files(account: Account, limit: int) -> list[File]:
         .where(IS_FILE & (Entry.account == account.account_id))
         .order_by(Entry.modified_at.desc(), Entry.entry_id.desc())
     )
-    for start in range(0, FILES_LOOKED_AT, FILES_AT_ONCE):
+    for start in range(0, MAX_FILES_SCANNED, FILES_AT_ONCE):
         batch = [entry_id for (entry_id,) in rows(newest.limit(FILES_AT_ONCE).offset(start))]
-        live = _live(batch, account.root_id)
+        live = _filter_live(batch, account.root_id)
         ids += [entry_id for entry_id in batch if entry_id in live]
         if len(ids) >= limit or len(batch) < FILES_AT_ONCE:
             break
-    found = {row["entry_id"]: row for row in descriptions.listed().where(Entry.entry_id.in_(ids[:limit]))}
-    return descriptions.views([found[entry_id] for entry_id in ids[:limit]], None, is_own=True)[1]
+    rows_by_id = {row["entry_id"]: row for row in descriptions.entries_query().where(Entry.entry_id.in_(ids[:limit]))}
+    return descriptions.convert_rows([rows_by_id[entry_id] for entry_id in ids[:limit]], None, is_own=True)[1]
 
 
-def _live(entry_ids: Sequence[str], root_id: str) -> set[str]:
+def _filter_live(entry_ids: Sequence[str], root_id: str) -> set[str]:
     """Return the IDs of the entries that are under the root folder, and so are neither trashed nor deleted."""
     live: set[str] = set()
-    for batch in tree.batches(entry_ids):
+    for batch in tree.split_batches(entry_ids):
         first = Entry.select(Entry.entry_id, Entry.parent).where(Entry.entry_id.in_(batch))
         chain = first.cte("chain", recursive=True, columns=("entry_id", "above_id"))
         above = Entry.alias()
         following = above.select(chain.c.entry_id, above.parent).join(chain, on=(above.entry_id == chain.c.above_id))
-        found = chain.union_all(following)
+        ancestry = chain.union_all(following)
         live |= {
-            entry_id for (entry_id,) in rows(found.select_from(found.c.entry_id).where(found.c.above_id == root_id))
+            entry_id
+            for (entry_id,) in rows(ancestry.select_from(ancestry.c.entry_id).where(ancestry.c.above_id == root_id))
         }
     return live

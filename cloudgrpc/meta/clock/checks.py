@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockState, Reading, Verdict, judge
-from cloudgrpc.core.units import minute
+from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading, ClockState, ClockVerdict, evaluate_reading
+from cloudgrpc.core.units import format_minute
 from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import confirmed, liveness, uptime
+from cloudgrpc.meta.clock import confirmed_time, liveness, uptime
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -21,10 +21,10 @@ from cloudgrpc.meta.nodes.models import Node
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.meta.clock.moments import Moments
+    from cloudgrpc.meta.clock.timestamp_repair import TimestampRepair
 
 # How long an admin has to confirm the displayed time.
-CONFIRMING_US = 10 * MINUTE_US
+CONFIRMATION_WINDOW_US = 10 * MINUTE_US
 
 
 @prepared.exists
@@ -32,7 +32,7 @@ def _lock_clock() -> Any:
     return locked(Clock.select(Clock.name))
 
 
-def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Verdict]:
+def check(read: Callable[[int], ClockReading], moments: TimestampRepair) -> tuple[ClockReading, ClockVerdict]:
     """Check the clock, and correct stored timestamps.
 
     `read` is called with the database's time and reads the other clocks. A jump marks the time as unconfirmed, which
@@ -40,34 +40,34 @@ def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Ve
     """
     before = _lock()
     reading = read(now())
-    verdict = judge(before, reading)
+    verdict = evaluate_reading(before, reading)
     is_uneventful = not verdict.finding and not verdict.confirmed_by
-    if is_uneventful and confirmed.defer_check(reading.now):
+    if is_uneventful and confirmed_time.defer_check(reading.now):
         moments.limit(reading.now, is_confirmed=before.is_confirmed)
         return reading, verdict
 
     liveness.save()
     if reading.now < before.seen_at:
-        liveness.forget()
-    uptime.note(before.seen_at, reading)
+        liveness.discard()
+    uptime.record_downtime(before.seen_at, reading)
     if verdict.finding:
         events.record(kinds.ClockJumped(finding=str(verdict.finding), seconds=verdict.jump_us // 1_000_000))
     if verdict.confirmed_by:
         events.record(kinds.ClockConfirmed(witness=verdict.confirmed_by))
     if verdict.jump_us > 0:
-        _follow_jump(before, reading, verdict.jump_us, moments)
+        _adjust_for_jump(before, reading, verdict.jump_us, moments)
     _store(verdict.state, moments)
     return reading, verdict
 
 
-def confirm(shown_at: int, operator: str, moments: Moments) -> None:
+def confirm(shown_at: int, operator: str, moments: TimestampRepair) -> None:
     """Accept an admin's confirmation that the time `shown_at` was correct.
 
     Raises: ClockDiffers if the clock shows a different time.
     """
     state = _lock()
-    if abs(state.seen_at - shown_at) > CONFIRMING_US:
-        raise ClockDiffers(cluster=minute(state.seen_at), other=minute(shown_at))
+    if abs(state.seen_at - shown_at) > CONFIRMATION_WINDOW_US:
+        raise ClockDiffers(cluster=format_minute(state.seen_at), other=format_minute(shown_at))
     if not state.is_confirmed:
         events.record(kinds.ClockConfirmed(witness="an admin"), operator=operator)
         _store(state.confirmed(), moments)
@@ -77,12 +77,12 @@ def _lock() -> ClockState:
     if not _lock_clock():
         # For a database from an earlier version, use the heartbeats to tell when it was last in use.
         seen_at = Node.select(fn.MAX(Node.last_heartbeat_at)).scalar() or now()
-        Clock.insert(name=confirmed.ROW_NAME, **asdict(ClockState(seen_at))).on_conflict_ignore().execute()
+        Clock.insert(name=confirmed_time.ROW_NAME, **asdict(ClockState(seen_at))).on_conflict_ignore().execute()
         _lock_clock()
-    return confirmed.state()
+    return confirmed_time.get_state()
 
 
-def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Moments) -> None:
+def _adjust_for_jump(before: ClockState, reading: ClockReading, jump_us: int, moments: TimestampRepair) -> None:
     """Adjust stored timestamps after the clock has jumped forward by `jump_us`.
 
     If the clock was behind, the jump is a correction. Lifetimes that started while it was behind, such as those of
@@ -98,13 +98,13 @@ def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Mo
         moments.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
 
 
-def _store(state: ClockState, moments: Moments) -> None:
+def _store(state: ClockState, moments: TimestampRepair) -> None:
     """Store the clock's state, and clamp stored timestamps that are too far in the future.
 
     Dates that users have already been given are only corrected once the clock is confirmed to have been ahead.
     """
     moments.limit(state.seen_at, is_confirmed=state.is_confirmed)
     if state.is_confirmed and state.highest_at > state.seen_at + TOLERANCE_US:
-        moments.limit_promised(state.seen_at)
+        moments.clamp_promised(state.seen_at)
         state = replace(state, highest_at=state.seen_at)
-    prepared.update_row(Clock.name, confirmed.ROW_NAME, **asdict(state))
+    prepared.update_row(Clock.name, confirmed_time.ROW_NAME, **asdict(state))

@@ -22,7 +22,7 @@ MAX_LAG_US = 360_000_000
 
 
 @dataclass(frozen=True, eq=False)
-class Timestamp:
+class LivenessTimestamp:
     """A column whose updates can be deferred, and its table's primary key."""
 
     column: Any
@@ -47,13 +47,13 @@ class Timestamp:
         return (first_at, latest_at) if first_at <= stored_at <= latest_at else (stored_at, stored_at)
 
 
-HEARTBEAT = Timestamp(Node.last_heartbeat_at, Node.node_id)
-ANSWER = Timestamp(Node.answered_at, Node.node_id)
-CLOCK_CHECK = Timestamp(Clock.seen_at, Clock.name)
+HEARTBEAT = LivenessTimestamp(Node.last_heartbeat_at, Node.node_id)
+PROBE_RESPONSE = LivenessTimestamp(Node.answered_at, Node.node_id)
+CLOCK_CHECK = LivenessTimestamp(Clock.seen_at, Clock.name)
 
 # A span runs from the value that was stored when deferring began to the latest value. It only applies while the stored
 # value is within it, so it survives a rolled-back save but is overridden by a restore or any later write.
-_Spans = dict[tuple[Timestamp, str], tuple[int, int]]
+_Spans = dict[tuple[LivenessTimestamp, str], tuple[int, int]]
 _SPANS_BY_ENGINE: WeakKeyDictionary[object, _Spans] = WeakKeyDictionary()
 
 
@@ -74,7 +74,7 @@ def save() -> None:
         update.where(timestamp.key == row_id, column >= first_at, column < latest_at).execute()
 
 
-def forget() -> None:
+def discard() -> None:
     """Discard the in-memory timestamps, which are in the future after the clock has been set back."""
     _spans().clear()
 

@@ -6,7 +6,7 @@ from typing import Any
 
 from peewee import fn
 
-from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, Reading
+from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockReading
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.clock.models import Downtime
 from cloudgrpc.meta.db import now
@@ -18,7 +18,7 @@ MIN_DOWNTIME_US = 10 * MINUTE_US
 MAX_PERIODS = 400
 
 
-def note(seen_at: int, reading: Reading) -> None:
+def record_downtime(seen_at: int, reading: ClockReading) -> None:
     """Record any downtime since the last clock check, which was at `seen_at`."""
     if reading.now < seen_at - TOLERANCE_US:
         Downtime.delete().where(Downtime.ended_at > reading.now).execute()
@@ -30,16 +30,16 @@ def note(seen_at: int, reading: Reading) -> None:
         Downtime.delete().where(Downtime.ended_at.not_in(kept)).execute()
 
 
-def since(moment: int) -> int:
+def elapsed_since(moment: int) -> int:
     """Return the server's uptime since `moment`, in microseconds."""
-    off_us = sum(ended_at - max(began_at, moment) for began_at, ended_at in _ended_after(moment))
-    return now() - moment - off_us
+    downtime_us = sum(ended_at - max(began_at, moment) for began_at, ended_at in _list_downtime_after(moment))
+    return now() - moment - downtime_us
 
 
-def before(moment: int, span_us: int) -> int:
+def time_before(moment: int, span_us: int) -> int:
     """Return the time that is `span_us` of uptime before `moment`."""
     earlier_at = moment - span_us
-    for began_at, ended_at in _ended_after(0):
+    for began_at, ended_at in _list_downtime_after(0):
         if earlier_at < ended_at <= moment:
             earlier_at -= ended_at - began_at
     return earlier_at
@@ -52,6 +52,6 @@ def resumed_at() -> Any:
 
 
 @prepared.rows(tuple[int, int])
-def _ended_after(moment: int) -> Any:
+def _list_downtime_after(moment: int) -> Any:
     query = Downtime.select(Downtime.began_at, Downtime.ended_at).where(Downtime.ended_at > moment)
     return query.order_by(Downtime.ended_at.desc())

@@ -13,7 +13,7 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.timelines import LogPoint
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import change_log, revocations
 from cloudgrpc.meta.database.models import AbandonedTimeline, Backup
 from cloudgrpc.meta.db import now, rows
@@ -23,28 +23,28 @@ from cloudgrpc.meta.models import Cluster
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.core.database.timelines import Divergence
+    from cloudgrpc.core.database.timelines import TimelineDivergence
 
 _POINT_DECODER = msgspec.json.Decoder(LogPoint)
 
 
 @prepared.rows(AbandonedTimeline)
-def newest_first() -> Any:
+def list_newest_first() -> Any:
     return AbandonedTimeline.select().order_by(AbandonedTimeline.generation.desc(), AbandonedTimeline.position.desc())
 
 
-def point_of(row: AbandonedTimeline) -> LogPoint:
+def decode_point(row: AbandonedTimeline) -> LogPoint:
     return _POINT_DECODER.decode(row.point)
 
 
-def including(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> AbandonedTimeline | None:
+def find_containing(point: LogPoint, recorded: Iterable[AbandonedTimeline]) -> AbandonedTimeline | None:
     """Return the recorded timeline that a point belongs to."""
-    return next((row for row in recorded if point_of(row).includes(point)), None)
+    return next((row for row in recorded if decode_point(row).includes(point)), None)
 
 
-def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
+def add(divergence: TimelineDivergence, *, is_reported: bool, expires_at: int | None = None, hold_id: str = "") -> None:
     """Record a timeline, replacing any rows for earlier parts of it that were found on other nodes."""
-    earlier = [row for row in newest_first() if divergence.point.includes(point_of(row))]
+    earlier = [row for row in list_newest_first() if divergence.point.includes(decode_point(row))]
     AbandonedTimeline.delete().where(AbandonedTimeline.position.in_([row.position for row in earlier])).execute()
     AbandonedTimeline.create(
         position=divergence.point.position,
@@ -61,7 +61,7 @@ def add(divergence: Divergence, *, is_reported: bool, expires_at: int | None = N
         events.record(kinds.TimelineAbandoned(made_at=divergence.made_at, expires_at=expires_at))
 
 
-def note_replayed(position: str, restore_name: str) -> None:
+def mark_replayed(position: str, restore_name: str) -> None:
     """Mark a timeline as fully replayed. Its newest restore point can change if a late node fills a gap."""
     change = AbandonedTimeline.update(
         is_replayed=True, replayed_until_at=AbandonedTimeline.made_at, restore_name=restore_name
@@ -69,19 +69,19 @@ def note_replayed(position: str, restore_name: str) -> None:
     change.where(AbandonedTimeline.position == position).execute()
 
 
-def note_partly_replayed(position: str, until_at: int) -> None:
+def mark_partly_replayed(position: str, until_at: int) -> None:
     change = AbandonedTimeline.update(replayed_until_at=until_at)
     change.where(AbandonedTimeline.position == position, AbandonedTimeline.replayed_until_at < until_at).execute()
 
 
-def undecided() -> list[AbandonedTimeline]:
+def list_undecided() -> list[AbandonedTimeline]:
     """Return the timelines that were found since the server became read-only, newest first."""
-    return [row for row in newest_first() if row.expires_at is None]
+    return [row for row in list_newest_first() if row.expires_at is None]
 
 
-def alternative() -> AbandonedTimeline | None:
+def find_alternative() -> AbandonedTimeline | None:
     """Return the timeline that the admin of a read-only server can restore instead of the current database."""
-    return next((row for row in undecided() if row.restore_name and (row.is_reported or _is_newer(row))), None)
+    return next((row for row in list_undecided() if row.restore_name and (row.is_reported or _is_newer(row))), None)
 
 
 def _is_newer(row: AbandonedTimeline) -> bool:
@@ -91,9 +91,9 @@ def _is_newer(row: AbandonedTimeline) -> bool:
     """
     generation = Cluster.get().generation
     # Files from 0.6.0 have no writer or generation.
-    if point_of(row).writer and row.generation != generation:
+    if decode_point(row).writer and row.generation != generation:
         return bool(row.generation > generation)
-    return bool(row.position > max(change_log.history_of(change_log.state()).values()))
+    return bool(row.position > max(change_log.get_history(change_log.get_state()).values()))
 
 
 def report_undecided() -> None:
@@ -103,7 +103,7 @@ def report_undecided() -> None:
 def start_expiry(grace_us: int, hold_id: str) -> None:
     """Abandon the undecided timelines now that the server accepts writes. `hold_id` protects their chunks."""
     expires_at = now() + grace_us
-    for row in undecided():
+    for row in list_undecided():
         events.record(kinds.TimelineAbandoned(made_at=row.made_at, expires_at=expires_at))
     change = AbandonedTimeline.update(expires_at=expires_at, hold_id=hold_id)
     change.where(AbandonedTimeline.expires_at.is_null()).execute()
@@ -114,17 +114,17 @@ def has_expired(row: AbandonedTimeline) -> bool:
 
 
 def expired_positions() -> set[str]:
-    return {row.position for row in newest_first() if has_expired(row)}
+    return {row.position for row in list_newest_first() if has_expired(row)}
 
 
-def end_reports() -> bool:
+def clear_expired_warnings() -> bool:
     """Stop warning about expired timelines, and return whether there were any.
 
     Their rows are kept for as long as revocations are, so that a node that comes back online doesn't revive them.
     """
     AbandonedTimeline.delete().where(AbandonedTimeline.expires_at < revocations.oldest_kept_at()).execute()
-    is_over = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
-    return bool(AbandonedTimeline.update(is_reported=False).where(is_over).execute())
+    is_expired = AbandonedTimeline.is_reported & (AbandonedTimeline.expires_at <= confirmed_now())
+    return bool(AbandonedTimeline.update(is_reported=False).where(is_expired).execute())
 
 
 def intact_names() -> list[str]:
@@ -136,15 +136,15 @@ def intact_names() -> list[str]:
     return [name for (name,) in rows(query)]
 
 
-def deletable_before(grace_us: int) -> int:
+def deletion_cutoff(grace_us: int) -> int:
     """Return the cutoff time: only chunks that became unused before it may be deleted.
 
     A chunk that became unused after an abandoned timeline ended may belong to that timeline, so it's kept until the
     timeline expires.
     """
-    moment = confirmed_now()
-    held_since_at = _earliest_end(moment)
-    return min(moment - grace_us, held_since_at or moment)
+    now_us = confirmed_now()
+    held_since_at = _earliest_end(now_us)
+    return min(now_us - grace_us, held_since_at or now_us)
 
 
 @prepared.number

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import BooleanField
 
 from cloudgrpc.core.database import backup_format
-from cloudgrpc.core.database.backup_format import FORMAT, Header, Heading, TableRows
+from cloudgrpc.core.database.backup_format import FORMAT, BackupHeader, BackupTableHeading, TableRows
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import (
     AccessKey,
@@ -28,10 +28,10 @@ from cloudgrpc.meta.accounts.models import (
 )
 from cloudgrpc.meta.clock.models import Clock
 from cloudgrpc.meta.database.models import AbandonedTimeline, Backup, ChangeLog, ChangeMark, NodeBackup
-from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
+from cloudgrpc.meta.db import disable_timeouts, is_postgres, now
 from cloudgrpc.meta.files.models import DisplacedEntry, DriveTotal, Entry, EntryChange, Rewind, RewindHold
-from cloudgrpc.meta.files.tree import below
-from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, fields_of
+from cloudgrpc.meta.files.tree import subtree_cte
+from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, Table, get_fields
 from cloudgrpc.meta.monitoring.models import AlertLog, OverloadWarning
 from cloudgrpc.meta.nodes.models import Invite
 from cloudgrpc.meta.payments.models import Countdown
@@ -57,7 +57,7 @@ BATCH = 2_000
 #
 # A restore aborts unfinished uploads and rewinds, so upload tails are useless. All totals are recalculated. Locks, the
 # overload warning and used challenges only matter for a few minutes.
-LEFT_OUT: frozenset[type[Table]] = frozenset(
+EXCLUDED_TABLES: frozenset[type[Table]] = frozenset(
     {
         Pace,
         Lease,
@@ -100,20 +100,29 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         DriveTotal,
     }
 )
-KEPT = [table for table in TABLES if table not in LEFT_OUT]
+INCLUDED_TABLES = [table for table in TABLES if table not in EXCLUDED_TABLES]
 # Backups on the nodes also include access keys and passkeys, because the change log stored with them records which ones
 # have been revoked.
-WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey, Passkey]
+TABLES_WITH_KEYS: list[type[Table]] = [*INCLUDED_TABLES, AccessKey, Passkey]
 # Extra tables that are only included in the final backup before a move, where they can't become out of date.
-MOVED: list[type[Table]] = [Session, DeletingKey, MissingFile, Countdown, Notice, ListedNotice, Rewind, RewindHold]
+MOVE_ONLY_TABLES: list[type[Table]] = [
+    Session,
+    DeletingKey,
+    MissingFile,
+    Countdown,
+    Notice,
+    ListedNotice,
+    Rewind,
+    RewindHold,
+]
 
-# Migrations that only change tables in `LEFT_OUT`. They aren't listed in backup files, so that the previous release can
-# still read the backups and replay the change log after `upgrade --back`.
-STEPS_LEFT_OUT = frozenset({"0022_timelines"})
+# Migrations that only change tables in `EXCLUDED_TABLES`. They aren't listed in backup files, so that the previous
+# release can still read the backups and replay the change log after `upgrade --back`.
+EXCLUDED_MIGRATIONS = frozenset({"0022_timelines"})
 
 
 @dataclass(frozen=True)
-class Made:
+class BackupResult:
     made_at: int
     # The number of rows in each table.
     rows: dict[str, int]
@@ -121,7 +130,7 @@ class Made:
 
 
 @dataclass(frozen=True)
-class Section:
+class BackupSection:
     """The rows stored under one table name in a file. `query` must select exactly `fields`, in order."""
 
     name: str
@@ -129,81 +138,83 @@ class Section:
     query: Any
 
 
-def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> Made:
-    """Write a snapshot of all tables in `KEPT` to the file, overwriting its contents.
+def write(file: BinaryIO, program: str, *, with_keys: bool = False, is_last: bool = False) -> BackupResult:
+    """Write a snapshot of all tables in `INCLUDED_TABLES` to the file, overwriting its contents.
 
     Call this in a read transaction. `program` is the running CloudGrpc version. `with_keys` adds the access keys, and
-    `is_last` adds the tables in `MOVED`.
+    `is_last` adds the tables in `MOVE_ONLY_TABLES`.
 
     Raises: OSError.
     """
-    tables = WITH_KEYS if with_keys else KEPT
+    tables = TABLES_WITH_KEYS if with_keys else INCLUDED_TABLES
     if is_last:
-        tables = tables + MOVED
-    sections = [Section(name_of(table), fields_of(table), _query(table)) for table in tables]
-    return write_rows(file, program, sections, schema.steps())
+        tables = tables + MOVE_ONLY_TABLES
+    sections = [BackupSection(get_table_name(table), get_fields(table), _select_all(table)) for table in tables]
+    return write_rows(file, program, sections, schema.list_applied_migrations())
 
 
-def write_rows(file: BinaryIO, program: str, sections: list[Section], steps: list[str]) -> Made:
+def write_rows(file: BinaryIO, program: str, sections: list[BackupSection], steps: list[str]) -> BackupResult:
     """Write the given sections, like `write`. `steps` lists the migrations that a reader must know."""
-    lift_timeouts()
+    disable_timeouts()
     # If the connection is lost, this function is retried with the same file.
     file.seek(0)
     file.truncate()
     counts = dict[str, int]()
-    header = Header(
+    header = BackupHeader(
         cloudgrpc_backup=FORMAT,
         program=program,
-        schema=[step for step in steps if step not in STEPS_LEFT_OUT],
+        schema=[step for step in steps if step not in EXCLUDED_MIGRATIONS],
         cluster_id=Cluster.get().cluster_id,
         made_at=now(),
         engine="postgres" if is_postgres() else "sqlite",
     )
 
-    def parts() -> Iterator[Header | TableRows]:
+    def parts() -> Iterator[BackupHeader | TableRows]:
         yield header
         for section in sections:
-            heading = Heading(table=section.name, columns=[str(field.column_name) for field in section.fields])
+            heading = BackupTableHeading(
+                table=section.name, columns=[str(field.column_name) for field in section.fields]
+            )
             counts[section.name] = 0
             yield TableRows(heading, [])
-            for batch in _rows(section):
+            for batch in _read_section(section):
                 counts[section.name] += len(batch)
                 yield TableRows(heading, batch)
 
     file.writelines(backup_format.write(parts()))
-    return Made(header.made_at, counts, file.tell())
+    return BackupResult(header.made_at, counts, file.tell())
 
 
-def name_of(table: type[Table]) -> str:
+def get_table_name(table: type[Table]) -> str:
     return str(table._meta.table_name)  # noqa: SLF001 - peewee has no public attribute for it
 
 
-def columns_of(table: type[Table]) -> list[str]:
-    return [str(field.column_name) for field in fields_of(table)]
+def get_column_names(table: type[Table]) -> list[str]:
+    return [str(field.column_name) for field in get_fields(table)]
 
 
-def _rows(section: Section) -> Iterator[list[Any]]:
+def _read_section(section: BackupSection) -> Iterator[list[Any]]:
     """Yield the rows of a section in batches."""
     booleans = [index for index, field in enumerate(section.fields) if isinstance(field, BooleanField)]
-    for batch in _fetched(section.query):
-        yield [_with_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
+    for batch in _fetch_batches(section.query):
+        yield [_convert_booleans(row, booleans) for row in batch] if booleans and not is_postgres() else batch
 
 
-def _query(table: type[Table]) -> Any:
+def _select_all(table: type[Table]) -> Any:
     """Return a query for all rows of a table, in an order that a restore can insert them in."""
     if table is not Entry:
         return table.select()
     # Folders must be inserted before their contents.
-    everything = below(Entry.parent.is_null())
+    descendants = subtree_cte(Entry.parent.is_null())
     return (
         Entry.select()
-        .join(everything, on=(everything.c.entry_id == Entry.entry_id))
-        .order_by(everything.c.step)
-        .with_cte(everything)
+        .join(descendants, on=(descendants.c.entry_id == Entry.entry_id))
+        .order_by(descendants.c.step)
+        .with_cte(descendants)
     )
 
 
-def _fetched(query: Any) -> Iterator[list[Any]]:
+def _fetch_batches(query: Any) -> Iterator[list[Any]]:
     """Yield a query's rows in batches. Without a server-side cursor, psycopg2 would load them all at once."""
     sql, values = query.sql()
     if not is_postgres():
@@ -217,7 +228,7 @@ def _fetched(query: Any) -> Iterator[list[Any]]:
     DATABASE.execute_sql("CLOSE backup")
 
 
-def _with_booleans(row: tuple[Any, ...], booleans: list[int]) -> list[Any]:
+def _convert_booleans(row: tuple[Any, ...], booleans: list[int]) -> list[Any]:
     """Convert SQLite's 0 and 1 to False and True in the given columns of a row."""
     values = list(row)
     for index in booleans:

@@ -18,7 +18,7 @@ from psycopg2.extras import execute_values
 from cloudgrpc.meta import bulk
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import copy_target
-from cloudgrpc.meta.database.backup import name_of
+from cloudgrpc.meta.database.backup import get_table_name
 from cloudgrpc.meta.db import WRITER_CACHE_KIB, is_postgres, require_temp_files
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.models import DATABASE, Table, key_of
@@ -47,13 +47,13 @@ ROWS_PER_INSERT = 100
 
 # Selects a table's secondary indexes, and its insert triggers for change tokens and totals. The triggers aren't needed
 # because backups already include the change tokens, and a restore recalculates the totals.
-SQLITE_POSTPONED = """
+SQLITE_DEFERRED_SQL = """
     SELECT type, name, sql FROM sqlite_master WHERE tbl_name = ? AND sql IS NOT NULL
     AND (type = 'index' OR name IN ('note_' || tbl_name || '_insert', 'total_' || tbl_name || '_insert'))
     ORDER BY rowid"""
 
 
-class Loader(Protocol):
+class BulkLoader(Protocol):
     def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
         """Insert rows, which must come after the rows they reference.
 
@@ -65,7 +65,7 @@ class Loader(Protocol):
 
 
 @contextmanager
-def loading() -> Iterator[Loader]:
+def open_loader() -> Iterator[BulkLoader]:
     """Yield a loader for the current transaction. The caller must roll back if an exception is raised.
 
     Don't query the large tables until the block exits. Their constraints may not be checked until then.
@@ -74,7 +74,7 @@ def loading() -> Iterator[Loader]:
     """
     require_temp_files()
     # The loaders bypass peewee, which is several times slower for many rows.
-    with peewee.__exception_wrapper__, bulk.keeping_stamps():  # type: ignore[attr-defined]
+    with peewee.__exception_wrapper__, bulk.preserve_change_tokens():  # type: ignore[attr-defined]
         loader = _PostgresLoader() if is_postgres() else _SqliteLoader()
         yield loader
         loader.finish()
@@ -93,7 +93,7 @@ class _SqliteLoader:
         DATABASE.execute_sql("PRAGMA temp.secure_delete = OFF")
         self._postponed: list[str] = []
         for table in LARGE_TABLES:
-            for kind, name, statement in DATABASE.execute_sql(SQLITE_POSTPONED, (name_of(table),)).fetchall():
+            for kind, name, statement in DATABASE.execute_sql(SQLITE_DEFERRED_SQL, (get_table_name(table),)).fetchall():
                 DATABASE.execute_sql(f'DROP {kind} "{name}"')
                 self._postponed.append(statement)
 
@@ -101,7 +101,7 @@ class _SqliteLoader:
         if self._buffered != (table, columns):
             self._flush()
         if table not in SORTED_TABLES:
-            self._insert_values(_target(table, columns), rows, keeps_existing=keeps_existing)
+            self._insert_values(_insert_target(table, columns), rows, keeps_existing=keeps_existing)
             return
         if self._buffered is None:
             DATABASE.execute_sql(f"CREATE TEMP TABLE unsorted ({', '.join(columns)})")
@@ -118,9 +118,9 @@ class _SqliteLoader:
         table, columns = self._buffered
         key = [field.column_name for field in key_of(table)]
         if not set(key) <= set(columns):
-            raise peewee.IntegrityError(f"{name_of(table)} has no primary key")
+            raise peewee.IntegrityError(f"{get_table_name(table)} has no primary key")
         self._run_sorts(
-            [f"INSERT INTO {_target(table, columns)} SELECT * FROM temp.unsorted ORDER BY {', '.join(key)}"]
+            [f"INSERT INTO {_insert_target(table, columns)} SELECT * FROM temp.unsorted ORDER BY {', '.join(key)}"]
         )
         DATABASE.execute_sql("DROP TABLE temp.unsorted")
         self._buffered = None
@@ -135,18 +135,18 @@ class _SqliteLoader:
     @staticmethod
     def _insert_values(target: str, rows: Rows, *, keeps_existing: bool) -> None:
         cursor = DATABASE.obj.cursor()
-        one_row = f"({', '.join('?' * len(rows[0]))})"
+        placeholders = f"({', '.join('?' * len(rows[0]))})"
         on_conflict = " ON CONFLICT DO NOTHING" if keeps_existing else ""
-        in_full_groups = len(rows) - len(rows) % ROWS_PER_INSERT
+        grouped_count = len(rows) - len(rows) % ROWS_PER_INSERT
         groups = (
             list(chain.from_iterable(rows[start : start + ROWS_PER_INSERT]))
-            for start in range(0, in_full_groups, ROWS_PER_INSERT)
+            for start in range(0, grouped_count, ROWS_PER_INSERT)
         )
-        if in_full_groups:
+        if grouped_count:
             cursor.executemany(
-                f"INSERT INTO {target} VALUES {', '.join([one_row] * ROWS_PER_INSERT)}{on_conflict}", groups
+                f"INSERT INTO {target} VALUES {', '.join([placeholders] * ROWS_PER_INSERT)}{on_conflict}", groups
             )
-        cursor.executemany(f"INSERT INTO {target} VALUES {one_row}{on_conflict}", rows[in_full_groups:])
+        cursor.executemany(f"INSERT INTO {target} VALUES {placeholders}{on_conflict}", rows[grouped_count:])
 
 
 class _PostgresLoader:
@@ -158,20 +158,23 @@ class _PostgresLoader:
     def __init__(self) -> None:
         # Dropping a foreign key also locks the referenced table, and the status check needs to read accounts and nodes.
         self._postponed = copy_target.drop_indexes_and_foreign_keys(
-            [name_of(table) for table in LARGE_TABLES], keep_references_to=[name_of(Account), name_of(Node)]
+            [get_table_name(table) for table in LARGE_TABLES],
+            keep_references_to=[get_table_name(Account), get_table_name(Node)],
         )
 
     def insert(self, table: type[Table], columns: list[str], rows: Rows, *, keeps_existing: bool) -> None:
         cursor = DATABASE.obj.cursor()
         if keeps_existing:
-            execute_values(cursor, f"INSERT INTO {_target(table, columns)} VALUES %s ON CONFLICT DO NOTHING", rows)
+            execute_values(
+                cursor, f"INSERT INTO {_insert_target(table, columns)} VALUES %s ON CONFLICT DO NOTHING", rows
+            )
         else:
-            bulk.copy_in(cursor, _target(table, columns), rows)
+            bulk.copy_in(cursor, _insert_target(table, columns), rows)
 
     def finish(self) -> None:
         for statement in self._postponed:
             DATABASE.execute_sql(statement)
 
 
-def _target(table: type[Table], columns: list[str]) -> str:
-    return f"{name_of(table)} ({', '.join(columns)})"
+def _insert_target(table: type[Table], columns: list[str]) -> str:
+    return f"{get_table_name(table)} ({', '.join(columns)})"

@@ -16,58 +16,58 @@ from peewee import fn
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import next_name
-from cloudgrpc.core.database.timelines import ANY_WRITER, History, LogPoint, extended
+from cloudgrpc.core.database.timelines import ANY_WRITER, History, LogPoint, extend_history
 from cloudgrpc.meta import named_locks, prepared, schema
 from cloudgrpc.meta.database import change_marks, change_triggers
 from cloudgrpc.meta.database.models import ChangeLog, NodeBackup
-from cloudgrpc.meta.db import lift_timeouts, now
+from cloudgrpc.meta.db import disable_timeouts, now
 from cloudgrpc.meta.models import DATABASE, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from cloudgrpc.meta.database.change_marks import Written
+    from cloudgrpc.meta.database.change_marks import WrittenSegment
 
 WRITER_DIGITS = 8
 
 
 @dataclass
-class Writer:
+class LogWriterIdentity:
     """A process's ID in the log history, and the last name assigned to it. Both are initially empty."""
 
     writer_id: str = ""
     last_name: str = ""
 
 
-def state() -> ChangeLog:
+def get_state() -> ChangeLog:
     """Return the `ChangeLog` row, or an unsaved row with default values if there isn't one yet."""
-    return _state() or ChangeLog(created_at=now(), behind_since_at=now())
+    return _select_state() or ChangeLog(created_at=now(), behind_since_at=now())
 
 
-def locked_state() -> ChangeLog:
+def lock_state() -> ChangeLog:
     """Return the `ChangeLog` row, locking it and the backup series against changes by other gateways."""
     named_locks.lock("node backups")
-    return _state() or ChangeLog.create(created_at=now(), behind_since_at=now())
+    return _select_state() or ChangeLog.create(created_at=now(), behind_since_at=now())
 
 
 @prepared.row(ChangeLog)
-def _state() -> Any:
+def _select_state() -> Any:
     return ChangeLog.select()
 
 
-def set_marking(*, is_on: bool) -> None:
+def set_change_tracking(*, is_on: bool) -> None:
     """Create or drop the triggers. If any were missing, changes may have been missed, so end the chain."""
-    wanted = change_triggers.statements() if is_on else {}
-    triggers_id = blake3(json.dumps([wanted, schema.steps()]).encode()).hexdigest() if is_on else ""
+    wanted = change_triggers.build_statements() if is_on else {}
+    triggers_id = blake3(json.dumps([wanted, schema.list_applied_migrations()]).encode()).hexdigest() if is_on else ""
 
     def is_in_place(log: ChangeLog) -> bool:
-        return log.triggers_id == triggers_id and schema.marking_triggers().keys() == wanted.keys()
+        return log.triggers_id == triggers_id and schema.list_change_triggers().keys() == wanted.keys()
 
     # A normal startup writes nothing. Check again under the lock in case another gateway is starting concurrently.
-    if is_in_place(state()) or is_in_place(locked_state()):
+    if is_in_place(get_state()) or is_in_place(lock_state()):
         return
-    lift_timeouts()
-    schema.drop_marking_triggers()
+    disable_timeouts()
+    schema.drop_change_triggers()
     for statement in wanted.values():
         DATABASE.execute_sql(statement)
     ChangeLog.update(triggers_id=triggers_id).execute()
@@ -76,11 +76,11 @@ def set_marking(*, is_on: bool) -> None:
 
 def end_chain() -> None:
     """Stop writing segments until a full backup starts a new chain. That backup makes the marks redundant."""
-    log = locked_state()
+    log = lock_state()
     ChangeLog.update(position="", chain_start="", takers="{}", behind_since_at=log.behind_since_at or now()).execute()
-    change_marks.forget_all()
+    change_marks.delete_all()
     # We can no longer tell whether the changes since the last segment include a deletion, so assume they do.
-    _note_erasure()
+    _record_erasure()
 
 
 def begin_after_restore() -> None:
@@ -91,15 +91,15 @@ def begin_after_restore() -> None:
 
 def position_for_backup(name: str) -> str:
     """Return the position where the log continues from a new backup, or "" if changes aren't being tracked."""
-    log = locked_state()
+    log = lock_state()
     if log.position or not log.triggers_id:
         return str(log.position)
-    change_marks.forget_all()
+    change_marks.delete_all()
     ChangeLog.update(position=name, chain_start=name, position_at=now()).execute()
     return name
 
 
-def history_of(log: ChangeLog) -> History:
+def get_history(log: ChangeLog) -> History:
     if log.history:
         history: History = json.loads(log.history)
         return history
@@ -116,35 +116,35 @@ def adopt_history(point: LogPoint | None, made_at: int) -> None:
     ChangeLog.update(history=json.dumps(history)).execute()
 
 
-def new_point(writer: Writer | None = None, after: str = "") -> LogPoint:
+def allocate_point(writer: LogWriterIdentity | None = None, after: str = "") -> LogPoint:
     """Assign a writer a new backup or position name that sorts after `after` and all earlier names."""
-    log = locked_state()
-    writer = writer or Writer()
-    history = history_of(log)
+    log = lock_state()
+    writer = writer or LogWriterIdentity()
+    history = get_history(log)
     # If the database doesn't have the writer's last name, it was rolled back. Reusing the writer ID would hide the fact
     # that names were lost.
     if not writer.writer_id or history.get(writer.writer_id, "") < writer.last_name:
         writer.writer_id = new_id()[:WRITER_DIGITS]
     name = next_name(max(log.last_name, after, *history.values()), now() // SECOND_US, new_id())
     writer.last_name = name
-    history = extended(history, writer.writer_id, name)
+    history = extend_history(history, writer.writer_id, name)
     ChangeLog.update(last_name=name, first_name=log.first_name or name, history=json.dumps(history)).execute()
     return LogPoint(name, writer.writer_id, history)
 
 
-def note_behind() -> None:
+def mark_behind() -> None:
     ChangeLog.update(behind_since_at=now()).where(ChangeLog.behind_since_at.is_null()).execute()
 
 
-def note_failure(reason: str) -> None:
-    locked_state()
-    note_behind()
+def record_failure(reason: str) -> None:
+    lock_state()
+    mark_behind()
     ChangeLog.update(failure=reason).execute()
 
 
-def advance(written: Written, position: str, node_ids: Collection[str]) -> bool:
+def advance(written: WrittenSegment, position: str, node_ids: Collection[str]) -> bool:
     """Record that the given nodes have stored a segment. Return False if the log has moved on without it."""
-    log = locked_state()
+    log = lock_state()
     if log.position != written.start:
         return False
     earlier = json.loads(log.takers)
@@ -156,37 +156,37 @@ def advance(written: Written, position: str, node_ids: Collection[str]) -> bool:
         behind_since_at=None,
         failure="",
     ).execute()
-    change_marks.forget(written)
-    if written.erases:
-        _note_erasure()
+    change_marks.delete_written(written)
+    if written.has_erasures:
+        _record_erasure()
     return True
 
 
-def takers_since(log: ChangeLog, position: str) -> set[str]:
+def nodes_complete_since(log: ChangeLog, position: str) -> set[str]:
     """Return the nodes that have every segment from `position` onwards."""
     return {node_id for node_id, since in json.loads(log.takers).items() if since <= position}
 
 
-def note_caught_up(node_ids: Collection[str], start: str, end: str) -> None:
+def record_caught_up(node_ids: Collection[str], start: str, end: str) -> None:
     """Record that the given nodes have the log from `start` to `end`, unless they're missing a later segment."""
-    log = locked_state()
-    complete = set(node_ids) if log.position == end else takers_since(log, end) & set(node_ids)
+    log = lock_state()
+    complete = set(node_ids) if log.position == end else nodes_complete_since(log, end) & set(node_ids)
     takers = json.loads(log.takers) | dict.fromkeys(complete, start)
     ChangeLog.update(takers=json.dumps(takers)).execute()
 
 
-def bound_marks(max_marks: int) -> int:
+def limit_marks(max_marks: int) -> int:
     """Delete duplicate marks and return how many marks remain.
 
     If there are more than `max_marks`, end the chain, because a full backup is then no more expensive than a segment.
     """
-    if not locked_state().position:
-        change_marks.forget_all()
+    if not lock_state().position:
+        change_marks.delete_all()
     change_marks.deduplicate()
     if change_marks.count() > max_marks:
         end_chain()
     return change_marks.count()
 
 
-def _note_erasure() -> None:
+def _record_erasure() -> None:
     NodeBackup.update(erased_at=now()).where(NodeBackup.erased_at.is_null()).execute()

@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, Select, TextField, fn
 
-from cloudgrpc.core.database.change_log import REMOVED
+from cloudgrpc.core.database.change_log import REMOVED_PREFIX
 from cloudgrpc.meta import prepared, schema
 from cloudgrpc.meta.database import backup
 from cloudgrpc.meta.database.change_triggers import KEY_FIELDS
 from cloudgrpc.meta.database.models import ChangeLog, ChangeMark
-from cloudgrpc.meta.db import lift_timeouts, now, prefer_indexes, rows
-from cloudgrpc.meta.models import DATABASE, fields_of, key_of
+from cloudgrpc.meta.db import disable_timeouts, now, prefer_indexes, rows
+from cloudgrpc.meta.models import DATABASE, get_fields, key_of
 
 if TYPE_CHECKING:
     from typing import BinaryIO
@@ -32,16 +32,16 @@ ERASABLE_TABLES = ("account", "entry")
 
 
 @dataclass(frozen=True)
-class Written:
+class WrittenSegment:
     """A segment written to a file. It starts at `start` and covers the marks in `id_ranges` (inclusive)."""
 
-    made: backup.Made
+    made: backup.BackupResult
     start: str
     id_ranges: list[tuple[int, int]]
 
     @property
-    def erases(self) -> bool:
-        return any(self.made.rows.get(REMOVED + table) for table in ERASABLE_TABLES)
+    def has_erasures(self) -> bool:
+        return any(self.made.rows.get(REMOVED_PREFIX + table) for table in ERASABLE_TABLES)
 
 
 @prepared.exists
@@ -54,30 +54,32 @@ def count() -> Any:
     return ChangeMark.select(fn.COUNT(SQL("*")))
 
 
-def write_segment(file: BinaryIO, program: str) -> Written:
+def write_segment(file: BinaryIO, program: str) -> WrittenSegment:
     """Write all marked rows to the file. Call this in a read transaction. Raises: OSError."""
-    lift_timeouts()
+    disable_timeouts()
     # Read the clock first, since PostgreSQL reuses this value as the segment's time. A later time would imply that the
     # segment has changes that aren't in the snapshot.
     now()
     start = ChangeLog.get().position
     id_ranges = _id_ranges()
     marked_names = set(ChangeMark.select(ChangeMark.table_name).distinct().scalars())
-    marked_tables = [table for table in backup.WITH_KEYS if backup.name_of(table) in marked_names]
+    marked_tables = [table for table in backup.TABLES_WITH_KEYS if backup.get_table_name(table) in marked_names]
     # The statistics for the marks table are always stale, so PostgreSQL might scan a whole table to find three rows.
     prefer_indexes()
     sections = [section for table in marked_tables for section in _sections(table)]
-    return Written(backup.write_rows(file, program, sections, schema.steps()), start, id_ranges)
+    return WrittenSegment(
+        backup.write_rows(file, program, sections, schema.list_applied_migrations()), start, id_ranges
+    )
 
 
-def forget(written: Written) -> None:
-    lift_timeouts()
+def delete_written(written: WrittenSegment) -> None:
+    disable_timeouts()
     for first_id, last_id in written.id_ranges:
-        _forget_range(first_id, last_id)
+        _delete_range(first_id, last_id)
 
 
-def forget_all() -> None:
-    lift_timeouts()
+def delete_all() -> None:
+    disable_timeouts()
     ChangeMark.delete().execute()
 
 
@@ -86,7 +88,7 @@ def deduplicate() -> None:
 
     Any snapshot that sees the last mark has also seen the earlier ones.
     """
-    lift_timeouts()
+    disable_timeouts()
     same_row = [ChangeMark.table_name, ChangeMark.is_urgent, *KEY_FIELDS]
     last_id = fn.MAX(ChangeMark.mark_id).over(partition_by=same_row)
     marks = ChangeMark.select(ChangeMark.mark_id, last_id.alias("last_id")).alias("marks")
@@ -102,9 +104,9 @@ def _id_ranges() -> list[tuple[int, int]]:
     return rows(ranges.bind(DATABASE.obj))
 
 
-def _sections(table: type[Table]) -> list[backup.Section]:
+def _sections(table: type[Table]) -> list[backup.BackupSection]:
     """Return two sections for a table: the keys of its deleted rows, and its other marked rows."""
-    name = backup.name_of(table)
+    name = backup.get_table_name(table)
     key = key_of(table)
     typed_key = [
         (stored if field.field_type == TextField.field_type else stored.cast("BIGINT")).alias(field.column_name)
@@ -115,14 +117,14 @@ def _sections(table: type[Table]) -> list[backup.Section]:
     is_marked_row = reduce(operator.and_, map(operator.eq, key, marked_key))
 
     # The cross join forces SQLite to read the marks first.
-    present: Any = Select([marked], fields_of(table)).join(table, JOIN.CROSS).where(is_marked_row)
+    existing: Any = Select([marked], get_fields(table)).join(table, JOIN.CROSS).where(is_marked_row)
     removed: Any = Select([marked], marked_key).where(~fn.EXISTS(table.select(SQL("1")).where(is_marked_row)))
     return [
-        backup.Section(REMOVED + name, key, removed.bind(DATABASE.obj)),
-        backup.Section(name, fields_of(table), present.bind(DATABASE.obj)),
+        backup.BackupSection(REMOVED_PREFIX + name, key, removed.bind(DATABASE.obj)),
+        backup.BackupSection(name, get_fields(table), existing.bind(DATABASE.obj)),
     ]
 
 
 @prepared.change
-def _forget_range(first_id: int, last_id: int) -> Any:
+def _delete_range(first_id: int, last_id: int) -> Any:
     return ChangeMark.delete().where(ChangeMark.mark_id.between(first_id, last_id))

@@ -1,8 +1,8 @@
 """Generate the triggers that mark changed rows for the change log (trigger-based change data capture).
 
 The triggers are derived from the models, so features don't need to report their own changes, and a new table is covered
-automatically unless it's listed in `backup.LEFT_OUT`. Marks are append-only, so they never make one transaction wait
-for another.
+automatically unless it's listed in `backup.EXCLUDED_TABLES`. Marks are append-only, so they never make one transaction
+wait for another.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Any
 
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, Passkey
 from cloudgrpc.meta.clock.models import Downtime
-from cloudgrpc.meta.database.backup import WITH_KEYS, columns_of, name_of
+from cloudgrpc.meta.database.backup import TABLES_WITH_KEYS, get_column_names, get_table_name
 from cloudgrpc.meta.database.models import ChangeMark
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.events.models import Event
@@ -20,7 +20,7 @@ from cloudgrpc.meta.links.models import Link, LinkDownload
 from cloudgrpc.meta.models import Cluster, Table, key_of
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.payments.models import LastDelivery, Payment, Plan
-from cloudgrpc.meta.schema import MARKING_PREFIX
+from cloudgrpc.meta.schema import CHANGE_TRIGGER_PREFIX
 from cloudgrpc.meta.sharing.models import ShareName
 from cloudgrpc.meta.webdav.models import DavLock
 
@@ -40,7 +40,7 @@ QUIET_FIELDS: tuple[Any, ...] = (
 
 # The node columns that record decisions. Nodes report most other columns again after a restore, and the gateway
 # measures the rest.
-DECIDED_OF_NODE: tuple[Any, ...] = (
+URGENT_NODE_FIELDS: tuple[Any, ...] = (
     Node.node_id,
     Node.instance_id,
     Node.zone,
@@ -55,45 +55,45 @@ def urgent_columns(table: type[Table]) -> list[str]:
     if table in QUIET_TABLES:
         return []
     if table is Node:
-        return [field.column_name for field in DECIDED_OF_NODE]
+        return [field.column_name for field in URGENT_NODE_FIELDS]
     quiet = {field.column_name for field in QUIET_FIELDS if field.model is table}
-    return [column for column in columns_of(table) if column not in quiet]
+    return [column for column in get_column_names(table) if column not in quiet]
 
 
-def statements() -> dict[str, str]:
+def build_statements() -> dict[str, str]:
     """Map each trigger's name to the SQL that creates it on the current database engine."""
-    create = _for_postgres if is_postgres() else _for_sqlite
-    return {name: statement for table in WITH_KEYS for name, statement in create(table).items()}
+    create = _build_postgres_triggers if is_postgres() else _build_sqlite_triggers
+    return {name: statement for table in TABLES_WITH_KEYS for name, statement in create(table).items()}
 
 
-def _for_sqlite(table: type[Table]) -> dict[str, str]:
+def _build_sqlite_triggers(table: type[Table]) -> dict[str, str]:
     triggers = {}
-    for event, body in _bodies(table).items():
-        name = f"{MARKING_PREFIX}{name_of(table)}_{event.lower()}"
-        triggers[name] = f"CREATE TRIGGER {name} AFTER {event} ON {name_of(table)} BEGIN {body} END"
+    for event, body in _build_bodies(table).items():
+        name = f"{CHANGE_TRIGGER_PREFIX}{get_table_name(table)}_{event.lower()}"
+        triggers[name] = f"CREATE TRIGGER {name} AFTER {event} ON {get_table_name(table)} BEGIN {body} END"
     return triggers
 
 
-def _for_postgres(table: type[Table]) -> dict[str, str]:
-    name = f"{MARKING_PREFIX}{name_of(table)}"
-    cases = " ".join(f"WHEN '{event}' THEN {body}" for event, body in _bodies(table).items())
+def _build_postgres_triggers(table: type[Table]) -> dict[str, str]:
+    name = f"{CHANGE_TRIGGER_PREFIX}{get_table_name(table)}"
+    cases = " ".join(f"WHEN '{event}' THEN {body}" for event, body in _build_bodies(table).items())
     statement = f"""
         CREATE OR REPLACE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql
             AS $$ BEGIN CASE TG_OP {cases} END CASE; RETURN NULL; END $$;
-        CREATE TRIGGER {name} AFTER INSERT OR UPDATE OR DELETE ON {name_of(table)} FOR EACH ROW
+        CREATE TRIGGER {name} AFTER INSERT OR UPDATE OR DELETE ON {get_table_name(table)} FOR EACH ROW
             WHEN (current_setting('cloudgrpc.copying', TRUE) IS DISTINCT FROM 'on') EXECUTE FUNCTION {name}()"""
     return {name: statement}
 
 
-def _bodies(table: type[Table]) -> dict[str, str]:
+def _build_bodies(table: type[Table]) -> dict[str, str]:
     """Return the trigger body for each event. Updating a primary key also marks the row's old key."""
     key_columns = [field.column_name for field in key_of(table)]
     mark_columns = ", ".join(field.column_name for field in KEY_FIELDS[: len(key_columns)])
-    insert = f"INSERT INTO {name_of(ChangeMark)} (table_name, is_urgent, {mark_columns})"
+    insert = f"INSERT INTO {get_table_name(ChangeMark)} (table_name, is_urgent, {mark_columns})"
 
     def mark(row: str, is_urgent: str) -> str:
         key = ", ".join(f'CAST({row}."{column}" AS TEXT)' for column in key_columns)
-        return f"SELECT '{name_of(table)}', {is_urgent}, {key}"
+        return f"SELECT '{get_table_name(table)}', {is_urgent}, {key}"
 
     is_table_urgent = "FALSE" if table in QUIET_TABLES else "TRUE"
     updated = mark("NEW", _has_changed(urgent_columns(table)))

@@ -14,8 +14,8 @@ import psycopg2
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.database.key_check import ACCOUNT, StoredKey
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.meta.clock import confirmed
-from cloudgrpc.meta.connection import parameters
+from cloudgrpc.meta.clock import confirmed_time
+from cloudgrpc.meta.connection import build_parameters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from cloudgrpc import config
 
 CONNECT_S = 5
-STATEMENT_MS = 5_000
+STATEMENT_TIMEOUT_MS = 5_000
 
 # The number of SQLite instructions between timeout checks (a few milliseconds of work).
 PROGRESS_STEPS = 100_000
 
-STEPS = "SELECT name FROM schema_step ORDER BY name"
-FIGURES = """
+MIGRATIONS_SQL = "SELECT name FROM schema_step ORDER BY name"
+SERVER_INFO_SQL = """
 SELECT current_setting('server_version_num')::int / 10000,
        current_setting('server_version'),
        extract(epoch FROM clock_timestamp())::float,
@@ -46,7 +46,7 @@ SELECT current_setting('server_version_num')::int / 10000,
        pg_is_in_recovery()
 """
 # Unprivileged users can see the rows in pg_stat_replication, but not their states.
-STANDBYS = """
+STANDBYS_SQL = """
 SELECT (SELECT count(*)::int FROM pg_stat_replication WHERE application_name <> 'pg_basebackup'),
        current_setting('synchronous_standby_names') <> ''
            AND current_setting('synchronous_commit') NOT IN ('off', 'local')
@@ -56,7 +56,7 @@ SORTS_IDS = """
 SELECT array_agg(id ORDER BY id) = array_agg(id ORDER BY id COLLATE "C")
   FROM (SELECT to_hex(n) AS id FROM generate_series(16, 255) n) ids
 """
-UNUSABLE = """
+UNUSABLE_TABLES_SQL = """
 SELECT c.relname FROM pg_class c WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind = 'r'
    AND NOT (has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
             AND has_table_privilege(c.oid, 'UPDATE') AND has_table_privilege(c.oid, 'DELETE'))
@@ -65,7 +65,7 @@ SELECT c.relname FROM pg_class c WHERE c.relnamespace = current_schema()::regnam
 
 
 @dataclass(frozen=True)
-class SqliteLook:
+class SqliteInspection:
     """The state of a SQLite database: its applied migrations, and any problems that the integrity check found.
 
     `faults` is None if the check timed out.
@@ -76,7 +76,7 @@ class SqliteLook:
 
 
 @dataclass(frozen=True)
-class PostgresLook:
+class PostgresInspection:
     """The state of a PostgreSQL database.
 
     `clock` is the server's Unix time in seconds, and `asked_at` is this machine's time at the same instant. `taken` is
@@ -104,97 +104,97 @@ def engine_versions() -> dict[str, str]:
     return {"SQLite": sqlite3.sqlite_version, "libpq": f"{libpq // 10000}.{libpq % 10000}"}
 
 
-def sqlite_steps(path: Path) -> list[str]:
+def read_sqlite_migrations(path: Path) -> list[str]:
     """Return the migrations applied to a SQLite database. Raises: DatabaseUnavailable."""
-    with _sqlite(path) as connection:
-        return _sqlite_steps(connection)
+    with _connect_sqlite(path) as connection:
+        return _read_sqlite_migrations(connection)
 
 
-def look_at_sqlite(path: Path, timeout_s: float) -> SqliteLook:
+def inspect_sqlite(path: Path, timeout_s: float) -> SqliteInspection:
     """Check a SQLite database for at most `timeout_s` seconds. Raises: DatabaseUnavailable."""
-    with _sqlite(path) as connection:
-        steps = _sqlite_steps(connection)
-        until = time.monotonic() + timeout_s
-        connection.set_progress_handler(lambda: time.monotonic() > until, PROGRESS_STEPS)
+    with _connect_sqlite(path) as connection:
+        steps = _read_sqlite_migrations(connection)
+        deadline = time.monotonic() + timeout_s
+        connection.set_progress_handler(lambda: time.monotonic() > deadline, PROGRESS_STEPS)
         try:
             faults = [str(fault) for (fault,) in connection.execute("PRAGMA integrity_check(5)") if fault != "ok"]
         except sqlite3.OperationalError as error:
             if error.sqlite_errorcode != sqlite3.SQLITE_INTERRUPT:
                 raise
-            return SqliteLook(steps, None)
-        return SqliteLook(steps, faults)
+            return SqliteInspection(steps, None)
+        return SqliteInspection(steps, faults)
 
 
-def postgres_steps(settings: config.Database, connect_s: int = CONNECT_S) -> tuple[str, list[str]]:
+def read_postgres_migrations(settings: config.Database, connect_s: int = CONNECT_S) -> tuple[str, list[str]]:
     """Return the PostgreSQL version and the applied migrations. Raises: DatabaseUnavailable."""
-    with _postgres(settings, connect_s) as cursor:
-        figures = _one(cursor, FIGURES)
-        return str(figures[1]), _all(cursor, STEPS) if figures[4] else []
+    with _connect_postgres(settings, connect_s) as cursor:
+        info = _fetch_row(cursor, SERVER_INFO_SQL)
+        return str(info[1]), _fetch_names(cursor, MIGRATIONS_SQL) if info[4] else []
 
 
-def clock_state(settings: config.Database, path: Path) -> ClockState | None:
+def read_clock_state(settings: config.Database, path: Path) -> ClockState | None:
     """Return the gateways' stored clock state, from PostgreSQL or from the SQLite database at `path`.
 
     Raises: DatabaseUnavailable, including when the schema is too old.
     """
-    query = f"SELECT {', '.join(confirmed.COLUMNS)} FROM clock"  # noqa: S608 - our own columns
+    query = f"SELECT {', '.join(confirmed_time.COLUMNS)} FROM clock"  # noqa: S608 - our own columns
     if settings.host:
-        with _postgres(settings, CONNECT_S) as cursor:
-            row = _one(cursor, query)
+        with _connect_postgres(settings, CONNECT_S) as cursor:
+            row = _fetch_row(cursor, query)
     else:
-        with _sqlite(path) as connection:
+        with _connect_sqlite(path) as connection:
             row = connection.execute(query).fetchone()
     return ClockState(*row) if row else None
 
 
-def account_keys(settings: config.Database, path: Path) -> list[StoredKey]:
+def read_account_keys(settings: config.Database, path: Path) -> list[StoredKey]:
     """Return the wrapped account keys, from PostgreSQL or from SQLite at `path`. Raises: DatabaseUnavailable."""
     query = "SELECT account_id, wrapped_key FROM account WHERE wrapped_key <> ''"
     if settings.host:
-        with _postgres(settings, CONNECT_S) as cursor:
+        with _connect_postgres(settings, CONNECT_S) as cursor:
             cursor.execute(query)
             rows = cursor.fetchall()
     else:
-        with _sqlite(path) as connection:
+        with _connect_sqlite(path) as connection:
             rows = connection.execute(query).fetchall()
     return [StoredKey(ACCOUNT, account_id, account_id, wrapped) for account_id, wrapped in rows]
 
 
-def standbys(settings: config.Database) -> tuple[int, bool]:
+def read_standby_status(settings: config.Database) -> tuple[int, bool]:
     """Return how many standbys are connected, and whether commits wait for one. Raises: DatabaseUnavailable."""
-    with _postgres(settings, CONNECT_S) as cursor:
-        connected, is_synchronous = _one(cursor, STANDBYS)
+    with _connect_postgres(settings, CONNECT_S) as cursor:
+        connected, is_synchronous = _fetch_row(cursor, STANDBYS_SQL)
         return connected, is_synchronous
 
 
-def look_at_postgres(settings: config.Database) -> PostgresLook:
+def inspect_postgres(settings: config.Database) -> PostgresInspection:
     """Check a PostgreSQL database. Raises: DatabaseUnavailable."""
-    with _postgres(settings, CONNECT_S) as cursor:
+    with _connect_postgres(settings, CONNECT_S) as cursor:
         before = time.time()
         major, version, clock, encoding, has_steps, may_create, max_connections, taken, role, base, durable, standby = (
-            _one(cursor, FIGURES)
+            _fetch_row(cursor, SERVER_INFO_SQL)
         )
-        return PostgresLook(
+        return PostgresInspection(
             major,
             version,
             clock,
             # Assume the server read its clock halfway through the round trip.
             (before + time.time()) / 2,
             encoding,
-            _all(cursor, STEPS) if has_steps else [],
+            _fetch_names(cursor, MIGRATIONS_SQL) if has_steps else [],
             may_create,
             # The server, role and database each have a connection limit. -1 means unlimited.
             min(limit for limit in (max_connections, role, base) if limit >= 0),
             taken,
             durable,
             standby,
-            _all(cursor, UNUSABLE) if has_steps else [],
-            _one(cursor, SORTS_IDS)[0],
+            _fetch_names(cursor, UNUSABLE_TABLES_SQL) if has_steps else [],
+            _fetch_row(cursor, SORTS_IDS)[0],
         )
 
 
 @contextlib.contextmanager
-def _sqlite(path: Path) -> Iterator[sqlite3.Connection]:
+def _connect_sqlite(path: Path) -> Iterator[sqlite3.Connection]:
     # If there's no -wal file, no process has the database open. Open it as immutable in that case, because a normal
     # read would create the file.
     mode = "mode=ro" if path.with_name(f"{path.name}-wal").exists() else "mode=ro&immutable=1"
@@ -205,35 +205,35 @@ def _sqlite(path: Path) -> Iterator[sqlite3.Connection]:
         raise DatabaseUnavailable(reason=error) from error
 
 
-def _sqlite_steps(connection: sqlite3.Connection) -> list[str]:
-    named = connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'schema_step'").fetchone()
-    return [str(name) for (name,) in connection.execute(STEPS)] if named else []
+def _read_sqlite_migrations(connection: sqlite3.Connection) -> list[str]:
+    has_table = connection.execute("SELECT 1 FROM sqlite_master WHERE name = 'schema_step'").fetchone()
+    return [str(name) for (name,) in connection.execute(MIGRATIONS_SQL)] if has_table else []
 
 
 @contextlib.contextmanager
-def _postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
+def _connect_postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
     try:
         connection = psycopg2.connect(
-            **parameters(settings, "doctor") | {"connect_timeout": connect_s},
+            **build_parameters(settings, "doctor") | {"connect_timeout": connect_s},
             dbname=settings.name,
         )
         # Set this only after connecting, because a read-only session would be rejected when libpq looks for a writable
         # server.
         connection.readonly = True
         with contextlib.closing(connection), connection.cursor() as cursor:
-            cursor.execute(f"SET LOCAL statement_timeout = {STATEMENT_MS}")
+            cursor.execute(f"SET LOCAL statement_timeout = {STATEMENT_TIMEOUT_MS}")
             yield cursor
     except psycopg2.Error as error:
-        words = " ".join(str(error).split()) or "no reason given"
-        raise DatabaseUnavailable(reason=words) from error
+        reason = " ".join(str(error).split()) or "no reason given"
+        raise DatabaseUnavailable(reason=reason) from error
 
 
-def _one(cursor: Any, query: str) -> tuple[Any, ...]:
+def _fetch_row(cursor: Any, query: str) -> tuple[Any, ...]:
     cursor.execute(query)
     row: tuple[Any, ...] = cursor.fetchone()
     return row
 
 
-def _all(cursor: Any, query: str) -> list[str]:
+def _fetch_names(cursor: Any, query: str) -> list[str]:
     cursor.execute(query)
     return [str(name) for (name,) in cursor.fetchall()]

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from cloudgrpc.errors import DatabaseDamaged
-from cloudgrpc.meta.database.backup import name_of
-from cloudgrpc.meta.db import is_postgres, lift_timeouts
+from cloudgrpc.meta.database.backup import get_table_name
+from cloudgrpc.meta.db import disable_timeouts, is_postgres
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
 
@@ -16,13 +16,13 @@ def check() -> None:
         return
     # After a lost write, every page is valid but an index is missing rows. `quick_check` doesn't compare indexes with
     # their tables.
-    (fault,) = DATABASE.execute_sql("PRAGMA integrity_check(1)").fetchone()
-    if fault != "ok":
-        raise DatabaseDamaged(reason=fault.splitlines()[-1])
+    (result,) = DATABASE.execute_sql("PRAGMA integrity_check(1)").fetchone()
+    if result != "ok":
+        raise DatabaseDamaged(reason=result.splitlines()[-1])
 
 
 def _read_every_row() -> None:
     """Read every row, because PostgreSQL has no built-in integrity check but verifies each page it reads."""
-    lift_timeouts()
+    disable_timeouts()
     for table in TABLES:
-        DATABASE.execute_sql(f"SELECT count(whole_row::text) FROM {name_of(table)} AS whole_row")  # noqa: S608 - our own tables
+        DATABASE.execute_sql(f"SELECT count(whole_row::text) FROM {get_table_name(table)} AS whole_row")  # noqa: S608 - our own tables

@@ -7,16 +7,16 @@ downgraded to one of them.
 
 Release 0.4.0 replays the journal after `cloudgrpc upgrade --back`. It ignores unknown tables but fails on unknown
 columns, so payments and vouchers are each split into two sections. Rows that 0.4.0 can represent are stored under the
-table's name, with only the columns it knows. The other rows are stored under a second name, with all columns. `Records`
-combines the two.
+table's name, with only the columns it knows. The other rows are stored under a second name, with all columns.
+`JournalRecords` combines the two.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.database.backup_format import Header, Heading, TableRows
-from cloudgrpc.core.database.change_log import REMOVED
+from cloudgrpc.core.database.backup_format import BackupHeader, BackupTableHeading, TableRows
+from cloudgrpc.core.database.change_log import REMOVED_PREFIX
 from cloudgrpc.core.sharing.consent import BLOCKED
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts.models import Account, AdminKey, SiteSetting
@@ -24,9 +24,9 @@ from cloudgrpc.meta.database import backup, restoring
 from cloudgrpc.meta.database.models import Revocation
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.links.models import Link, Report, TakenDown
-from cloudgrpc.meta.models import Cluster, fields_of
+from cloudgrpc.meta.models import Cluster, get_fields
 from cloudgrpc.meta.nodes.models import Certificate
-from cloudgrpc.meta.payments import newer_sales, places
+from cloudgrpc.meta.payments import downgrade_check, payment_numbers
 from cloudgrpc.meta.payments.incoming import forwarder
 from cloudgrpc.meta.payments.models import (
     IncomingReversal,
@@ -49,8 +49,8 @@ Row = dict[str, Any]
 
 # The last migration in 0.4.0. Any release that knows it can replay a journal's payments. Don't increase this: earlier
 # releases would reject the journal, leaving the server read-only after a downgrade. Instead, hide new payment or
-# voucher columns from them in `newer_sales`.
-LAST_NEEDED_STEP = "0018_bad_days"
+# voucher columns from them in `downgrade_check`.
+LAST_REQUIRED_MIGRATION = "0018_bad_days"
 
 # The table name suffix for rows that 0.4.0 can't represent.
 NEWER_SUFFIX = "_0020"
@@ -85,10 +85,10 @@ REPLAYED_TABLES = (
 
 
 # The journal becomes out of date when a change log segment includes one of these tables.
-CHANGING_TABLES = (Payment, Voucher, Revocation, SiteSetting)
+INVALIDATING_TABLES = (Payment, Voucher, Revocation, SiteSetting)
 
 
-class Records:
+class JournalRecords:
     """The rows of the journal's tables, by table and key. The values in a composite key are joined by spaces."""
 
     def __init__(self) -> None:
@@ -106,45 +106,45 @@ class Records:
 
         Raises: BackupUnreadable.
         """
-        tables_by_name = {backup.name_of(table): table for table in KEY_COLUMNS}
-        tables_by_name |= {backup.name_of(table) + NEWER_SUFFIX: table for table in newer_sales.COLUMNS}
-        for part in restoring.parts_of(file):
-            if isinstance(part, Header):
+        tables_by_name = {backup.get_table_name(table): table for table in KEY_COLUMNS}
+        tables_by_name |= {backup.get_table_name(table) + NEWER_SUFFIX: table for table in downgrade_check.COLUMNS}
+        for part in restoring.read_parts(file):
+            if isinstance(part, BackupHeader):
                 restoring.check_schema(part)
                 self.cluster_id = part.cluster_id
-            elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED)):
+            elif table := tables_by_name.get(part.heading.table.removeprefix(REMOVED_PREFIX)):
                 self.add_rows(table, part)
 
     def add_rows(self, table: type[Table], part: TableRows) -> None:
         for values in part.rows:
             row = dict(zip(part.heading.columns, values, strict=True))
             key = " ".join(str(row[column]) for column in KEY_COLUMNS[table])
-            if part.heading.table.startswith(REMOVED):
+            if part.heading.table.startswith(REMOVED_PREFIX):
                 self.rows[table].pop(key, None)
             else:
                 self.rows[table][key] = row
 
 
-def read_database() -> Records:
+def read_database() -> JournalRecords:
     """Read the journal's tables from the current database."""
-    records = Records()
+    records = JournalRecords()
     records.cluster_id = Cluster.get().cluster_id
     for table in KEY_COLUMNS:
-        heading = Heading(backup.name_of(table), backup.columns_of(table))
+        heading = BackupTableHeading(backup.get_table_name(table), backup.get_column_names(table))
         records.add_rows(table, TableRows(heading, rows(table.select())))
     return records
 
 
-def is_changed_by(segment: backup.Made) -> bool:
-    return any(segment.rows.get(backup.name_of(table)) for table in CHANGING_TABLES)
+def is_changed_by(segment: backup.BackupResult) -> bool:
+    return any(segment.rows.get(backup.get_table_name(table)) for table in INVALIDATING_TABLES)
 
 
-def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
+def write(file: BinaryIO, program: str, since_at: int) -> backup.BackupResult:
     """Write the payments and revocations that may have changed since the upgrade at `since_at`.
 
     All of a customer's purchases are included, because a replay needs to separate their free quota from their purchased
-    quota. `program` is the running CloudGrpc version. The file only lists migrations up to `LAST_NEEDED_STEP`, so that
-    earlier releases can replay it.
+    quota. `program` is the running CloudGrpc version. The file only lists migrations up to `LAST_REQUIRED_MIGRATION`,
+    so that earlier releases can replay it.
 
     Raises: OSError.
     """
@@ -152,15 +152,15 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
     # There's no timestamp for when a gift was used, a claim was rejected or a voucher was revoked.
     is_unpaid_claim = Payment.claimed_at.is_null(False) & Payment.completed_at.is_null()
     is_wanted_payment = Payment.is_gift | is_unpaid_claim
-    for moment in (Payment.created_at, Payment.completed_at, Payment.refunded_at):
-        is_wanted_payment |= moment >= since_at
+    for timestamp in (Payment.created_at, Payment.completed_at, Payment.refunded_at):
+        is_wanted_payment |= timestamp >= since_at
     is_wanted_voucher = (Voucher.created_at >= since_at) | Voucher.is_revoked
-    buyers = Payment.select(Payment.account_id).where(is_wanted_payment)
-    purchases = Payment.select(Payment.payment_id).where(Payment.account_id.in_(buyers))
+    customers = Payment.select(Payment.account_id).where(is_wanted_payment)
+    purchases = Payment.select(Payment.payment_id).where(Payment.account_id.in_(customers))
     changed_emails = Account.select(Account.email).where(Account.account_id.in_(changed))
     conditions: dict[type[Table], Any] = {
-        Account: Account.account_id.in_(buyers) | Account.account_id.in_(changed),
-        Plan: Plan.account.in_(buyers),
+        Account: Account.account_id.in_(customers) | Account.account_id.in_(changed),
+        Plan: Plan.account.in_(customers),
         Payment: Payment.payment_id.in_(purchases),
         # Release 0.4.0 also sees the grants of payments that are hidden from it. It never credits a grant without its
         # payment, but it does subtract all grants from the quota of a customer it recreates. Otherwise, that storage
@@ -174,27 +174,27 @@ def write(file: BinaryIO, program: str, since_at: int) -> backup.Made:
         Report: Report.link_id.in_(changed),
         TakenDown: TakenDown.link_id.in_(changed),
         Certificate: Certificate.serial.in_(changed),
-        SiteSetting: SiteSetting.name.in_([places.SETTING, forwarder.SETTING]),
+        SiteSetting: SiteSetting.name.in_([payment_numbers.SETTING, forwarder.SETTING]),
     }
     sections = [section for table, condition in conditions.items() for section in _sections(table, condition)]
-    needed_steps = [step for step in schema.steps() if step <= LAST_NEEDED_STEP]
+    needed_steps = [step for step in schema.list_applied_migrations() if step <= LAST_REQUIRED_MIGRATION]
     return backup.write_rows(file, program, sections, needed_steps)
 
 
-def _sections(table: type[Table], condition: Any) -> list[backup.Section]:
+def _sections(table: type[Table], condition: Any) -> list[backup.BackupSection]:
     """Return the sections for a table's matching rows: two for payments and vouchers, one for other tables."""
-    name = backup.name_of(table)
-    fields = fields_of(table)
+    name = backup.get_table_name(table)
+    fields = get_fields(table)
     query = table.select().where(condition)
-    is_newer = newer_sales.conditions().get(table)
+    is_newer = downgrade_check.unsupported_conditions().get(table)
     if is_newer is None:
-        return [backup.Section(name, fields, query)]
-    earlier_fields = [field for field in fields if field.column_name not in newer_sales.COLUMNS[table]]
+        return [backup.BackupSection(name, fields, query)]
+    earlier_fields = [field for field in fields if field.column_name not in downgrade_check.COLUMNS[table]]
     return [
-        backup.Section(name, earlier_fields, table.select(*earlier_fields).where(condition, ~is_newer)),
-        backup.Section(name + NEWER_SUFFIX, fields, query.where(is_newer)),
+        backup.BackupSection(name, earlier_fields, table.select(*earlier_fields).where(condition, ~is_newer)),
+        backup.BackupSection(name + NEWER_SUFFIX, fields, query.where(is_newer)),
     ]
 
 
-def is_of_this_cluster(records: Records) -> bool:
+def is_same_cluster(records: JournalRecords) -> bool:
     return bool(records.cluster_id == Cluster.get().cluster_id)

@@ -131,7 +131,7 @@ class Revocation(Table):
     # The subject's ID: the link ID for a takedown, the account ID for a block list, and the email address for an
     # invitation. For linked and shared files, see `links.withdrawals`.
     subject = TextField()
-    # One of `core.database.revocations.Kind`.
+    # One of `core.database.revocations.RevocationKind`.
     kind = TextField()
     recorded_at = BigIntegerField(index=True)
 

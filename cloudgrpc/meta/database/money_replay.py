@@ -16,15 +16,15 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.core.payments.payment_states import OPEN, State
-from cloudgrpc.core.payments.reasons import UsedTwice
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
+from cloudgrpc.core.payments.reasons import PaymentUsedTwice
 from cloudgrpc.errors import BackupUnreadable
 from cloudgrpc.meta.accounts import accounts, overcommit
 from cloudgrpc.meta.accounts.models import Account, SiteSetting
 from cloudgrpc.meta.database import journal, restoring
-from cloudgrpc.meta.db import lift_timeouts, now, rows
+from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.payments import places, plans, receipt_numbers
+from cloudgrpc.meta.payments import payment_numbers, plans, receipt_numbers
 from cloudgrpc.meta.payments.models import (
     IncomingReversal,
     IncomingTransaction,
@@ -37,15 +37,15 @@ from cloudgrpc.meta.payments.models import (
 from cloudgrpc.meta.payments.payments import is_same_product
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.database.journal import Records, Row
+    from cloudgrpc.meta.database.journal import JournalRecords, Row
     from cloudgrpc.meta.models import Columns, Table
 
 # The stages of a payment, in order. A payment that ended unpaid can still be completed if the money arrives late.
 STAGE_UNPAID = 2
-STAGES = {State.PENDING: 0, State.PROCESSING: 1, State.COMPLETED: 3, State.REFUNDED: 4}
+STAGES = {PaymentState.PENDING: 0, PaymentState.PROCESSING: 1, PaymentState.COMPLETED: 3, PaymentState.REFUNDED: 4}
 
 
-class _Progress(NamedTuple):
+class _PaymentProgress(NamedTuple):
     """How far a payment has progressed. Two payments are compared field by field, in this order."""
 
     has_buyer: bool
@@ -58,28 +58,28 @@ class _Progress(NamedTuple):
     is_gift_used: bool
 
 
-def replay(records: Records) -> None:
+def replay(records: JournalRecords) -> None:
     """Merge in the payments and vouchers that are further along than ours. Raises: BackupUnreadable."""
-    lift_timeouts()
+    disable_timeouts()
     overcommit.lock_quotas()
-    if not journal.is_of_this_cluster(records):
+    if not journal.is_same_cluster(records):
         return
     try:
         duplicates = _find_duplicates(records)
-        payments = _take_over_payments(records, duplicates)
-        vouchers = _take_over_vouchers(records, duplicates)
-        _take_over_transactions(records)
-    except restoring.UNFIT as error:
+        payments = _merge_payments(records, duplicates)
+        vouchers = _merge_vouchers(records, duplicates)
+        _merge_transactions(records)
+    except restoring.BAD_DATA_ERRORS as error:
         raise BackupUnreadable(reason="its payments conflict with those in the restored backup") from error
 
-    if setting := records.rows[SiteSetting].get(places.SETTING):
-        places.replay(setting["value"])
+    if setting := records.rows[SiteSetting].get(payment_numbers.SETTING):
+        payment_numbers.replay(setting["value"])
 
     if payments or vouchers:
-        events.record(kinds.MoneyReplayed(payments=len(payments), vouchers=len(vouchers)))
+        events.record(kinds.PaymentsReplayed(payments=len(payments), vouchers=len(vouchers)))
 
 
-def _find_duplicates(records: Records) -> dict[str, str]:
+def _find_duplicates(records: JournalRecords) -> dict[str, str]:
     """Find the file's payments whose voucher or transaction is used by a different payment in the database.
 
     Return a mapping from the file's payment ID to the database's payment ID.
@@ -104,19 +104,19 @@ def _find_duplicates(records: Records) -> dict[str, str]:
 
 def _as_duplicate(theirs: Row, other_id: str, our_payments: dict[str, Row]) -> Row:
     """Return a cancelled copy of a payment, flagged for an admin if a different customer got the storage."""
-    cancelled = {"state": State.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
+    cancelled = {"state": PaymentState.CANCELLED, "completed_at": None, "refunded_at": None, "received_amount": None}
     row = theirs | cancelled | {"receipt_number": None, "from_at": None, "until_at": None, "look_at": None}
     if theirs["email"] != our_payments.get(other_id, {}).get("email"):
-        attention = UsedTwice(other_id=other_id)
+        attention = PaymentUsedTwice(other_id=other_id)
         row |= {"attention": str(attention), "attention_coded": json.dumps(attention.coded())}
     return row
 
 
-def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Row]:
+def _merge_payments(records: JournalRecords, duplicates: dict[str, str]) -> list[Row]:
     """Save and return the file's payments that are new or further along than ours, and apply their storage."""
-    our_payments = _our_rows(Payment, "payment_id")
+    our_payments = _load_rows(Payment, "payment_id")
     receipt_owners = {row["receipt_number"]: key for key, row in our_payments.items() if row["receipt_number"]}
-    later = []
+    newer = []
     for payment_id, row in records.rows[Payment].items():
         ours = our_payments.get(payment_id)
         theirs = row
@@ -129,15 +129,15 @@ def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Ro
         ):
             # An earlier replay gave this payment a new receipt number.
             theirs = row | {"receipt_number": ours["receipt_number"]}
-        if _is_later(theirs, ours):
-            later.append(theirs)
+        if _should_replace(theirs, ours):
+            newer.append(theirs)
 
     # More receipts may have been issued after the file was written, so leave a gap above its highest number.
-    if highest_receipt := max((payment.get("receipt_number") or 0 for payment in later), default=0):
+    if highest_receipt := max((payment.get("receipt_number") or 0 for payment in newer), default=0):
         receipt_numbers.skip_after(highest_receipt)
 
     # Process open payments last, because each one cancels any other open payment for the same customer and tier.
-    for theirs in sorted(later, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
+    for theirs in sorted(newer, key=lambda row: (row["state"] not in OPEN, _progress(row)), reverse=True):
         payment_id = theirs["payment_id"]
         account_id = _account_to_credit(theirs["account_id"], records)
         _store_payment(theirs, our_payments.get(payment_id), account_id)
@@ -147,16 +147,16 @@ def _take_over_payments(records: Records, duplicates: dict[str, str]) -> list[Ro
         elif theirs.get("claimed_at") and theirs["days"]:
             # An open claim extends an expired plan, and a rejected claim no longer does.
             plans.settle(account_id)
-    return later
+    return newer
 
 
-def _our_rows(table: type[Table], key: str) -> dict[str, Row]:
+def _load_rows(table: type[Table], key: str) -> dict[str, Row]:
     query: Any = table.select().dicts()
     return {row[key]: row for row in query}
 
 
-def _progress(payment: Row) -> _Progress:
-    return _Progress(
+def _progress(payment: Row) -> _PaymentProgress:
+    return _PaymentProgress(
         has_buyer=bool(payment["account_id"]),
         is_received=bool(payment.get("received_amount")),
         claim_count=payment.get("claim_count", 0),
@@ -166,7 +166,7 @@ def _progress(payment: Row) -> _Progress:
     )
 
 
-def _is_later(theirs: Row, ours: Row | None) -> bool:
+def _should_replace(theirs: Row, ours: Row | None) -> bool:
     """Return whether the payment row from the file should replace ours."""
     if ours is None:
         return True
@@ -188,7 +188,7 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
 
     others = Payment.select().where(Payment.payment_id != row["payment_id"])
     if row.get("receipt_number") and others.where(Payment.receipt_number == row["receipt_number"]).exists():
-        row["receipt_number"] = receipt_numbers.last() + 1
+        row["receipt_number"] = receipt_numbers.get_highest() + 1
     if (
         row["request_id"]
         and others.where(Payment.account_id == account_id, Payment.request_id == row["request_id"]).exists()
@@ -198,13 +198,13 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
     if row["state"] in OPEN and row["mode"] != TRANSFER:
         # The payment may have been sent to Campay after the file was written, so the gateway must check its status
         # there.
-        row |= {"state": State.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
+        row |= {"state": PaymentState.PROCESSING, "is_unclear": not row["reference"], "looks": 0, "look_at": now()}
 
     is_claimed_gift = row.get("is_gift") and row.get("transaction_key")
     if row["state"] in OPEN and not is_claimed_gift:
         # A customer can only have one open payment per tier. A cancelled payment is still credited if the money
         # arrives.
-        Payment.update(state=State.CANCELLED).where(
+        Payment.update(state=PaymentState.CANCELLED).where(
             Payment.account_id == account_id,
             is_same_product(row["tier_id"], is_gift=bool(row.get("is_gift"))),
             Payment.mode == row["mode"],
@@ -221,9 +221,9 @@ def _store_payment(theirs: Row, ours: Row | None, account_id: str) -> None:
 
 def _store_grant(theirs: Row, account_id: str) -> None:
     """Replace a payment's storage grant, and adjust the account's quota by the difference."""
-    is_its = StorageGrant.payment == theirs["payment_id"]
-    ours = StorageGrant.get_or_none(is_its)
-    StorageGrant.delete().where(is_its).execute()
+    is_same_payment = StorageGrant.payment == theirs["payment_id"]
+    ours = StorageGrant.get_or_none(is_same_payment)
+    StorageGrant.delete().where(is_same_payment).execute()
     StorageGrant.create(**{**theirs, "account_id": account_id})
     # Time-limited storage is counted through the account's plan, which `settle` recalculates from all grants.
     if theirs.get("is_timed"):
@@ -231,52 +231,52 @@ def _store_grant(theirs: Row, account_id: str) -> None:
         return
     is_in_quota = ours is not None and ours.taken_back_at is None
     counted_bytes = theirs["storage_bytes"] if is_in_quota else 0
-    plans.add_quota(account_id, _lasting_bytes(theirs) - counted_bytes)
+    plans.add_quota(account_id, _permanent_bytes(theirs) - counted_bytes)
 
 
-def _account_to_credit(buyer_id: str, records: Records) -> str:
+def _account_to_credit(customer_id: str, records: JournalRecords) -> str:
     """Return the customer's account ID in this database, recreating the account if it's newer than the backup."""
-    theirs = records.rows[Account].get(buyer_id)
+    theirs = records.rows[Account].get(customer_id)
     # A customer who is missing or has no root folder was removed, and must not be recreated.
     if theirs is None or not theirs["root_id"]:
-        return buyer_id
-    if Account.get_or_none(Account.account_id == buyer_id):
-        return buyer_id
-    with_same_address = Account.get_or_none(Account.email == theirs["email"])
-    if with_same_address:
-        return str(with_same_address.account_id)
+        return customer_id
+    if Account.get_or_none(Account.account_id == customer_id):
+        return customer_id
+    same_email_account = Account.get_or_none(Account.email == theirs["email"])
+    if same_email_account:
+        return str(same_email_account.account_id)
 
     # Start with only the free storage, because replaying the account's payments adds the rest.
-    free_bytes = max(0, theirs["quota_bytes"] - _bought_bytes(buyer_id, records))
-    accounts.create(theirs["email"], theirs["full_name"], free_bytes, buyer_id)
+    free_bytes = max(0, theirs["quota_bytes"] - _purchased_bytes(customer_id, records))
+    accounts.create(theirs["email"], theirs["full_name"], free_bytes, customer_id)
     Account.update(
         created_at=theirs["created_at"],
         closes_at=theirs["closes_at"],
         disabled_at=theirs["disabled_at"],
         disabled_reason=theirs["disabled_reason"],
         are_links_suspended=theirs.get("are_links_suspended", False),
-    ).where(Account.account_id == buyer_id).execute()
-    return buyer_id
+    ).where(Account.account_id == customer_id).execute()
+    return customer_id
 
 
-def _bought_bytes(account_id: str, records: Records) -> int:
+def _purchased_bytes(account_id: str, records: JournalRecords) -> int:
     plan = records.rows[Plan].get(account_id)
     timed_bytes: int = plan["storage_bytes"] if plan else 0
     grants = [grant for grant in records.rows[StorageGrant].values() if grant["account_id"] == account_id]
-    return timed_bytes + sum(map(_lasting_bytes, grants))
+    return timed_bytes + sum(map(_permanent_bytes, grants))
 
 
-def _lasting_bytes(grant: Row) -> int:
+def _permanent_bytes(grant: Row) -> int:
     """Return the number of bytes that a grant permanently adds to the quota."""
     if grant.get("is_timed") or grant["taken_back_at"] is not None:
         return 0
     return int(grant["storage_bytes"])
 
 
-def _take_over_vouchers(records: Records, duplicates: dict[str, str]) -> list[Row]:
+def _merge_vouchers(records: JournalRecords, duplicates: dict[str, str]) -> list[Row]:
     """Save and return the file's vouchers that are new, or that are only redeemed or revoked in the file."""
-    our_vouchers = _our_rows(Voucher, "digest")
-    later = []
+    our_vouchers = _load_rows(Voucher, "digest")
+    newer = []
     for digest, theirs in records.rows[Voucher].items():
         ours = our_vouchers.get(digest)
         if theirs.get("purchase_id") in duplicates:
@@ -284,16 +284,16 @@ def _take_over_vouchers(records: Records, duplicates: dict[str, str]) -> list[Ro
         if ours is None or (_is_spent(theirs) and not _is_spent(ours)):
             Voucher.delete().where(Voucher.digest == digest).execute()
             Voucher.create(**theirs)
-            later.append(theirs)
-    return later
+            newer.append(theirs)
+    return newer
 
 
-def _take_over_transactions(records: Records) -> None:
+def _merge_transactions(records: JournalRecords) -> None:
     """Save the file's used transaction IDs and reversals, and any new or more recent incoming transactions."""
     for table in (TransactionAlias, IncomingReversal):
         for theirs in records.rows[table].values():
             table.insert(**theirs).on_conflict_ignore().execute()
-    our_transactions = _our_rows(IncomingTransaction, "transaction_key")
+    our_transactions = _load_rows(IncomingTransaction, "transaction_key")
     for key, theirs in records.rows[IncomingTransaction].items():
         ours = our_transactions.get(key)
         if ours is None or _transaction_progress(theirs) > _transaction_progress(ours):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database import retention
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import change_log, change_marks, recent_backups, restore_mode
 from cloudgrpc.meta.database.models import Backup, ChangeLog, NodeBackup
 from cloudgrpc.meta.db import now, rows
@@ -19,11 +19,11 @@ from cloudgrpc.meta.models import new_id
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from cloudgrpc.meta.database.backup import Made
+    from cloudgrpc.meta.database.backup import BackupResult
 
 
 @dataclass(frozen=True)
-class Series:
+class BackupSeries:
     """The state of the backup series and its log. `moments` is newest first and includes unfinished attempts."""
 
     read_at: int
@@ -71,7 +71,7 @@ class Series:
         if not self.base:
             return set()
         holders = set(self.base.node_ids.split(","))
-        return holders & change_log.takers_since(self.log, self.base.log_start) if self.is_logged else holders
+        return holders & change_log.nodes_complete_since(self.log, self.base.log_start) if self.is_logged else holders
 
     @property
     def is_elsewhere(self) -> bool:
@@ -83,7 +83,7 @@ class Series:
         return next((row.failure for row in self.attempts if row.failure or row.number is not None), "")
 
     @property
-    def has_failed_two_trials(self) -> bool:
+    def has_failed_two_tests(self) -> bool:
         """Return whether the last two full backups were stored but couldn't be restored."""
         return sum(row.number is not None and bool(row.failure) for row in self.attempts[:2]) == 2
 
@@ -106,7 +106,7 @@ class Series:
 
 
 @dataclass(frozen=True)
-class Thinning:
+class BackupPruningPlan:
     """The parts of the backup series that are no longer needed.
 
     `yielding_ids`: the `Backup` rows whose chunks may now be deleted by full nodes.
@@ -120,8 +120,8 @@ class Thinning:
     is_past_grace: bool
 
 
-def series() -> Series:
-    return Series(now(), change_log.state(), _newest_first(), change_marks.has_urgent())
+def get_series() -> BackupSeries:
+    return BackupSeries(now(), change_log.get_state(), _newest_first(), change_marks.has_urgent())
 
 
 @prepared.rows(NodeBackup)
@@ -138,7 +138,7 @@ def intact_names(age_us: int) -> list[str]:
 def begin(
     key_id: str = "",
     after: str = "",
-    writer: change_log.Writer | None = None,
+    writer: change_log.LogWriterIdentity | None = None,
     *,
     is_stopped: bool = False,
     is_last: bool = False,
@@ -155,36 +155,36 @@ def begin(
     """
     if not is_stopped:
         restore_mode.check_writable()
-    change_log.locked_state()
-    name = change_log.new_point(writer, max([after, *(row.name for row in _newest_first())])).position
+    change_log.lock_state()
+    name = change_log.allocate_point(writer, max([after, *(row.name for row in _newest_first())])).position
     if is_last:
         change_log.end_chain()
     log_start = "" if is_last else change_log.position_for_backup(name)
     return NodeBackup.create(name=name, began_at=now(), key_id=key_id, log_start=log_start)
 
 
-def note_log_end(name: str) -> str:
+def record_log_end(name: str) -> str:
     """Return the current position, which is after this backup's snapshot, and protect it from being merged."""
-    position = str(change_log.locked_state().position)
+    position = str(change_log.lock_state().position)
     NodeBackup.update(log_end=position).where(NodeBackup.name == name).execute()
     return position
 
 
 def finish(
-    name: str, hold_id: str, made: Made, node_ids: Collection[str], *, is_elsewhere: bool, every_us: int = 0
+    name: str, hold_id: str, made: BackupResult, node_ids: Collection[str], *, is_elsewhere: bool, every_us: int = 0
 ) -> None:
     """Record that a full backup is stored on the given nodes.
 
     `hold_id` is the ID of the `Backup` row that protects its chunks.
     """
-    change_log.locked_state()
-    number = _next_number(series(), every_us)
+    change_log.lock_state()
+    number = _next_number(get_series(), every_us)
     NodeBackup.update(number=number, hold_id=hold_id).where(NodeBackup.name == name).execute()
-    note_holders(name, node_ids, is_elsewhere=is_elsewhere)
+    record_nodes(name, node_ids, is_elsewhere=is_elsewhere)
     events.record(kinds.BackupStored(node_ids=sorted(node_ids), made_at=made.made_at, bytes=made.size_bytes))
 
 
-def note_holders(name: str, node_ids: Collection[str], *, is_elsewhere: bool) -> None:
+def record_nodes(name: str, node_ids: Collection[str], *, is_elsewhere: bool) -> None:
     """Record which nodes store a full backup.
 
     `is_elsewhere` means that at least one of them is on a different machine from the gateway.
@@ -198,37 +198,37 @@ def keep_position(every_us: int) -> None:
 
     Call this before the log advances.
     """
-    change_log.locked_state()
-    found = series()
-    log = found.log
-    if not found.is_logged or log.position in found.kept_positions or not found.intervals_until(now(), every_us):
+    change_log.lock_state()
+    current = get_series()
+    log = current.log
+    if not current.is_logged or log.position in current.kept_positions or not current.intervals_until(now(), every_us):
         return
     # This state lasted from the position's snapshot until the next change.
     hold = Backup.create(backup_id=new_id(), began_at=log.position_at, made_at=log.behind_since_at or now())
-    number = _next_number(found, every_us)
+    number = _next_number(current, every_us)
     NodeBackup.create(
         name=log.position, is_base=False, log_end=log.position, began_at=now(), number=number, hold_id=hold.backup_id
     )
 
 
-def _next_number(found: Series, every_us: int) -> int:
+def _next_number(current: BackupSeries, every_us: int) -> int:
     """Return the number for a new restore point, and release the chunks of the earlier ones.
 
     Without this, full nodes could never free any space.
     """
-    recent_backups.let_yield([row.hold_id for row in found.moments])
-    last = found.last_numbered
+    recent_backups.release_chunks([row.hold_id for row in current.moments])
+    last = current.last_numbered
     if not last:
         return 0
-    return (last.number or 0) + max(1, found.intervals_until(confirmed_now(), every_us))
+    return (last.number or 0) + max(1, current.intervals_until(confirmed_now(), every_us))
 
 
-def let_yield(name: str) -> None:
+def release_chunks(name: str) -> None:
     """Let full nodes delete the chunks of a backup that no one requested.
 
     Such a backup only serves as a base for the log, which has since moved on.
     """
-    recent_backups.let_yield([row.hold_id for row in _newest_first() if row.name == name])
+    recent_backups.release_chunks([row.hold_id for row in _newest_first() if row.name == name])
 
 
 def fail(name: str, reason: str) -> None:
@@ -236,41 +236,41 @@ def fail(name: str, reason: str) -> None:
     events.record(kinds.BackupFailed(reason=reason))
 
 
-def begin_trial() -> None:
+def begin_restore_test() -> None:
     """Record a restore test before it runs, so a test that crashes the machine isn't retried immediately."""
     ChangeLog.update(tried_at=now()).execute()
 
 
-def note_tried() -> None:
-    events.record(kinds.BackupTried())
+def record_test_passed() -> None:
+    events.record(kinds.BackupTested())
 
 
-def has_passed_since(moment: int) -> bool:
+def has_test_passed_since(moment: int) -> bool:
     """Return whether a restore test has passed since the given time."""
-    return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTried.code).exists()
+    return Event.select().where(Event.at >= moment, Event.kind == kinds.BackupTested.code).exists()
 
 
-def _last_tested_name(found: Series) -> str:
+def _last_tested_name(current: BackupSeries) -> str:
     """Return the newest full backup that has passed a restore test, or the oldest if none has.
 
     The backup may have failed a later test. Tests always use the newest backup, so a test's time identifies its backup.
     """
-    finished = [row for row in found.attempts if row.number is not None]
+    finished = [row for row in current.attempts if row.number is not None]
     for row in finished[:-1]:
-        if has_passed_since(row.began_at):
+        if has_test_passed_since(row.began_at):
             return str(row.name)
     return finished[-1].name if finished else ""
 
 
-def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
-    moment = confirmed_now()
+def plan_pruning(current: BackupSeries, every_us: int, grace_us: int) -> BackupPruningPlan:
+    now_us = confirmed_now()
     # Pause the rotation while the nodes don't have the current state, because the existing restore points are the only
     # safe copies.
-    is_current = found.is_logged and not found.log.failure
-    intervals = found.intervals_until(moment, every_us) if is_current else 0
-    erased_before = moment - retention.INTERVALS * every_us if every_us else 0
-    moments = [
-        retention.Moment(
+    is_current = current.is_logged and not current.log.failure
+    intervals = current.intervals_until(now_us, every_us) if is_current else 0
+    erased_before = now_us - retention.RETENTION_INTERVALS * every_us if every_us else 0
+    points = [
+        retention.RestorePointRecord(
             name=row.name,
             position=row.log_end or row.name,
             number=row.number,
@@ -278,34 +278,34 @@ def plan_thinning(found: Series, every_us: int, grace_us: int) -> Thinning:
             has_failed=bool(row.failure),
             is_expired=row.erased_at is not None and row.erased_at < erased_before,
         )
-        for row in found.moments
+        for row in current.moments
     ]
-    has_good_base = bool(found.base and not found.base.failure)
-    names = retention.obsolete(moments, intervals)
-    if any(row.name in names for row in found.attempts):
+    has_good_base = bool(current.base and not current.base.failure)
+    names = retention.find_obsolete(points, intervals)
+    if any(row.name in names for row in current.attempts):
         # Keep a backup until a newer one has passed its restore test. The log that follows it still leads to the
         # current state.
-        names.discard(_last_tested_name(found))
-    return Thinning(
+        names.discard(_last_tested_name(current))
+    return BackupPruningPlan(
         names=names,
-        yielding_ids=_firm_hold_ids() if intervals else [],
-        is_past_grace=has_good_base and found.log.created_at < moment - grace_us,
+        yielding_ids=_unreleased_hold_ids() if intervals else [],
+        is_past_grace=has_good_base and current.log.created_at < now_us - grace_us,
     )
 
 
-def thin(every_us: int, grace_us: int) -> set[str]:
+def prune(every_us: int, grace_us: int) -> set[str]:
     """Delete the restore points that are no longer needed, and return their names."""
-    change_log.locked_state()
-    found = series()
-    plan = plan_thinning(found, every_us, grace_us)
-    recent_backups.let_yield(plan.yielding_ids)
+    change_log.lock_state()
+    current = get_series()
+    plan = plan_pruning(current, every_us, grace_us)
+    recent_backups.release_chunks(plan.yielding_ids)
     NodeBackup.delete().where(NodeBackup.name.in_(list(plan.names))).execute()
-    hold_ids = [row.hold_id for row in found.moments if row.name in plan.names]
+    hold_ids = [row.hold_id for row in current.moments if row.name in plan.names]
     Backup.delete().where(Backup.backup_id.in_(hold_ids)).execute()
     return plan.names
 
 
 @prepared.rows(str)
-def _firm_hold_ids() -> Any:
+def _unreleased_hold_ids() -> Any:
     holds = Backup.select(Backup.backup_id).join(NodeBackup, on=Backup.backup_id == NodeBackup.hold_id)
     return holds.where(~Backup.is_yielding)

@@ -8,16 +8,16 @@ from peewee import Case, fn
 
 from cloudgrpc.core.clock import MINUTE_US
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now, earliest_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now, earliest_now
 from cloudgrpc.meta.database.models import Backup
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication.models import Chunk
 
 # The maximum time between the start of a backup and its snapshot.
-SNAPSHOT_US = 10 * MINUTE_US
+MAX_SNAPSHOT_DELAY_US = 10 * MINUTE_US
 
-_MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + SNAPSHOT_US)
+_MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + MAX_SNAPSHOT_DELAY_US)
 
 
 def begin() -> str:
@@ -29,16 +29,16 @@ def finish(backup_id: str, made_at: int) -> None:
     Backup.update(made_at=made_at).where(Backup.backup_id == backup_id).execute()
 
 
-def forget(backup_id: str) -> None:
+def delete(backup_id: str) -> None:
     Backup.delete().where(Backup.backup_id == backup_id).execute()
 
 
-def let_yield(backup_ids: list[str]) -> None:
+def release_chunks(backup_ids: list[str]) -> None:
     Backup.update(is_yielding=True).where(Backup.backup_id.in_(backup_ids)).execute()
 
 
-def forget_old(grace_us: int) -> None:
-    _forget(confirmed_now() - grace_us)
+def delete_expired(grace_us: int) -> None:
+    _delete_before(confirmed_now() - grace_us)
 
 
 def refers_to_chunk(grace_us: int) -> Any:
@@ -56,5 +56,5 @@ def was_used_in_backup() -> Any:
 
 
 @prepared.change
-def _forget(before: int) -> Any:
+def _delete_before(before: int) -> Any:
     return Backup.delete().where(before > _MADE_AT)

@@ -10,7 +10,7 @@ from peewee import SQL, Value, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.node_backups import next_generation
 from cloudgrpc.core.payments.offers import TRANSFER, VOUCHER
-from cloudgrpc.core.payments.payment_states import CREDITABLE, State
+from cloudgrpc.core.payments.payment_states import CREDITABLE, PaymentState
 from cloudgrpc.errors import BackupAwaited, DriveMoving, DriveRestored, NotReconciled, NotRestored
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -21,7 +21,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import Cluster, new_id
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.payments import rebuilding
+from cloudgrpc.meta.payments import payment_rebuild
 from cloudgrpc.meta.payments.models import Payment
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.replication.models import Chunk, Stray
@@ -29,14 +29,14 @@ from cloudgrpc.meta.replication.models import Chunk, Stray
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.payments.payment_states import Listed
+    from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 
-FILES_TOLD = 100
+MAX_LOST_FILES_LISTED = 100
 # Payments that failed or were cancelled in the 30 days before the backup may have since succeeded at Campay.
 LOOK_BACK_US = 30 * 24 * 3600 * 1_000_000
 
 # Vouchers and transfers aren't recorded in any other system, so only the change log can bring them up to date.
-IS_OF_CAMPAY = Payment.mode.not_in([VOUCHER, TRANSFER])
+IS_CAMPAY_PAYMENT = Payment.mode.not_in([VOUCHER, TRANSFER])
 
 
 @dataclass(frozen=True)
@@ -58,7 +58,7 @@ class Reconciliation:
     restored_at: int | None
     backup_made_at: int
     nodes_waiting: list[str]
-    lost: consistency.Lost
+    lost: consistency.LostDataSummary
     # The number of payments that Campay is still processing.
     payments_waiting: int
     # The number of payments that need an admin's attention.
@@ -73,24 +73,24 @@ class Reconciliation:
     # The time of a newer state on the nodes, which the admin can restore instead.
     newer_state_at: int | None
 
-    def waiting(self) -> str:
+    def describe_pending(self) -> str:
         """Describe the remaining checks, or return "" if there are none."""
         nodes = self.nodes_waiting
-        words = [f"{', '.join(nodes)} must be checked"] if nodes else []
+        pending = [f"{', '.join(nodes)} must be checked"] if nodes else []
         if not self.is_compared and self.sells:
-            words.append("payments must be reconciled with Campay")
+            pending.append("payments must be reconciled with Campay")
         elif not self.is_compared:
-            words.append("payments can't be reconciled because this gateway has no Campay account")
-        return "; ".join(words)
+            pending.append("payments can't be reconciled because this gateway has no Campay account")
+        return "; ".join(pending)
 
 
-def state() -> RestoreState:
-    (found,) = _state()
-    return found
+def get_state() -> RestoreState:
+    (current,) = _select_state()
+    return current
 
 
 @prepared.rows(RestoreState)
-def _state() -> Any:
+def _select_state() -> Any:
     return Cluster.select(
         Cluster.cluster_id,
         Cluster.restored_at,
@@ -129,10 +129,10 @@ def check_writable() -> None:
         raise DriveRestored
 
 
-def contents() -> str:
+def describe_contents() -> str:
     """Describe the data that a restore would destroy, or return "" if the database is empty."""
     tables = ((Account, "accounts"), (Node, "nodes"), (Payment, "payments"))
-    return next((what for table, what in tables if table.select().exists()), "")
+    return next((label for table, label in tables if table.select().exists()), "")
 
 
 def await_backup(cluster_id: str) -> None:
@@ -142,7 +142,7 @@ def await_backup(cluster_id: str) -> None:
     be read.
     """
     locked(Cluster.select()).get()
-    if not contents() and not is_restored():
+    if not describe_contents() and not is_restored():
         Cluster.update(cluster_id=cluster_id, restored_at=now(), backup_made_at=None).execute()
         events.record(kinds.ClusterFound(cluster_id=cluster_id))
 
@@ -150,7 +150,7 @@ def await_backup(cluster_id: str) -> None:
 def await_other_cluster(cluster_id: str) -> bool:
     """Remove the registered nodes and wait for this cluster's backup instead. Return False if it's too late."""
     locked(Cluster.select()).get()
-    if not awaits_backup():
+    if not is_awaiting_backup():
         return False
     Node.delete().execute()
     Cluster.update(cluster_id=cluster_id).execute()
@@ -159,12 +159,12 @@ def await_other_cluster(cluster_id: str) -> bool:
 
 
 @prepared.exists
-def awaits_backup() -> Any:
+def is_awaiting_backup() -> Any:
     query = Cluster.select(Cluster.cluster_id)
     return query.where(Cluster.restored_at.is_null(False), Cluster.backup_made_at.is_null())
 
 
-def reconciliation(*, sells: bool) -> Reconciliation:
+def get_reconciliation(*, sells: bool) -> Reconciliation:
     """Return the progress of the checks since the restore. `sells` means the gateway has a Campay account.
 
     Raises: NotRestored, BackupAwaited.
@@ -174,7 +174,7 @@ def reconciliation(*, sells: bool) -> Reconciliation:
         raise NotRestored
     if row.backup_made_at is None:
         raise BackupAwaited
-    return _reconciliation(row, row.restored_at, sells=sells)
+    return _build_reconciliation(row, row.restored_at, sells=sells)
 
 
 def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> Reconciliation:
@@ -191,23 +191,23 @@ def allow_writes(operator: str, grace_us: int, *, sells: bool, force: bool) -> R
         raise NotRestored
     if row.backup_made_at is None:
         raise BackupAwaited
-    found = _reconciliation(row, row.restored_at, sells=sells)
-    waiting = found.waiting()
-    if waiting and not force:
-        raise NotReconciled(waiting=waiting)
+    progress = _build_reconciliation(row, row.restored_at, sells=sells)
+    pending = progress.describe_pending()
+    if pending and not force:
+        raise NotReconciled(waiting=pending)
     Cluster.update(restored_at=None, generation=next_generation(row.generation, now())).execute()
     _start_grace_periods(row.restored_at)
     # This row represents the restored backup and all later ones, which the admin may still want to restore instead.
     hold = Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
     abandoned_timelines.start_expiry(grace_us, hold.backup_id)
     reconciled = kinds.ClusterReconciled(
-        not_waited_for=waiting,
-        chunks_lost=found.lost.chunks,
-        files_lost=found.lost.files,
-        files_unknown=found.files_unknown,
+        not_waited_for=pending,
+        chunks_lost=progress.lost.chunks,
+        files_lost=progress.lost.files,
+        files_unknown=progress.files_unknown,
     )
     events.record(reconciled, operator=operator)
-    return found
+    return progress
 
 
 def _start_grace_periods(restored_at: int) -> None:
@@ -218,17 +218,17 @@ def _start_grace_periods(restored_at: int) -> None:
     The grace period can't start any earlier, because until now the admin could have restored a later backup that needs
     these chunks. The same applies to chunks from uploads that were in progress when the backup was made.
     """
-    moment = now()
-    Stray.update(first_seen_at=moment).where(Stray.doomed_at.is_null()).execute()
-    Chunk.update(unreferenced_at=moment).where(Chunk.unreferenced_at >= restored_at).execute()
+    now_us = now()
+    Stray.update(first_seen_at=now_us).where(Stray.doomed_at.is_null()).execute()
+    Chunk.update(unreferenced_at=now_us).where(Chunk.unreferenced_at >= restored_at).execute()
     adopt_unknown_files()
 
 
 def adopt_unknown_files() -> None:
     """Record each unknown file on the nodes as an unused chunk, since having too many stops garbage collection."""
-    moment = now()
+    now_us = now()
     Chunk.insert_from(
-        _unknown_strays().select(Stray.chunk_id, Value(0), Value(""), Value(moment), Value(moment)).distinct(),
+        _unknown_strays().select(Stray.chunk_id, Value(0), Value(""), Value(now_us), Value(now_us)).distinct(),
         [Chunk.chunk_id, Chunk.length, Chunk.checksum, Chunk.created_at, Chunk.unreferenced_at],
     ).execute()
     # Trigger a new inventory to clear the warning about unknown files.
@@ -241,17 +241,17 @@ def _unknown_strays() -> Any:
     )
 
 
-def doubtful(backup_made_at: int) -> Any:
+def may_differ_at_campay(backup_made_at: int) -> Any:
     """Return the condition for payments whose state at Campay may differ from the backup."""
     is_recent = Payment.created_at > backup_made_at - LOOK_BACK_US
-    has_traces = Payment.is_unclear | Payment.reference.is_null(False)
+    may_have_been_sent = Payment.is_unclear | Payment.reference.is_null(False)
     # Matches a rebuilt payment that an admin has closed.
     is_settled = (Payment.account_id == "") & Payment.look_at.is_null()
-    may_succeed_late = Payment.state.in_(CREDITABLE) & is_recent & has_traces & ~is_settled
-    return IS_OF_CAMPAY & ((Payment.state == State.PROCESSING) | may_succeed_late)
+    may_succeed_late = Payment.state.in_(CREDITABLE) & is_recent & may_have_been_sent & ~is_settled
+    return IS_CAMPAY_PAYMENT & ((Payment.state == PaymentState.PROCESSING) | may_succeed_late)
 
 
-def payments_to_read(mode: str) -> list[str] | None:
+def payments_to_recheck(mode: str) -> list[str] | None:
     """Return the payments of this mode whose state at Campay may differ from the backup.
 
     Return None if nothing was restored, or if the payments have already been compared.
@@ -259,7 +259,9 @@ def payments_to_read(mode: str) -> list[str] | None:
     row = Cluster.get()
     if row.restored_at is None or row.backup_made_at is None or _is_compared(row.restored_at):
         return None
-    query = Payment.select(Payment.payment_id).where((Payment.mode == mode) & doubtful(row.backup_made_at or 0))
+    query = Payment.select(Payment.payment_id).where(
+        (Payment.mode == mode) & may_differ_at_campay(row.backup_made_at or 0)
+    )
     return [payment_id for (payment_id,) in rows(query.order_by(Payment.created_at))]
 
 
@@ -268,30 +270,30 @@ def was_restored_within(age_us: int) -> bool:
     return Event.select().where(is_restore & (Event.at > now() - age_us)).exists()
 
 
-def note_compared(transactions: Sequence[Listed], mode: str) -> list[str]:
+def record_comparison(transactions: Sequence[CampayHistoryEntry], mode: str) -> list[str]:
     """Record that Campay's list of payments since the backup has been compared with the database.
 
     `transactions` contains the list items that refer to one of our payments. Create a payment for each one that is
     missing from the database, and return the IDs of those payments.
     """
     row = locked(Cluster.select()).get()
-    unknown = [one for one in transactions if rebuilding.add(one, mode)]
-    for one in unknown:
-        words = (
-            f"Campay has a payment of {_described(one.amount_xaf, one.phone, one.reference)} that was missing from the "
-            "database"
+    unknown = [item for item in transactions if payment_rebuild.add(item, mode)]
+    for item in unknown:
+        text = (
+            f"Campay has a payment of {_describe_payment(item.amount_xaf, item.phone, item.reference)} that was "
+            "missing from the database"
         )
-        events.record(kinds.PaymentUnknown(transaction=words, reference=one.reference, payment_id=one.payment_id))
+        events.record(kinds.UnknownPaymentFound(transaction=text, reference=item.reference, payment_id=item.payment_id))
     if row.restored_at is not None and not _is_compared(row.restored_at):
         events.record(kinds.PaymentsCompared(missing=len(unknown)))
-    return [one.payment_id for one in unknown]
+    return [item.payment_id for item in unknown]
 
 
-def _described(amount_xaf: int | None, phone: str, reference: str | None) -> str:
+def _describe_payment(amount_xaf: int | None, phone: str, reference: str | None) -> str:
     return f"{amount_xaf or '?'} XAF from {phone or 'an unknown number'} with reference {reference}"
 
 
-def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconciliation:
+def _build_reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconciliation:
     """Collect the progress of the checks since the restore, and any lost or unknown data that they found.
 
     A node counts as checked once an inventory has compared its files with the restored database. Payments without an
@@ -299,23 +301,23 @@ def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconcili
     """
     waiting = Node.inventory_at.is_null() | (Node.inventory_at < restored_at)
     nodes = rows(Node.select(Node.node_id).where(waiting).order_by(Node.node_id))
-    ownerless = Payment.select().where(Payment.account_id == "", Payment.state == State.PROCESSING)
+    ownerless = Payment.select().where(Payment.account_id == "", Payment.state == PaymentState.PROCESSING)
     unknown = [
-        f"{_described(one.amount_xaf, one.phone, one.reference)} (payment {one.payment_id})"
-        for one in ownerless.order_by(Payment.created_at)
+        f"{_describe_payment(payment.amount_xaf, payment.phone, payment.reference)} (payment {payment.payment_id})"
+        for payment in ownerless.order_by(Payment.created_at)
     ]
-    is_open = IS_OF_CAMPAY & (Payment.state == State.PROCESSING) & (Payment.attention == "")
+    is_open = IS_CAMPAY_PAYMENT & (Payment.state == PaymentState.PROCESSING) & (Payment.attention == "")
     payments = Payment.select(fn.COUNT(Payment.payment_id)).where(is_open).scalar()
-    alternative = abandoned_timelines.alternative()
+    alternative = abandoned_timelines.find_alternative()
     return Reconciliation(
         restored_at=restored_at,
         backup_made_at=row.backup_made_at or 0,
         nodes_waiting=[node_id for (node_id,) in nodes],
-        lost=consistency.lost(FILES_TOLD),
+        lost=consistency.find_lost(MAX_LOST_FILES_LISTED),
         payments_waiting=int(payments),
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
         # There's nothing to compare if there's no Campay account and no Campay payments.
-        is_compared=_is_compared(restored_at) or (not sells and not Payment.select().where(IS_OF_CAMPAY).exists()),
+        is_compared=_is_compared(restored_at) or (not sells and not Payment.select().where(IS_CAMPAY_PAYMENT).exists()),
         sells=sells,
         payments_unknown=unknown,
         files_unknown=_unknown_strays().count(),

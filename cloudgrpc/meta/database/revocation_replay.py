@@ -18,16 +18,16 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import LinkNeedsCheck, SharedAgain
-from cloudgrpc.core.database.revocations import Kind, earlier_end, stricter_permission, stricter_terms
-from cloudgrpc.core.files.link_terms import LinkTerms
+from cloudgrpc.core.accounts.notifications import FilesSharedAgain, LinkNeedsCheck
+from cloudgrpc.core.database.revocations import RevocationKind, earlier_expiry, stricter_permission, stricter_terms
+from cloudgrpc.core.files.link_policy import LinkOptions
 from cloudgrpc.core.sharing.consent import BLOCKED, WAITING
 from cloudgrpc.errors import BackupUnreadable
-from cloudgrpc.meta.accounts import addresses, invitations, notices, overcommit, users
+from cloudgrpc.meta.accounts import email_change, invitations, notifications, overcommit, users
 from cloudgrpc.meta.accounts.models import AccessKey, Account, AdminKey, Passkey, Session, SiteSetting
 from cloudgrpc.meta.database import journal, restored_access, restoring, revocations
 from cloudgrpc.meta.database.models import Revocation
-from cloudgrpc.meta.db import lift_timeouts, now, rows
+from cloudgrpc.meta.db import disable_timeouts, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
@@ -42,13 +42,13 @@ from cloudgrpc.meta.sharing.models import Contact, Share
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.meta.database.journal import Records, Row
+    from cloudgrpc.meta.database.journal import JournalRecords, Row
 
-REMOVED = "it was removed after the restored backup was created"
-MOVED = "its email address was changed after the restored backup was created"
+REMOVED_REASON = "it was removed after the restored backup was created"
+EMAIL_CHANGED_REASON = "its email address was changed after the restored backup was created"
 
 
-def replay(records: Records, *, unseen_after_at: int = 0) -> None:
+def replay(records: JournalRecords, *, unseen_after_at: int = 0) -> None:
     """Apply the revocations that are newer than those in this database.
 
     `unseen_after_at` is when the file's timeline diverged from this database, or 0. Anyone who changed a subject in
@@ -56,35 +56,35 @@ def replay(records: Records, *, unseen_after_at: int = 0) -> None:
 
     Raises: BackupUnreadable.
     """
-    lift_timeouts()
+    disable_timeouts()
     overcommit.lock_quotas()
-    if not journal.is_of_this_cluster(records):
+    if not journal.is_same_cluster(records):
         return
 
     # Older revocations have been purged from the database, so we can't tell whether they were superseded.
     oldest_at = revocations.oldest_kept_at()
     changed = Counter[str]()
     try:
-        for row in sorted(records.rows[Revocation].values(), key=_order):
-            kind = Kind(row["kind"])
+        for row in sorted(records.rows[Revocation].values(), key=_sort_key):
+            kind = RevocationKind(row["kind"])
             subject = row["subject"]
-            ours_at = revocations.recorded_at(kind, subject)
-            if row["recorded_at"] > max(oldest_at, ours_at):
-                has_changed = APPLY[kind](subject, records)
+            local_at = revocations.recorded_at(kind, subject)
+            if row["recorded_at"] > max(oldest_at, local_at):
+                has_changed = HANDLERS[kind](subject, records)
                 revocations.store(kind, subject, row["recorded_at"])
             else:
-                is_unseen = 0 < unseen_after_at < row["recorded_at"] < ours_at
-                has_changed = is_unseen and kind in RESTRICT and RESTRICT[kind](subject, records)
+                is_unseen = 0 < unseen_after_at < row["recorded_at"] < local_at
+                has_changed = is_unseen and kind in RESTRICT_HANDLERS and RESTRICT_HANDLERS[kind](subject, records)
             if has_changed:
                 changed[kind.value] += 1
         _revoke_admin_keys(records)
-    except restoring.UNFIT as error:
+    except restoring.BAD_DATA_ERRORS as error:
         raise BackupUnreadable(reason="its revocations conflict with the restored backup") from error
     if changed:
         events.record(kinds.RevocationsReplayed(count=changed.total(), by_kind=dict(changed)))
 
 
-def replay_within_restore(files: Sequence[Records]) -> None:
+def replay_within_restore(files: Sequence[JournalRecords]) -> None:
     """Apply revocations inside the restore transaction, so that revoked access never works, even briefly.
 
     A conflicting file mustn't block the restore. The next replay reports it and keeps the server read-only.
@@ -102,12 +102,12 @@ def count_replayed(backup_made_at: int) -> dict[str, int]:
     return dict(total)
 
 
-def _order(revocation: Row) -> tuple[bool, int]:
+def _sort_key(revocation: Row) -> tuple[bool, int]:
     """Sort withdrawn files last, so that owners aren't asked to check links or shares that get revoked anyway."""
-    return revocation["kind"] in {Kind.LINKED_FILE, Kind.SHARED_FILE}, revocation["recorded_at"]
+    return revocation["kind"] in {RevocationKind.LINKED_FILE, RevocationKind.SHARED_FILE}, revocation["recorded_at"]
 
 
-def _apply_to_takedown(link_id: str, records: Records) -> bool:
+def _apply_to_takedown(link_id: str, records: JournalRecords) -> bool:
     """Set a link's abuse report, takedown and blocked contents to their state in the file.
 
     An admin takes down a link after an abuse report. If the takedown was later lifted, this lifts it too.
@@ -122,17 +122,17 @@ def _apply_to_takedown(link_id: str, records: Records) -> bool:
     Report.insert(**later).execute()
     Link.update(is_taken_down=later["is_taken_down"]).where(Link.link_id == link_id).execute()
     blocked = [row for row in records.rows[TakenDown].values() if row["link_id"] == link_id]
-    contents = [takedowns.Content(row["size_bytes"], row["digest"]) for row in blocked]
-    takedowns.replace(later["account_id"], link_id, contents)
+    contents = [takedowns.TakedownContent(row["size_bytes"], row["digest"]) for row in blocked]
+    takedowns.set_blocked(later["account_id"], link_id, contents)
     return bool(was_taken_down or later["is_taken_down"])
 
 
-def _restrict_by_takedown(link_id: str, records: Records) -> bool:
+def _restrict_by_takedown(link_id: str, records: JournalRecords) -> bool:
     later = records.rows[Report].get(link_id)
     return bool(later and later["is_taken_down"]) and _apply_to_takedown(link_id, records)
 
 
-def _apply_to_account(account_id: str, records: Records) -> bool:
+def _apply_to_account(account_id: str, records: JournalRecords) -> bool:
     """Close, disable or change the email address of an account to match the file, or reverse those changes.
 
     `later` is the account's row in the file. An account that an admin suspended after the restore isn't re-enabled.
@@ -144,7 +144,7 @@ def _apply_to_account(account_id: str, records: Records) -> bool:
     if later is None or not later["root_id"]:
         # Removing an account is irreversible, and the restore may be meant to bring this one back. Let the admin
         # decide.
-        _disable(account, REMOVED)
+        _disable(account, REMOVED_REASON)
         return True
 
     before = _access_columns(account_id)
@@ -152,14 +152,14 @@ def _apply_to_account(account_id: str, records: Records) -> bool:
     change.where(Account.account_id == account_id).execute()
     if later["disabled_at"] is not None:
         _disable(account, later["disabled_reason"])
-    elif account.disabled_reason != restored_access.SUSPENDED:
+    elif account.disabled_reason != restored_access.SUSPENDED_REASON:
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account_id).execute()
     if later["email"] != account.email:
-        _move(account, later["email"])
+        _change_email(account, later["email"])
     return _access_columns(account_id) != before
 
 
-def _restrict_account(account_id: str, records: Records) -> bool:
+def _restrict_account(account_id: str, records: JournalRecords) -> bool:
     """Disable, close or suspend an account to match the file. Never lift a restriction or change its email."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     if account is None:
@@ -167,7 +167,7 @@ def _restrict_account(account_id: str, records: Records) -> bool:
     before = _access_columns(account_id)
     later = records.rows[Account].get(account_id)
     if later is None or not later["root_id"]:
-        _disable(account, REMOVED)
+        _disable(account, REMOVED_REASON)
         return True
     Account.update(
         closes_at=account.closes_at or later["closes_at"],
@@ -187,24 +187,24 @@ def _access_columns(account_id: str) -> list[tuple[object, ...]]:
 def _disable(account: Account, reason: str) -> None:
     change = Account.update(disabled_at=account.disabled_at or now(), disabled_reason=reason)
     change.where(Account.account_id == account.account_id).execute()
-    _end_sessions(account)
+    _sign_out_sessions(account)
 
 
-def _move(account: Account, email: str) -> None:
+def _change_email(account: Account, email: str) -> None:
     """Switch an account to its newer email address, because someone else may have access to the old one."""
     if Account.get_or_none(Account.email == email):
-        _disable(account, MOVED)
+        _disable(account, EMAIL_CHANGED_REASON)
     else:
-        _end_sessions(account)
-        addresses.move(account, email, by="")
+        _sign_out_sessions(account)
+        email_change.move(account, email, by="")
 
 
-def _end_sessions(account: Account) -> None:
+def _sign_out_sessions(account: Account) -> None:
     """Sign out any sessions that started between the restore and a delayed replay."""
     Session.delete().where(Session.account == account.account_id).execute()
 
 
-def _apply_to_link(link_id: str, records: Records) -> bool:
+def _apply_to_link(link_id: str, records: JournalRecords) -> bool:
     """Apply the stricter of a link's restored and later terms.
 
     Delete the link if it's missing from the file, or if the two sets of terms have no permission in common. Any
@@ -214,28 +214,28 @@ def _apply_to_link(link_id: str, records: Records) -> bool:
     if link is None:
         return False
     later = records.rows[Link].get(link_id)
-    terms = stricter_terms(links.terms_of(link), LinkTerms.from_row(later)) if later else None
+    terms = stricter_terms(links.get_terms(link), LinkOptions.from_row(later)) if later else None
     if later is None or terms is None:
         link.delete_instance()
-        albums.drop_unlinked(link.account_id)
+        albums.delete_unlinked_selections(link.account_id)
         return True
 
     # Without the later download count, a link that had reached its limit would allow downloads again.
     downloads = max(link.downloads, later["downloads"]) if terms.max_downloads else link.downloads
     Link.update(**asdict(terms), downloads=downloads).where(Link.link_id == link_id).execute()
-    return bool(terms != links.terms_of(link) or downloads != link.downloads)
+    return bool(terms != links.get_terms(link) or downloads != link.downloads)
 
 
-def _suspend_link(subject: str, _records: Records) -> bool:
-    link = withdrawals.link_to_suspend(subject)
+def _suspend_link(subject: str, _records: JournalRecords) -> bool:
+    link = withdrawals.find_link_to_suspend(subject)
     if link is None:
         return False
     Link.update(is_suspended=True).where(Link.link_id == link.link_id).execute()
-    notices.add(link.account.email, LinkNeedsCheck(name=links.described(link)))
+    notifications.add(link.account.email, LinkNeedsCheck(name=links.describe_target(link)))
     return True
 
 
-def _apply_to_share(share_id: str, records: Records) -> bool:
+def _apply_to_share(share_id: str, records: JournalRecords) -> bool:
     """Delete a share that's missing from the file, or else apply the stricter permission and earlier expiry."""
     share = Share.get_or_none(Share.share_id == share_id)
     if share is None:
@@ -245,29 +245,29 @@ def _apply_to_share(share_id: str, records: Records) -> bool:
         share.delete_instance()
         return True
     permission = stricter_permission(share.permission, later["permission"])
-    until_at = earlier_end(share.until_at, later["until_at"])
+    until_at = earlier_expiry(share.until_at, later["until_at"])
     Share.update(permission=permission, until_at=until_at).where(Share.share_id == share_id).execute()
     return bool(permission != share.permission or until_at != share.until_at)
 
 
-def _report_shared_file(subject: str, _records: Records) -> bool:
+def _report_shared_file(subject: str, _records: JournalRecords) -> bool:
     """Notify the owner that a file is back in a share. See `withdrawals` for why the share stays active."""
-    entry = withdrawals.entry_shared_again(subject)
+    entry = withdrawals.find_reshared_entry(subject)
     if entry is None:
         return False
-    notices.add(entry.account.email, SharedAgain(path=tree.visible_path(entry.entry_id)))
+    notifications.add(entry.account.email, FilesSharedAgain(path=tree.get_owner_path(entry.entry_id)))
     return True
 
 
-def _apply_to_block_list(account_id: str, records: Records, *, may_unblock: bool = True) -> bool:
+def _apply_to_block_list(account_id: str, records: JournalRecords, *, may_unblock: bool = True) -> bool:
     """Make the account's block list match the file. Anyone who is unblocked has to be accepted again."""
     account = Account.get_or_none(Account.account_id == account_id, users.IS_NOT_REMOVED)
     later = records.rows[Account].get(account_id)
     if account is None or later is None or not later["root_id"]:
         return False
-    answers = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
-    later_emails = {row["other_email"] for row in answers if row["consent"] == BLOCKED}
-    restored_emails = set(contacts.blocked(account.email))
+    contact_rows = [row for row in records.rows[Contact].values() if row["email"] == later["email"]]
+    later_emails = {row["other_email"] for row in contact_rows if row["consent"] == BLOCKED}
+    restored_emails = set(contacts.list_blocked(account.email))
     if not may_unblock:
         later_emails |= restored_emails
     for email in later_emails - restored_emails:
@@ -277,23 +277,23 @@ def _apply_to_block_list(account_id: str, records: Records, *, may_unblock: bool
     return later_emails != restored_emails
 
 
-def _remove_album_member(member_id: str, _records: Records) -> bool:
+def _remove_album_member(member_id: str, _records: JournalRecords) -> bool:
     return bool(AlbumMember.delete().where(AlbumMember.member_id == member_id).execute())
 
 
-def _end_access_key(key_id: str, records: Records) -> bool:
+def _revoke_access_key(key_id: str, records: JournalRecords) -> bool:
     if key_id == forwarder.SETTING:
         later = records.rows[SiteSetting].get(forwarder.SETTING)
         return forwarder.replay(later["value"] if later else "{}")
     return bool(AccessKey.delete().where(AccessKey.key_id == key_id).execute())
 
 
-def _remove_passkey(passkey_id: str, _records: Records) -> bool:
+def _remove_passkey(passkey_id: str, _records: JournalRecords) -> bool:
     Session.delete().where(Session.passkey_id == passkey_id).execute()
     return bool(Passkey.delete().where(Passkey.passkey_id == passkey_id).execute())
 
 
-def _revoke_certificate(serial: str, records: Records) -> bool:
+def _revoke_certificate(serial: str, records: JournalRecords) -> bool:
     """Store the whole row: a certificate issued after the backup is accepted unless it's listed as revoked."""
     later = records.rows[Certificate].get(serial)
     if later is None:
@@ -303,36 +303,36 @@ def _revoke_certificate(serial: str, records: Records) -> bool:
     return True
 
 
-def _revoke_admin_keys(records: Records) -> None:
+def _revoke_admin_keys(records: JournalRecords) -> None:
     digests = [row["digest"] for row in records.rows[AdminKey].values() if row["revoked_at"] is not None]
     AdminKey.update(revoked_at=now()).where(AdminKey.digest.in_(digests), AdminKey.revoked_at.is_null()).execute()
 
 
-def _withdraw_invitation(email: str, _records: Records) -> bool:
+def _withdraw_invitation(email: str, _records: JournalRecords) -> bool:
     return invitations.discard(email)
 
 
-APPLY: dict[Kind, Callable[[str, Records], bool]] = {
-    Kind.TAKEDOWN: _apply_to_takedown,
-    Kind.ACCOUNT: _apply_to_account,
-    Kind.LINK: _apply_to_link,
-    Kind.LINKED_FILE: _suspend_link,
-    Kind.SHARE: _apply_to_share,
-    Kind.SHARED_FILE: _report_shared_file,
-    Kind.BLOCK_LIST: _apply_to_block_list,
-    Kind.ALBUM_MEMBER: _remove_album_member,
-    Kind.ACCESS_KEY: _end_access_key,
-    Kind.PASSKEY: _remove_passkey,
-    Kind.CERTIFICATE: _revoke_certificate,
-    Kind.INVITATION: _withdraw_invitation,
+HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
+    RevocationKind.TAKEDOWN: _apply_to_takedown,
+    RevocationKind.ACCOUNT: _apply_to_account,
+    RevocationKind.LINK: _apply_to_link,
+    RevocationKind.LINKED_FILE: _suspend_link,
+    RevocationKind.SHARE: _apply_to_share,
+    RevocationKind.SHARED_FILE: _report_shared_file,
+    RevocationKind.BLOCK_LIST: _apply_to_block_list,
+    RevocationKind.ALBUM_MEMBER: _remove_album_member,
+    RevocationKind.ACCESS_KEY: _revoke_access_key,
+    RevocationKind.PASSKEY: _remove_passkey,
+    RevocationKind.CERTIFICATE: _revoke_certificate,
+    RevocationKind.INVITATION: _withdraw_invitation,
 }
 
 # Handlers for the part of a revocation that still applies when this database has a later change to the same subject.
 # For the other kinds, that later change has already revoked the same thing.
-RESTRICT: dict[Kind, Callable[[str, Records], bool]] = {
-    Kind.TAKEDOWN: _restrict_by_takedown,
-    Kind.ACCOUNT: _restrict_account,
-    Kind.LINK: _apply_to_link,
-    Kind.SHARE: _apply_to_share,
-    Kind.BLOCK_LIST: partial(_apply_to_block_list, may_unblock=False),
+RESTRICT_HANDLERS: dict[RevocationKind, Callable[[str, JournalRecords], bool]] = {
+    RevocationKind.TAKEDOWN: _restrict_by_takedown,
+    RevocationKind.ACCOUNT: _restrict_account,
+    RevocationKind.LINK: _apply_to_link,
+    RevocationKind.SHARE: _apply_to_share,
+    RevocationKind.BLOCK_LIST: partial(_apply_to_block_list, may_unblock=False),
 }

@@ -14,39 +14,39 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database.models import Revocation
 from cloudgrpc.meta.db import now
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.database.revocations import Kind
+    from cloudgrpc.core.database.revocations import RevocationKind
 
 # How long revocations are kept. Backups include them, so the newest backup can be used to correct a restore from a much
 # older one.
-KEPT_US = 90 * DAY_US
+RETENTION_US = 90 * DAY_US
 
 
-def note(kind: Kind, subject: str) -> None:
+def record(kind: RevocationKind, subject: str) -> None:
     """Record a change to a subject's access, in the same transaction. This includes undoing a revocation."""
     # The timestamp must increase with each change, even if the clock was set back.
-    moment = max(now(), recorded_at(kind, subject) + 1)
-    store(kind, subject, moment)
+    timestamp = max(now(), recorded_at(kind, subject) + 1)
+    store(kind, subject, timestamp)
 
 
-def store(kind: Kind, subject: str, moment: int) -> None:
+def store(kind: RevocationKind, subject: str, moment: int) -> None:
     """Record a revocation with the given timestamp."""
     insertion = Revocation.insert(kind=kind.value, subject=subject, recorded_at=moment)
     key = [Revocation.subject, Revocation.kind]
     insertion.on_conflict(conflict_target=key, update={"recorded_at": moment}).execute()
 
 
-def recorded_at(kind: Kind, subject: str) -> int:
+def recorded_at(kind: RevocationKind, subject: str) -> int:
     """Return the time of a subject's last revocation, or 0."""
     return _recorded_at(kind.value, subject) or 0
 
 
 def oldest_kept_at() -> int:
-    return confirmed_now() - KEPT_US
+    return confirmed_now() - RETENTION_US
 
 
 def sweep() -> None:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.database.timelines import FAILOVER_US, expiry
+from cloudgrpc.core.database.timelines import FAILOVER_US, compute_expiry
 from cloudgrpc.errors import NoNewerState
 from cloudgrpc.meta.accounts.models import (
     AdminKey,
@@ -32,14 +32,14 @@ from cloudgrpc.meta.database import (
     change_log,
     journal,
     money_replay,
-    moving,
     restore_mode,
     restoring,
     revocation_replay,
+    server_move,
 )
-from cloudgrpc.meta.database.backup import name_of
+from cloudgrpc.meta.database.backup import get_table_name
 from cloudgrpc.meta.database.models import Backup, ChangeLog
-from cloudgrpc.meta.db import is_postgres, lift_timeouts, locked, now, require_temp_files
+from cloudgrpc.meta.db import disable_timeouts, is_postgres, locked, now, require_temp_files
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import DATABASE, Cluster, Lease, NamedLock, new_id
 from cloudgrpc.meta.monitoring.models import AlertLog
@@ -48,8 +48,8 @@ from cloudgrpc.meta.payments.models import Countdown
 from cloudgrpc.meta.tables import TABLES
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.database.timelines import Divergence
-    from cloudgrpc.meta.database.journal import Records
+    from cloudgrpc.core.database.timelines import TimelineDivergence
+    from cloudgrpc.meta.database.journal import JournalRecords
 
 # The change log doesn't cover these credentials, so we can't tell which have since been used or revoked. A restore
 # drops them too.
@@ -59,16 +59,16 @@ UNLOGGED_CREDENTIALS = (Session, OtpChallenge, Proof, MailedCode, OperatorLink, 
 KEPT_ON_REPLACEMENT = frozenset({Cluster, ChangeLog, Clock, Lease, NamedLock, AlertLog, AdminKey, ConsoleSignOut})
 
 
-def record(divergence: Divergence, grace_us: int, retention_us: int) -> bool:
+def record(divergence: TimelineDivergence, grace_us: int, retention_us: int) -> bool:
     """Record a timeline and protect the server against the missing changes. Return False if already known."""
     cluster = locked(Cluster.select()).get()
-    log = change_log.locked_state()
+    log = change_log.lock_state()
     point = divergence.point
-    is_known = abandoned_timelines.including(point, abandoned_timelines.newest_first()) is not None
-    if is_known or point.is_in(change_log.history_of(log)):
+    is_known = abandoned_timelines.find_containing(point, abandoned_timelines.list_newest_first()) is not None
+    if is_known or point.is_in(change_log.get_history(log)):
         return False
 
-    moving.hear(divergence.generation)
+    server_move.observe_generation(divergence.generation)
     is_same_generation = divergence.generation == cluster.generation
     if restore_mode.is_read_only():
         abandoned_timelines.add(divergence, is_reported=False)
@@ -78,23 +78,23 @@ def record(divergence: Divergence, grace_us: int, retention_us: int) -> bool:
         if is_same_generation:
             restoring.skip_lost_changes(FAILOVER_US)
             # This database's next segment must sort after the lost ones.
-            change_log.new_point(after=point.position)
+            change_log.allocate_point(after=point.position)
         _abandon(divergence, max(divergence.made_at, log.created_at), grace_us, retention_us)
     return True
 
 
 def resume(operator: str, grace_us: int, *, force: bool) -> None:
-    """Call `moving.resume`, and abandon any changes that another server made in the meantime."""
+    """Call `server_move.resume`, and abandon any changes that another server made in the meantime."""
     cluster = locked(Cluster.select()).get()
-    moving.resume(operator, force=force)
-    if cluster.replaced_by or abandoned_timelines.undecided():
+    server_move.resume(operator, force=force)
+    if cluster.replaced_by or abandoned_timelines.list_undecided():
         restoring.skip_lost_changes(DAY_US)
-        hold = Backup.create(backup_id=new_id(), began_at=change_log.state().position_at, made_at=now())
+        hold = Backup.create(backup_id=new_id(), began_at=change_log.get_state().position_at, made_at=now())
         abandoned_timelines.report_undecided()
         abandoned_timelines.start_expiry(grace_us, hold.backup_id)
 
 
-def replay(records: Records, unseen_after_at: int) -> None:
+def replay(records: JournalRecords, unseen_after_at: int) -> None:
     """Apply a recorded timeline's revocations and payments. See `revocation_replay`.
 
     Raises: BackupUnreadable.
@@ -106,11 +106,11 @@ def replay(records: Records, unseen_after_at: int) -> None:
 
 def expire_timelines() -> None:
     """Clear warnings about expired timelines, and let garbage collection delete chunks that only they used."""
-    if abandoned_timelines.end_reports():
+    if abandoned_timelines.clear_expired_warnings():
         restore_mode.adopt_unknown_files()
 
 
-def clear_for_restore() -> Records:
+def clear_for_restore() -> JournalRecords:
     """Delete a read-only server's data, inside the transaction that restores a newer state.
 
     Return its payments and revocations, some of which may be even newer than that state.
@@ -119,12 +119,12 @@ def clear_for_restore() -> Records:
     """
     # Otherwise the restore would request this later, and the deletion would run twice.
     require_temp_files()
-    lift_timeouts()
+    disable_timeouts()
     locked(Cluster.select()).get()
-    if not restore_mode.is_read_only() or abandoned_timelines.alternative() is None:
+    if not restore_mode.is_read_only() or abandoned_timelines.find_alternative() is None:
         raise NoNewerState
     records = journal.read_database()
-    names = [name_of(table) for table in reversed(TABLES) if table not in KEPT_ON_REPLACEMENT]
+    names = [get_table_name(table) for table in reversed(TABLES) if table not in KEPT_ON_REPLACEMENT]
     if is_postgres():
         DATABASE.execute_sql(f"TRUNCATE {', '.join(names)}")
     else:
@@ -151,9 +151,9 @@ def _empty_sqlite_tables(names: list[str]) -> None:
         DATABASE.execute_sql(statement)
 
 
-def _wait_for_admin(divergence: Divergence, state_at: int) -> None:
+def _wait_for_admin(divergence: TimelineDivergence, state_at: int) -> None:
     """Treat the database as if it had just been restored from a backup made at `state_at`."""
-    lift_timeouts()
+    disable_timeouts()
     Cluster.update(restored_at=now(), backup_made_at=state_at).execute()
     Node.update(inventory_at=None).execute()
     change_log.begin_after_restore()
@@ -167,7 +167,7 @@ def _wait_for_admin(divergence: Divergence, state_at: int) -> None:
     events.record(kinds.DatabaseRolledBack(state_at=state_at, newer_at=divergence.made_at))
 
 
-def _abandon(divergence: Divergence, abandoned_at: int, grace_us: int, retention_us: int) -> None:
+def _abandon(divergence: TimelineDivergence, abandoned_at: int, grace_us: int, retention_us: int) -> None:
     moment = now()
     hold = Backup.create(
         backup_id=new_id(),
@@ -176,5 +176,5 @@ def _abandon(divergence: Divergence, abandoned_at: int, grace_us: int, retention
         # Garbage collection may already have deleted chunks that only this timeline uses.
         is_broken=moment - abandoned_at > grace_us,
     )
-    expires_at = expiry(abandoned_at, moment, grace_us, retention_us)
+    expires_at = compute_expiry(abandoned_at, moment, grace_us, retention_us)
     abandoned_timelines.add(divergence, is_reported=True, expires_at=expires_at, hold_id=hold.backup_id)

@@ -4,8 +4,8 @@ Unlike restoring a backup, this leaves the database exactly as it was, including
 is copied with its backup API, and PostgreSQL table by table with COPY. The database may be at any known schema version,
 so this module uses raw SQL instead of the models.
 
-Only call these functions while no gateway is running. All except `put_back_sqlite` must be called inside
-`resetting.opened`.
+Only call these functions while no gateway is running. All except `restore_sqlite` must be called inside
+`database_reset.opened`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, Any
 import peewee
 
 from cloudgrpc.meta import db, schema
-from cloudgrpc.meta.database import copy_target, resetting
+from cloudgrpc.meta.database import copy_target, database_reset
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.system.flushing import flush_folder
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 SEQUENCES = "SELECT sequencename, last_value FROM pg_sequences WHERE schemaname = current_schema() AND last_value > 0"
 
 # The file in a PostgreSQL snapshot that lists its tables, applied migrations and sequence values.
-FACTS_FILE = "facts.json"
+METADATA_FILE = "facts.json"
 
 # Tables containing the credentials that devices sign in with.
 KEY_TABLES = ("access_key", "passkey")
@@ -53,7 +53,7 @@ def _save_sqlite(folder: Path) -> None:
         DATABASE.obj.connection().backup(snapshot)
 
 
-def put_back_sqlite(folder: Path, data_folder: Path) -> None:
+def restore_sqlite(folder: Path, data_folder: Path) -> None:
     """Replace the closed database with the snapshot in `folder`. The caller must flush the change to disk.
 
     Renaming doesn't need free space. Reserving space wouldn't work, because ext4 only lets root use its last blocks.
@@ -64,8 +64,8 @@ def put_back_sqlite(folder: Path, data_folder: Path) -> None:
     if not snapshot.exists():
         return
     # Otherwise SQLite would apply the old database's write-ahead log to the snapshot.
-    for ending in ("-wal", "-shm"):
-        (data_folder / f"{db.SQLITE_FILE}{ending}").unlink(missing_ok=True)
+    for suffix in ("-wal", "-shm"):
+        (data_folder / f"{db.SQLITE_FILE}{suffix}").unlink(missing_ok=True)
     flush_folder(data_folder)
     snapshot.chmod(0o600)
     try:
@@ -77,24 +77,24 @@ def put_back_sqlite(folder: Path, data_folder: Path) -> None:
 
 
 def _save_postgres(folder: Path) -> None:
-    """Write one file per table, plus `FACTS_FILE` with the information needed to recreate the schema."""
+    """Write one file per table, plus `METADATA_FILE` with the information needed to recreate the schema."""
     with DATABASE.obj.atomic():
-        db.lift_timeouts()
-        tables = resetting.existing_tables()
+        db.disable_timeouts()
+        tables = database_reset.existing_tables()
         for table in tables:
             with (folder / table).open("wb") as file:
                 DATABASE.obj.cursor().copy_expert(f"COPY {table} TO STDOUT", file)
         sequences = dict(DATABASE.execute_sql(SEQUENCES).fetchall())
-        migrations = schema.steps() if tables else []
-        (folder / FACTS_FILE).write_text(json.dumps([tables, migrations, sequences]))
+        migrations = schema.list_applied_migrations() if tables else []
+        (folder / METADATA_FILE).write_text(json.dumps([tables, migrations, sequences]))
 
 
-def put_back_postgres(folder: Path) -> None:
+def restore_postgres(folder: Path) -> None:
     """In a single transaction, drop all tables, migrate to the snapshot's schema and load its rows and sequences."""
-    tables, migrations, sequences = json.loads((folder / FACTS_FILE).read_text())
+    tables, migrations, sequences = json.loads((folder / METADATA_FILE).read_text())
     with _PEEWEE_ERRORS, DATABASE.obj.atomic():
-        db.lift_timeouts()
-        resetting.drop_tables()
+        db.disable_timeouts()
+        database_reset.drop_tables()
         if not migrations:
             return
         schema.migrate(migrations[-1])
@@ -103,7 +103,7 @@ def put_back_postgres(folder: Path) -> None:
         DATABASE.execute_sql("SET CONSTRAINTS ALL IMMEDIATE")
 
         # Without their foreign keys, the tables can be loaded in any order.
-        foreign_keys = DATABASE.execute_sql(copy_target.FOREIGN_KEYS, (tables,)).fetchall()
+        foreign_keys = DATABASE.execute_sql(copy_target.FOREIGN_KEYS_SQL, (tables,)).fetchall()
         for table, name, _ in foreign_keys:
             DATABASE.execute_sql(f"ALTER TABLE {table} DROP CONSTRAINT {name}")
         for table in tables:
@@ -124,11 +124,11 @@ def _load_table(table: str, path: Path) -> None:
     DATABASE.execute_sql(f"ALTER TABLE {table} ENABLE TRIGGER USER; ANALYZE {table}")
 
 
-def created_since(moment_us: int) -> list[int]:
-    """Count the file versions, accounts and completed payments that rolling back to `moment_us` would lose."""
+def count_created_since(since_us: int) -> list[int]:
+    """Count the file versions, accounts and completed payments that rolling back to `since_us` would lose."""
 
     def count_later(table: str, column: str) -> int:
-        query = f"SELECT COUNT(*) FROM {table} WHERE {column} > {moment_us:d}"  # noqa: S608 - our own names
+        query = f"SELECT COUNT(*) FROM {table} WHERE {column} > {since_us:d}"  # noqa: S608 - our own names
         return int(DATABASE.execute_sql(query).fetchone()[0])
 
     return [
@@ -140,7 +140,7 @@ def created_since(moment_us: int) -> list[int]:
 
 def read_keys() -> dict[str, list[dict[str, Any]]]:
     """Return the access key and passkey rows by table, so that devices can keep their keys across a restore."""
-    return {name: list(_table(name).select().dicts()) for name in KEY_TABLES}
+    return {name: list(_reflect_table(name).select().dicts()) for name in KEY_TABLES}
 
 
 def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
@@ -152,19 +152,19 @@ def add_keys(keys: dict[str, list[dict[str, Any]]]) -> None:
         account_ids = {
             account_id for (account_id,) in DATABASE.execute_sql("SELECT account_id FROM account").fetchall()
         }
-        for name in set(keys) & set(resetting.existing_tables()):
-            table = _table(name)
-            columns = _columns(name)
+        for name in set(keys) & set(database_reset.existing_tables()):
+            table = _reflect_table(name)
+            columns = _column_names(name)
             for row in keys[name]:
                 if row["account_id"] in account_ids:
                     values = {column: row[column] for column in columns}
                     table.insert(**values).execute()
 
 
-def _table(name: str) -> Any:
+def _reflect_table(name: str) -> Any:
     """Return a table with its actual columns in this database, which may differ from the model's."""
-    return peewee.Table(name, _columns(name)).bind(DATABASE.obj)
+    return peewee.Table(name, _column_names(name)).bind(DATABASE.obj)
 
 
-def _columns(table: str) -> list[str]:
+def _column_names(table: str) -> list[str]:
     return [column.name for column in DATABASE.obj.get_columns(table)]

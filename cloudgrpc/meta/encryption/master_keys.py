@@ -23,7 +23,7 @@ ID_DIGITS = 8
 
 
 @dataclass(frozen=True)
-class KeyUse:
+class MasterKeyUsage:
     """How a master key is used. `accounts` is the number of account keys that it wraps.
 
     `is_current` means that it's used to wrap new keys. `is_here` means that this process has the key.
@@ -35,27 +35,35 @@ class KeyUse:
     is_here: bool
 
 
-def uses() -> list[KeyUse]:
+def list_usage() -> list[MasterKeyUsage]:
     """Return the usage of each master key, current key first.
 
     This scans all accounts, so it's only called for admins.
     """
     key_id: Any = fn.SUBSTR(Account.wrapped_key, 1, ID_DIGITS)
     query = Account.select(key_id, fn.COUNT(Account.account_id)).where(Account.wrapped_key != "").group_by(key_id)
-    needed: dict[str, int] = dict(rows(query))
+    account_counts: dict[str, int] = dict(rows(query))
     ring = sealing.keyring()
-    ids = sorted(ring.ids | needed.keys(), key=lambda each: (each != ring.current, each))
-    return [KeyUse(each, needed.get(each, 0), each == ring.current, each in ring.ids) for each in ids]
+    ids = sorted(ring.ids | account_counts.keys(), key=lambda each: (each != ring.current, each))
+    return [
+        MasterKeyUsage(
+            master_key_id,
+            account_counts.get(master_key_id, 0),
+            master_key_id == ring.current,
+            master_key_id in ring.ids,
+        )
+        for master_key_id in ids
+    ]
 
 
-def behind(after: str, limit: int) -> list[str]:
+def find_outdated_accounts(after: str, limit: int) -> list[str]:
     """Return the IDs of accounts whose keys are still wrapped with an older master key.
 
     The IDs are sorted and start after `after`. This scans all accounts.
     """
     key_id: Any = fn.SUBSTR(Account.wrapped_key, 1, ID_DIGITS)
-    is_behind = (Account.wrapped_key != "") & (key_id != sealing.keyring().current)
-    query = Account.select(Account.account_id).where((Account.account_id > after) & is_behind)
+    is_outdated = (Account.wrapped_key != "") & (key_id != sealing.keyring().current)
+    query = Account.select(Account.account_id).where((Account.account_id > after) & is_outdated)
     return [account_id for (account_id,) in rows(query.order_by(Account.account_id).limit(limit))]
 
 
@@ -66,23 +74,23 @@ def rewrap(account_ids: Sequence[str]) -> tuple[int, int]:
     missing.
     """
     ring = sealing.keyring()
-    done = 0
-    stuck = 0
+    rewrapped = 0
+    failed = 0
     for account_id in account_ids:
         old = sealing.stored_key(account_id)
         if not old or master_id(old) == ring.current:
             continue
         try:
-            fresh = ring.rewrap(old)
+            new = ring.rewrap(old)
         except (MasterKeyMissing, KeyDamaged):
-            stuck += 1
+            failed += 1
         else:
             # If the account has been removed in the meantime, this updates nothing, so its key stays deleted as it
             # must.
-            done += _rewrap(account_id, old, fresh)
-    if done:
-        events.record(kinds.KeysRewrapped(key_id=ring.current, accounts=done), by="")
-    return done, stuck
+            rewrapped += _rewrap(account_id, old, new)
+    if rewrapped:
+        events.record(kinds.KeysRewrapped(key_id=ring.current, accounts=rewrapped), by="")
+    return rewrapped, failed
 
 
 @prepared.change

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, Cast, Value, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, AccountKey, Seal
+from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, AccountKey, ContentCipher
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
@@ -41,12 +41,12 @@ if TYPE_CHECKING:
 
 # These conditions must be written exactly as in the partial indexes, or SQLite won't use the indexes.
 NO_KEY = SQL("wrapped_key = ''")
-HAS_ANSWER = SQL("digest <> ''")
+HAS_DIGEST = SQL("digest <> ''")
 PLAIN = SQL("NOT is_sealed")
 
 
 @dataclass(frozen=True)
-class Look:
+class EncryptionProgress:
     """Encryption progress: whether any data is left to encrypt, and whether the start event has been recorded."""
 
     is_left: bool
@@ -54,7 +54,7 @@ class Look:
 
 
 @dataclass(frozen=True)
-class Plain:
+class UnencryptedChunk:
     """A chunk that still needs to be encrypted. `holders` lists the nodes that have good copies."""
 
     chunk_id: str
@@ -70,18 +70,18 @@ class Plain:
 
 
 @dataclass(frozen=True)
-class Page:
+class UnencryptedChunkPage:
     """A page of unencrypted chunks, excluding those whose versions don't have a data key yet.
 
     The next page starts after the chunk ID `last`, which is "" on the last page.
     """
 
-    chunks: list[Plain]
+    chunks: list[UnencryptedChunk]
     last: str
 
 
 @dataclass(frozen=True)
-class Sealed:
+class EncryptedChunk:
     """A chunk's encrypted replacement, and the nodes that have confirmed storing it."""
 
     chunk_id: str
@@ -90,7 +90,7 @@ class Sealed:
 
 
 @dataclass(frozen=True)
-class Copies:
+class CopyRequirement:
     """The target (`wanted`) and minimum (`quorum`) number of copies for a new chunk."""
 
     wanted: int
@@ -98,7 +98,7 @@ class Copies:
 
 
 @dataclass(frozen=True)
-class _Sharer:
+class _RelatedVersion:
     """A version that shares chunks with a given version, or the given version itself.
 
     `is_owned` means that its account still exists. `owners_key` is the account's wrapped key, or "" if it has none.
@@ -112,70 +112,72 @@ class _Sharer:
     is_owned: bool
 
 
-def look() -> Look:
-    return Look(bool(versions("", 1) or answers("", 1) or _has_plain_chunk()), _has_begun())
+def read_progress() -> EncryptionProgress:
+    return EncryptionProgress(
+        bool(find_keyless_versions("", 1) or find_keyless_uploads("", 1) or _has_plain_chunk()), _has_begun()
+    )
 
 
-def begin() -> None:
+def record_start() -> None:
     """Record that encryption of existing data has started, unless that's already recorded."""
     if Cluster.update(sealing_since_at=now()).where(Cluster.sealing_since_at.is_null()).execute():
-        events.record(kinds.SealingBegun(), by="")
+        events.record(kinds.EncryptionStarted(), by="")
 
 
-def end() -> bool:
+def record_completion() -> bool:
     """Record that everything is encrypted. Return False instead if unencrypted data remains."""
-    if look().is_left:
+    if read_progress().is_left:
         return False
     if Cluster.update(sealing_since_at=None).where(Cluster.sealing_since_at.is_null(False)).execute():
-        events.record(kinds.SealingDone(), by="")
+        events.record(kinds.EncryptionFinished(), by="")
     return True
 
 
 @prepared.rows(str)
-def versions(after: str, limit: int) -> Any:
+def find_keyless_versions(after: str, limit: int) -> Any:
     """Return the sorted IDs of versions without a data key, starting after `after`."""
     query = Version.select(Version.version_id).where(NO_KEY, Version.version_id > after)
     return query.order_by(Version.version_id).limit(limit)
 
 
-def give_key(version_id: str) -> int:
+def assign_data_key(version_id: str) -> int:
     """Assign a single data key to a version and all versions that share its chunks.
 
     Return the number of versions that didn't have a key. Return 0 if the version has been deleted, or if another owner
     got a copy of the file before all the drives were locked, in which case the caller retries later. Raises:
     MasterKeyMissing, KeyDamaged.
     """
-    owners = {one.owner_id for one in _sharers(version_id)}
+    owners = {sharer.owner_id for sharer in _find_sharers(version_id)}
     tree.lock(owners)
-    sharers = _sharers(version_id)
-    if not {one.owner_id for one in sharers} <= owners:
+    sharers = _find_sharers(version_id)
+    if not {sharer.owner_id for sharer in sharers} <= owners:
         return 0
     # If one of the versions already has a data key that can be unwrapped, the others must get the same one.
-    known = next((one for one in sharers if one.wrapped_key and one.is_owned), None)
-    data_key = sealing.data_key(known.owners_key, known.wrapped_key) if known else secrets.token_bytes(KEY_BYTES)
+    keyed = next((sharer for sharer in sharers if sharer.wrapped_key and sharer.is_owned), None)
+    data_key = sealing.unwrap_data_key(keyed.owners_key, keyed.wrapped_key) if keyed else secrets.token_bytes(KEY_BYTES)
     keys: dict[str, AccountKey] = {}
-    given = 0
-    for one in sharers:
-        if one.wrapped_key:
+    assigned = 0
+    for sharer in sharers:
+        if sharer.wrapped_key:
             continue
-        if one.owner_id not in keys:
-            keys[one.owner_id] = _owners_key(one.owner_id, one.owners_key, is_owned=one.is_owned)
-        wrapped = keys[one.owner_id].wrap(data_key)
-        digest = Seal(data_key).close_digest(one.digest)
-        given += _give_key(one.version_id, wrapped_key=wrapped, digest=digest)
+        if sharer.owner_id not in keys:
+            keys[sharer.owner_id] = _get_owner_key(sharer.owner_id, sharer.owners_key, is_owned=sharer.is_owned)
+        wrapped = keys[sharer.owner_id].wrap(data_key)
+        digest = ContentCipher(data_key).encrypt_digest(sharer.digest)
+        assigned += _set_version_key(sharer.version_id, wrapped_key=wrapped, digest=digest)
         # Delete the thumbnail, because it isn't encrypted.
-        drop_thumbnail(one.version_id)
-    return given
+        drop_thumbnail(sharer.version_id)
+    return assigned
 
 
 @prepared.rows(str)
-def answers(after: str, limit: int) -> Any:
+def find_keyless_uploads(after: str, limit: int) -> Any:
     """Return the sorted IDs of finished uploads with an unencrypted digest, starting after `after`."""
-    query = _plain_answers().select(Upload.upload_id)
+    query = _plain_uploads().select(Upload.upload_id)
     return query.where(Upload.upload_id > after).order_by(Upload.upload_id).limit(limit)
 
 
-def seal_answer(upload_id: str) -> int:
+def encrypt_upload_digest(upload_id: str) -> int:
     """Encrypt the digest in a finished upload's record. Return 1, or 0 if the record has been deleted.
 
     The record is used to respond when a client retries its commit. It gets its own data key, wrapped with the owner's
@@ -183,43 +185,45 @@ def seal_answer(upload_id: str) -> int:
 
     Raises: MasterKeyMissing, KeyDamaged.
     """
-    row = _answer(upload_id)
+    row = _get_plain_upload(upload_id)
     if row is None:
         return 0
     digest, owner_id, owners_key, root_id = row
     data_key = secrets.token_bytes(KEY_BYTES)
-    key = _owners_key(owner_id, owners_key, is_owned=root_id != "")
-    kept = Seal(data_key).close_digest(digest)
-    return _seal_answer(upload_id, wrapped_key=key.wrap(data_key), digest=kept)
+    key = _get_owner_key(owner_id, owners_key, is_owned=root_id != "")
+    encrypted_digest = ContentCipher(data_key).encrypt_digest(digest)
+    return _set_upload_key(upload_id, wrapped_key=key.wrap(data_key), digest=encrypted_digest)
 
 
-def chunks(after: str, limit: int) -> Page:
+def list_chunks(after: str, limit: int) -> UnencryptedChunkPage:
     """Return the next page of unencrypted chunks that files still use, sorted by ID.
 
     Each chunk includes the position and data key to encrypt it with. A chunk is skipped while its versions have no key,
     or disagree on the position or the key.
     """
     query = _plain_chunks().select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id > after)
-    found = rows(query.order_by(Chunk.chunk_id).limit(limit))
-    ids = [chunk_id for chunk_id, *_ in found]
-    keys = _keys(ids)
-    holders = _holders(ids)
-    return Page(
+    chunk_rows = rows(query.order_by(Chunk.chunk_id).limit(limit))
+    ids = [chunk_id for chunk_id, *_ in chunk_rows]
+    keys = _find_chunk_keys(ids)
+    holders = _find_holders(ids)
+    return UnencryptedChunkPage(
         [
-            Plain(chunk_id, length, checksum, keys[chunk_id][0], holders.get(chunk_id, ()), keys[chunk_id][1])
-            for chunk_id, length, checksum in found
+            UnencryptedChunk(
+                chunk_id, length, checksum, keys[chunk_id][0], holders.get(chunk_id, ()), keys[chunk_id][1]
+            )
+            for chunk_id, length, checksum in chunk_rows
             if chunk_id in keys
         ],
         ids[-1] if len(ids) == limit else "",
     )
 
 
-def plan(chunk_id: str, length: int, *, is_sealed: bool = True) -> None:
+def plan_chunk(chunk_id: str, length: int, *, is_sealed: bool = True) -> None:
     """Record a new chunk before sending it to nodes, so garbage collection can find it after a crash."""
-    _plan(chunk_id, length, now(), is_sealed)
+    _insert_planned_chunk(chunk_id, length, now(), is_sealed)
 
 
-def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
+def swap_chunk(plain: UnencryptedChunk, sealed: EncryptedChunk, copies: CopyRequirement, grace_us: int) -> bool:
     """Replace an unencrypted chunk with its encrypted form in every version that uses it.
 
     Return whether the swap succeeded. If it didn't, garbage collection deletes the new chunk. All of these must be
@@ -232,28 +236,28 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
 
     Raises: MasterKeyMissing, KeyDamaged.
     """
-    owners = {owner_id for *_, owner_id, _, _ in _named(plain.chunk_id)}
+    owners = {owner_id for *_, owner_id, _, _ in _find_chunk_references(plain.chunk_id)}
     tree.lock(owners)
     locked_chunks = {row[0]: row[1:] for row in _lock_chunks(plain.chunk_id, sealed.chunk_id)}
-    # The new chunk has been unreferenced ever since `plan` recorded it, so `unreferenced_at` is the time it was
+    # The new chunk has been unreferenced ever since `plan_chunk` recorded it, so `unreferenced_at` is the time it was
     # planned.
     _, planned_at = locked_chunks.get(sealed.chunk_id, (True, None))
     was_sealed, unreferenced_at = locked_chunks.get(plain.chunk_id, (True, None))
     if planned_at is None:
         return False
     # Record the copies even if the swap is rejected, so that garbage collection can delete them.
-    stored = note_stored(sealed)
+    stored = record_copies(sealed)
     if was_sealed or unreferenced_at is not None or now() - planned_at >= grace_us:
         return False
-    readable = _readable(plain.chunk_id)
-    if stored < max(copies.quorum, min(copies.wanted, readable)) or not _is_named_as(plain, owners):
+    readable = _count_readable_copies(plain.chunk_id)
+    if stored < max(copies.quorum, min(copies.wanted, readable)) or not _fits_all_versions(plain, owners):
         return False
-    _rename(old_id=plain.chunk_id, new_id=sealed.chunk_id)
+    _replace_chunk_id(old_id=plain.chunk_id, new_id=sealed.chunk_id)
     update_row(Chunk.chunk_id, sealed.chunk_id, unreferenced_at=None)
     update_row(Chunk.chunk_id, plain.chunk_id, unreferenced_at=now())
     if stored < copies.wanted:
         # Have the audit count these chunks soon, so that repair adds the missing copies.
-        audit.note([plain.chunk_id, sealed.chunk_id])
+        audit.request_recount([plain.chunk_id, sealed.chunk_id])
     return True
 
 
@@ -261,33 +265,33 @@ def _plain_chunks() -> Any:
     return Chunk.select().where(PLAIN & Chunk.unreferenced_at.is_null())
 
 
-def _plain_answers() -> Any:
-    return Upload.select().where(NO_KEY & HAS_ANSWER)
+def _plain_uploads() -> Any:
+    return Upload.select().where(NO_KEY & HAS_DIGEST)
 
 
-def _sharers(version_id: str) -> list[_Sharer]:
+def _find_sharers(version_id: str) -> list[_RelatedVersion]:
     """Return a version and all versions that share its chunks, or nothing if it has been deleted.
 
     Copying a file copies the references to all its chunks, so versions that share one chunk share all of them, apart
     from any that have already been deleted.
     """
-    ids = {version_id, *_sharing(version_id)}
-    found = _sharer_rows(sorted(ids))
+    ids = {version_id, *_find_sharer_ids(version_id)}
+    version_rows = _sharer_rows(sorted(ids))
     return [
-        _Sharer(its_id, digest, wrapped_key, owner_id, owners_key, root_id != "")
-        for its_id, digest, wrapped_key, owner_id, owners_key, root_id in found
+        _RelatedVersion(sharer_id, digest, wrapped_key, owner_id, owners_key, root_id != "")
+        for sharer_id, digest, wrapped_key, owner_id, owners_key, root_id in version_rows
     ]
 
 
-def _owners_key(owner_id: str, owners_key: str, *, is_owned: bool) -> AccountKey:
+def _get_owner_key(owner_id: str, owners_key: str, *, is_owned: bool) -> AccountKey:
     """Return an account's key, or for a removed account, a throwaway random key that no one can use."""
     return sealing.account_key(owner_id, owners_key) if is_owned else AccountKey(secrets.token_bytes(KEY_BYTES))
 
 
-def _keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
+def _find_chunk_keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
     """Return each chunk's position and data key, provided that all versions using the chunk agree on both.
 
-    Other chunks are omitted, because `swap` would reject them and they'd be encrypted and sent over and over.
+    Other chunks are omitted, because `swap_chunk` would reject them and they'd be encrypted and sent over and over.
     """
     query = (
         Extent.select(Extent.chunk, Extent.position, Account.wrapped_key, Version.wrapped_key)
@@ -296,26 +300,26 @@ def _keys(chunk_ids: Sequence[str]) -> dict[str, tuple[int, bytes]]:
         .join(Account)
         .where(Extent.chunk.in_(list(chunk_ids)) & (Account.root_id != ""))
     )
-    found: dict[str, set[tuple[int, bytes] | None]] = {}
+    keys_by_chunk: dict[str, set[tuple[int, bytes] | None]] = {}
     for chunk_id, position, owners_key, wrapped in rows(query):
         key = None
         if wrapped:
             # One unreadable key must not block the other chunks.
             with suppress(MasterKeyMissing, KeyDamaged):
-                key = position, sealing.data_key(owners_key, wrapped)
-        found.setdefault(chunk_id, set()).add(key)
-    return {chunk_id: key for chunk_id, keys in found.items() if len(keys) == 1 for key in keys if key}
+                key = position, sealing.unwrap_data_key(owners_key, wrapped)
+        keys_by_chunk.setdefault(chunk_id, set()).add(key)
+    return {chunk_id: key for chunk_id, keys in keys_by_chunk.items() if len(keys) == 1 for key in keys if key}
 
 
-def _holders(chunk_ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
+def _find_holders(chunk_ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
     good = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "good"))
-    found: dict[str, tuple[str, ...]] = {}
+    holders: dict[str, tuple[str, ...]] = {}
     for chunk_id, node_id in rows(good):
-        found[chunk_id] = (*found.get(chunk_id, ()), node_id)
-    return found
+        holders[chunk_id] = (*holders.get(chunk_id, ()), node_id)
+    return holders
 
 
-def note_stored(sealed: Sealed) -> int:
+def record_copies(sealed: EncryptedChunk) -> int:
     """Record the copies of a new chunk, and return how many were recorded.
 
     Skip copies on removed nodes, and copies that a node has been told to delete.
@@ -324,30 +328,30 @@ def note_stored(sealed: Sealed) -> int:
     stored = 0
     for node_id in sealed.node_ids:
         stored += _add_copy(sealed.chunk_id, node_id, now())
-        _forget_stray(sealed.chunk_id, node_id)
+        _delete_stray(sealed.chunk_id, node_id)
     return stored
 
 
-def _is_named_as(plain: Plain, owners: Iterable[str]) -> bool:
+def _fits_all_versions(plain: UnencryptedChunk, owners: Iterable[str]) -> bool:
     """Return whether the chunk is in use and its encrypted form would fit every version that uses it.
 
     Each version must have the chunk at the same position, use the same data key, and belong to one of the locked
     `owners`.
     """
-    uses = _named(plain.chunk_id)
-    for position, wrapped_key, owner_id, owners_key, root_id in uses:
+    references = _find_chunk_references(plain.chunk_id)
+    for position, wrapped_key, owner_id, owners_key, root_id in references:
         if position != plain.position or owner_id not in owners:
             return False
         # A removed account has no root folder. Its key has been deleted, so no one can read its data anyway.
         if not root_id:
             continue
-        if wrapped_key == "" or sealing.data_key(owners_key, wrapped_key) != plain.data_key:
+        if wrapped_key == "" or sealing.unwrap_data_key(owners_key, wrapped_key) != plain.data_key:
             return False
-    return bool(uses)
+    return bool(references)
 
 
 @prepared.rows(str)
-def _sharing(version_id: str) -> Any:
+def _find_sharer_ids(version_id: str) -> Any:
     other = Extent.alias()
     return (
         Extent.select(other.version)
@@ -359,12 +363,12 @@ def _sharing(version_id: str) -> Any:
 
 @prepared.change
 def _add_copy(chunk_id: str, node_id: str, moment: int) -> Any:
-    doomed = Stray.select().where(
+    marked_for_deletion = Stray.select().where(
         (Stray.node == Node.node_id) & (Stray.chunk_id == chunk_id) & Stray.doomed_at.is_null(False)
     )
-    there = Node.select(chunk_id, Node.node_id, Value("good"), Cast(moment, "BIGINT"))
+    source = Node.select(chunk_id, Node.node_id, Value("good"), Cast(moment, "BIGINT"))
     return Copy.insert_from(
-        there.where((Node.node_id == node_id) & ~fn.EXISTS(doomed)),
+        source.where((Node.node_id == node_id) & ~fn.EXISTS(marked_for_deletion)),
         [Copy.chunk, Copy.node, Copy.state, Copy.created_at],
     )
 
@@ -382,7 +386,7 @@ def _sharer_rows(ids: Sequence[str]) -> Any:
 
 
 @prepared.change
-def _give_key(version_id: str, wrapped_key: str, digest: str) -> Any:
+def _set_version_key(version_id: str, wrapped_key: str, digest: str) -> Any:
     query = Version.update(wrapped_key=wrapped_key, digest=digest, checksums="")
     return query.where((Version.version_id == version_id) & (Version.wrapped_key == ""))
 
@@ -393,7 +397,7 @@ def drop_thumbnail(version_id: str) -> Any:
 
 
 @prepared.row(tuple[str, str, str, str])
-def _answer(upload_id: str) -> Any:
+def _get_plain_upload(upload_id: str) -> Any:
     return (
         Upload.select(Upload.digest, Upload.account, Account.wrapped_key, Account.root_id)
         .join(Account, on=(Account.account_id == Upload.account))
@@ -402,20 +406,20 @@ def _answer(upload_id: str) -> Any:
 
 
 @prepared.change
-def _seal_answer(upload_id: str, wrapped_key: str, digest: str) -> Any:
+def _set_upload_key(upload_id: str, wrapped_key: str, digest: str) -> Any:
     query = Upload.update(wrapped_key=wrapped_key, digest=digest)
     return query.where((Upload.upload_id == upload_id) & (Upload.wrapped_key == ""))
 
 
 @prepared.change
-def _plan(chunk_id: str, length: int, moment: int, is_sealed: bool) -> Any:
+def _insert_planned_chunk(chunk_id: str, length: int, moment: int, is_sealed: bool) -> Any:
     return Chunk.insert(
         chunk_id=chunk_id, length=length, checksum="", created_at=moment, unreferenced_at=moment, is_sealed=is_sealed
     )
 
 
 @prepared.rows(tuple[int, str, str, str, str])
-def _named(chunk_id: str) -> Any:
+def _find_chunk_references(chunk_id: str) -> Any:
     query = Extent.select(Extent.position, Version.wrapped_key, Entry.account, Account.wrapped_key, Account.root_id)
     return query.join(Version).join(Entry).join(Account).where(Extent.chunk == chunk_id)
 
@@ -427,18 +431,18 @@ def _lock_chunks(old_id: str, new_id: str) -> Any:
 
 
 @prepared.change
-def _forget_stray(chunk_id: str, node_id: str) -> Any:
+def _delete_stray(chunk_id: str, node_id: str) -> Any:
     return Stray.delete().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id) & Stray.doomed_at.is_null())
 
 
 @prepared.number
-def _readable(chunk_id: str) -> Any:
+def _count_readable_copies(chunk_id: str) -> Any:
     query = Copy.select(fn.COUNT(Copy.node)).join(Node)
     return query.where((Copy.chunk == chunk_id) & (Copy.state == "good") & Node.is_online)
 
 
 @prepared.change
-def _rename(old_id: str, new_id: str) -> Any:
+def _replace_chunk_id(old_id: str, new_id: str) -> Any:
     return Extent.update(chunk=new_id).where(Extent.chunk == old_id)
 
 

@@ -13,11 +13,11 @@ import secrets
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.encryption.sealing import KEY_BYTES, Keyring, Seal
+from cloudgrpc.core.encryption.sealing import KEY_BYTES, ContentCipher, Keyring
 from cloudgrpc.errors import KeyDamaged, Missing
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.encryption import claims
+from cloudgrpc.meta.encryption import key_agreement
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import AccountKey
 
 
-class _Binding:
+class _KeyringCache:
     """Caches the keyring for the current master keys, and rebuilds it when they change."""
 
     def __init__(self, source: Callable[[], MasterKeys], *, seals_new: bool) -> None:
@@ -39,16 +39,16 @@ class _Binding:
     @property
     def keyring(self) -> Keyring:
         keys = self._source()
-        made = self._made
-        if made is None or made[0] is not keys:
-            made = (keys, Keyring(keys.keys, keys.current))
-            self._made = made
-            self.known |= made[1].ids
-        return made[1]
+        cached = self._made
+        if cached is None or cached[0] is not keys:
+            cached = (keys, Keyring(keys.keys, keys.current))
+            self._made = cached
+            self.known |= cached[1].ids
+        return cached[1]
 
 
-_NOTHING = Keyring({}, "")
-_bound: _Binding | None = None
+_EMPTY_KEYRING = Keyring({}, "")
+_bound: _KeyringCache | None = None
 
 
 def bind(source: Callable[[], MasterKeys] | None, *, seals_new: bool = True) -> None:
@@ -58,26 +58,26 @@ def bind(source: Callable[[], MasterKeys] | None, *, seals_new: bool = True) -> 
     new content isn't encrypted, but encrypted content can still be read.
     """
     global _bound  # noqa: PLW0603 - a process has one keyring, as it has one metadata database
-    _bound = _Binding(source, seals_new=seals_new) if source else None
+    _bound = _KeyringCache(source, seals_new=seals_new) if source else None
 
 
 def keyring() -> Keyring:
-    return _bound.keyring if _bound else _NOTHING
+    return _bound.keyring if _bound else _EMPTY_KEYRING
 
 
-def follow(current: str) -> None:
-    """Record that all accounts use this master key. See `claims.follow_master_key`."""
-    claims.follow_master_key(_bound.known if _bound else frozenset(), current)
+def record_rotation(current: str) -> None:
+    """Record that all accounts use this master key. See `key_agreement.record_rotated_master_key`."""
+    key_agreement.record_rotated_master_key(_bound.known if _bound else frozenset(), current)
 
 
-def seals_new() -> bool:
+def is_encryption_enabled() -> bool:
     """Return whether new content is encrypted."""
     return _bound is not None and _bound.seals_new
 
 
 def check_master_keys() -> None:
     """Check that this process has every master key that wraps an account key. Raises: MasterKeyMissing."""
-    claims.check_master_keys(keyring().ids)
+    key_agreement.check_master_keys(keyring().ids)
 
 
 def claim() -> None:
@@ -86,28 +86,28 @@ def claim() -> None:
     Raises: MasterKeyElsewhere, MasterKeyMissing.
     """
     ring = keyring()
-    claims.claim_master_key(ring.ids, ring.current, is_beginning=True)
+    key_agreement.claim_master_key(ring.ids, ring.current, is_beginning=True)
 
 
-def check_may_make() -> None:
+def check_can_create_key() -> None:
     """Check that the cluster doesn't already have a master key before creating the first one.
 
     Raises: MasterKeyElsewhere, MasterKeyMissing.
     """
     check_master_keys()
-    claims.check_master_claim(keyring().ids, is_beginning=True)
+    key_agreement.check_master_claim(keyring().ids, is_beginning=True)
 
 
-def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, Seal | None]:
+def new_data_key(owner_id: str, account_wrapped: str) -> tuple[str, ContentCipher | None]:
     """Create a data key for new content in this account, and return the wrapped key and its Seal.
 
     Return "" and None if new content isn't encrypted. `account_wrapped` is the wrapped key from the account's row,
     which the caller must have locked. Raises: MasterKeyMissing, KeyDamaged.
     """
-    if not seals_new():
+    if not is_encryption_enabled():
         return "", None
     data_key = secrets.token_bytes(KEY_BYTES)
-    return account_key(owner_id, account_wrapped).wrap(data_key), Seal(data_key)
+    return account_key(owner_id, account_wrapped).wrap(data_key), ContentCipher(data_key)
 
 
 def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
@@ -118,18 +118,18 @@ def account_key(account_id: str, wrapped: str | None = None) -> AccountKey:
     Raises: MasterKeyMissing, KeyDamaged, MasterKeyElsewhere if the other gateways use a different master key.
     """
     if wrapped is None:
-        wrapped = wrapped_of(account_id)
+        wrapped = get_wrapped_key(account_id)
     if not wrapped:
         ring = keyring()
         # Check the claim again, because the recorded master key may have changed.
-        claims.claim_master_key(ring.ids, ring.current, is_beginning=False)
-        fresh = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
-        made = _first_key(account_id, wrapped_key=fresh)
-        wrapped = fresh if made else wrapped_of(account_id)
+        key_agreement.claim_master_key(ring.ids, ring.current, is_beginning=False)
+        new_key = ring.make_account_key(secrets.token_bytes(KEY_BYTES))
+        was_stored = _set_first_key(account_id, wrapped_key=new_key)
+        wrapped = new_key if was_stored else get_wrapped_key(account_id)
     return keyring().account_key(wrapped)
 
 
-def wrapped_of(account_id: str) -> str:
+def get_wrapped_key(account_id: str) -> str:
     """Return the account's wrapped key, or "" if it has none. Raises: Missing."""
     wrapped = stored_key(account_id)
     if wrapped is None:
@@ -137,7 +137,7 @@ def wrapped_of(account_id: str) -> str:
     return wrapped
 
 
-def data_key(account_wrapped: str, wrapped: str) -> bytes:
+def unwrap_data_key(account_wrapped: str, wrapped: str) -> bytes:
     """Unwrap a data key using the account's key.
 
     Raises: MasterKeyMissing, KeyDamaged, Missing if the account and its key have been removed.
@@ -147,34 +147,34 @@ def data_key(account_wrapped: str, wrapped: str) -> bytes:
     return keyring().account_key(account_wrapped).unwrap(wrapped)
 
 
-def seal_of(account_wrapped: str, wrapped: str) -> Seal | None:
-    """Return the Seal for some content, or None if the content isn't encrypted. Raises: as `data_key`."""
+def get_seal(account_wrapped: str, wrapped: str) -> ContentCipher | None:
+    """Return the Seal for some content, or None if the content isn't encrypted. Raises: as `unwrap_data_key`."""
     if wrapped and not account_wrapped:
         raise Missing(what="The encryption key for this content")
     return keyring().seal(account_wrapped, wrapped) if wrapped else None
 
 
-def plain_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
-    """Return the decrypted digest of a version or an upload. Raises: as `data_key`."""
-    seal = seal_of(account_wrapped, wrapped)
-    return seal.open_digest(digest) if seal and digest else digest
+def decrypt_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
+    """Return the decrypted digest of a version or an upload. Raises: as `unwrap_data_key`."""
+    seal = get_seal(account_wrapped, wrapped)
+    return seal.decrypt_digest(digest) if seal and digest else digest
 
 
-def listed_digest(account_wrapped: str, wrapped: str, digest: str) -> str:
+def decrypt_digest_or_empty(account_wrapped: str, wrapped: str, digest: str) -> str:
     """Return the decrypted digest for use in a listing, or "" if its key is damaged.
 
     One damaged file must not prevent the others from being listed. The damage is reported when the file is downloaded,
     and by `admin check`. Raises: MasterKeyMissing.
     """
     try:
-        return plain_digest(account_wrapped, wrapped, digest)
+        return decrypt_digest(account_wrapped, wrapped, digest)
     except (KeyDamaged, Missing):
         return ""
 
 
-def rewrapped(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
-    """Rewrap a data key with the account key `to`, or return "" if there isn't one. Raises: as `data_key`."""
-    return to.wrap(data_key(account_wrapped, wrapped)) if wrapped else ""
+def rewrap_data_key(wrapped: str, account_wrapped: str, to: AccountKey) -> str:
+    """Rewrap a data key with the account key `to`, or return "" if there isn't one. Raises: as `unwrap_data_key`."""
+    return to.wrap(unwrap_data_key(account_wrapped, wrapped)) if wrapped else ""
 
 
 class Rewrapper:
@@ -187,18 +187,18 @@ class Rewrapper:
     def rewrap(self, wrapped_key: str) -> str:
         if self._source_account_id == self._target_account_id or not wrapped_key:
             return wrapped_key
-        return rewrapped(wrapped_key, self._source_key, self._target_key)
+        return rewrap_data_key(wrapped_key, self._source_key, self._target_key)
 
     @cached_property
     def _source_key(self) -> str:
-        return wrapped_of(self._source_account_id)
+        return get_wrapped_key(self._source_account_id)
 
     @cached_property
     def _target_key(self) -> AccountKey:
         return account_key(self._target_account_id)
 
 
-def owners_key(account_id: Any) -> Any:
+def owner_key_subquery(account_id: Any) -> Any:
     """Return a subquery for the owner's wrapped key. `account_id` is the column containing the owner's ID."""
     # Use an alias, because the outer query may already have joined another account.
     owner = Account.alias("owner")
@@ -211,6 +211,6 @@ def stored_key(account_id: str) -> Any:
 
 
 @prepared.change
-def _first_key(account_id: str, wrapped_key: str) -> Any:
+def _set_first_key(account_id: str, wrapped_key: str) -> Any:
     query = Account.update(wrapped_key=wrapped_key)
     return query.where((Account.account_id == account_id) & (Account.wrapped_key == ""))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.key_check import ACCOUNT, VERSION, KeyCheck, StoredKey
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.db import lift_timeouts, rows
+from cloudgrpc.meta.db import disable_timeouts, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.models import Version
@@ -20,12 +20,12 @@ PAGE = 10_000
 
 def check(*, with_files: bool) -> KeyCheck:
     """Try to unwrap every account's key and, if `with_files` is set, every version's key."""
-    lift_timeouts()
+    disable_timeouts()
 
     def keys() -> Iterator[StoredKey]:
-        yield from _keys(ACCOUNT, Account.account_id, Account.account_id, Account.wrapped_key)
+        yield from _iter_keys(ACCOUNT, Account.account_id, Account.account_id, Account.wrapped_key)
         if with_files:
-            yield from _keys(VERSION, Version.version_id, Version.owner_id, Version.wrapped_key)
+            yield from _iter_keys(VERSION, Version.version_id, Version.owner_id, Version.wrapped_key)
 
     return KeyCheck(sealing.keyring(), keys())
 
@@ -45,15 +45,15 @@ def replace(replacements: dict[StoredKey, str]) -> None:
             query = Version.update(wrapped_key=wrapped)
             query = query.where(Version.version_id == key.row_id, Version.wrapped_key == key.wrapped)
         count += query.execute()
-    note_repaired(count)
+    record_repair(count)
 
 
-def note_repaired(count: int) -> None:
+def record_repair(count: int) -> None:
     if count:
         events.record(kinds.KeysRepaired(count=count), by="")
 
 
-def _keys(table: str, row_id: Any, owner_id: Any, wrapped: Any) -> Iterator[StoredKey]:
+def _iter_keys(table: str, row_id: Any, owner_id: Any, wrapped: Any) -> Iterator[StoredKey]:
     query = row_id.model.select(row_id, owner_id.alias("owner"), wrapped).order_by(row_id).limit(PAGE)
     after = ""
     while page := rows(query.where(row_id > after)):

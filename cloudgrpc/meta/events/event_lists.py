@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core import old_sentences
-from cloudgrpc.core.accounts.operator_links import expand_user_name
+from cloudgrpc.core import legacy_messages
+from cloudgrpc.core.accounts.sign_in_links import expand_user_name
 from cloudgrpc.errors import UserUnknown
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events.events import OPERATOR
@@ -25,7 +25,7 @@ WINDOW = 10_000
 
 # Events are numbered after the commit, so number order can differ from time order. This is the maximum time between two
 # out-of-order events, and is longer than any transaction.
-DISORDER_US = 600_000_000
+MAX_REORDERING_US = 600_000_000
 
 
 @dataclass(frozen=True)
@@ -60,14 +60,14 @@ class EventRecord:
     code: str
 
 
-def before(moment: int) -> int:
+def find_number_before(moment: int) -> int:
     """Return the event number to read after to get all events since `moment`, plus a few earlier ones."""
-    earlier = Event.select(Event.number).where((Event.at < moment - DISORDER_US) & Event.number.is_null(False))
-    found: int | None = earlier.order_by(Event.at.desc()).limit(1).scalar()
-    return found or 0
+    earlier = Event.select(Event.number).where((Event.at < moment - MAX_REORDERING_US) & Event.number.is_null(False))
+    number: int | None = earlier.order_by(Event.at.desc()).limit(1).scalar()
+    return number or 0
 
 
-def page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[EventRecord], int]:
+def read_page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[EventRecord], int]:
     """Return up to `limit` matching events, and the last event number scanned.
 
     Only events numbered above `after` and up to `until` are included. Each call scans a limited number of events, so it
@@ -77,39 +77,39 @@ def page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[
     if first is None or first > until:
         return [], until
     end = min(until, first + WINDOW - 1)
-    query = _events().where((Event.number >= first) & (Event.number <= end) & (Event.at >= wanted.since))
+    query = _select_events().where((Event.number >= first) & (Event.number <= end) & (Event.at >= wanted.since))
     if wanted.kinds is not None:
         query = query.where(Event.kind.in_(sorted(wanted.kinds)))
     if wanted.account_id:
         query = query.where((Event.account_id == wanted.account_id) | (Event.actor_id == wanted.account_id))
-    found = records(_to_record, query.order_by(Event.number).limit(limit))
-    return found, found[-1].number if len(found) == limit else end
+    matches = records(_to_record, query.order_by(Event.number).limit(limit))
+    return matches, matches[-1].number if len(matches) == limit else end
 
 
-def newest_about(account_id: str, limit: int) -> list[EventRecord]:
+def list_for_account(account_id: str, limit: int) -> list[EventRecord]:
     """Return the events about an account, newest first."""
-    query = _events().where(Event.account_id == account_id).order_by(Event.event_id.desc())
+    query = _select_events().where(Event.account_id == account_id).order_by(Event.event_id.desc())
     return records(_to_record, query.limit(limit))
 
 
-def account_id_of(user: str) -> str:
+def resolve_account_id(user: str) -> str:
     """Return the account ID for `user`, which is an email address, user name or ID. Raises: UserUnknown.
 
     A deleted account's ID is accepted too, because its events still exist.
     """
     # PostgreSQL rejects NUL characters.
-    name = tree.without_nul(user.strip())
-    address = expand_user_name(name).lower()
-    account_id: str | None = Account.select(Account.account_id).where(Account.email == address).scalar()
+    name = tree.replace_nul(user.strip())
+    email = expand_user_name(name).lower()
+    account_id: str | None = Account.select(Account.account_id).where(Account.email == email).scalar()
     if account_id is not None:
         return account_id
-    is_there = Account.get_or_none(Account.account_id == name) is not None
-    if name and (is_there or Event.select().where(Event.account_id == name).exists()):
+    account_exists = Account.get_or_none(Account.account_id == name) is not None
+    if name and (account_exists or Event.select().where(Event.account_id == name).exists()):
         return name
     raise UserUnknown(user=user)
 
 
-def _events() -> Any:
+def _select_events() -> Any:
     return Event.select(
         Event.number,
         Event.at,
@@ -146,7 +146,7 @@ def _to_record(
     details.pop("seen_facts", None)
     # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
     if not code:
-        code, facts = old_sentences.event(kind, message)
+        code, facts = legacy_messages.parse_event(kind, message)
         details = facts | details
     if by == OPERATOR and "operator" in details:
         by = f"{OPERATOR} {details['operator']}"

@@ -31,7 +31,7 @@ log = logging.getLogger(__name__)
 CHANNEL = "cloudgrpc_events"
 
 # The minimum interval between NOTIFY commands, and between checks for other gateways' notifications.
-GAP_S = 0.1
+MIN_INTERVAL_S = 0.1
 
 RETRY_S = 2.0
 
@@ -47,7 +47,7 @@ def mark() -> None:
     _THREAD.is_marked = True
 
 
-def forget() -> None:
+def clear_mark() -> None:
     """Clear this thread's mark. Call this when a transaction starts, and after notifying the listener."""
     _THREAD.is_marked = False
 
@@ -58,17 +58,17 @@ class EventNotifier:
     def __init__(self) -> None:
         self._listener: Callable[[], None] | None = None
 
-    def hear(self, listener: Callable[[], None] | None) -> None:
+    def set_listener(self, listener: Callable[[], None] | None) -> None:
         """Set the listener, or pass None to remove it.
 
         The listener must return quickly. It may be called from any thread, and even when there's no new event.
         """
         self._listener = listener
 
-    def committed(self) -> None:
+    def on_commit(self) -> None:
         """Notify the listener if the transaction that this thread just committed recorded an event."""
         if getattr(_THREAD, "is_marked", False):
-            forget()
+            clear_mark()
             self.notify()
 
     def notify(self) -> None:
@@ -80,7 +80,9 @@ class EventNotifier:
 
 
 class PostgresNotifier(EventNotifier):
-    """Notifies all gateways that share a PostgreSQL database. Connects on the first call to `hear` or `notify`."""
+    """Notifies all gateways that share a PostgreSQL database. Connects on the first call to `set_listener` or
+    `notify`.
+    """
 
     def __init__(self, connect: Callable[[], connection]) -> None:
         super().__init__()
@@ -94,8 +96,8 @@ class PostgresNotifier(EventNotifier):
         self._wake_sender.setblocking(False)
         self._thread = threading.Thread(target=self._loop, name="event-notifier", daemon=True)
 
-    def hear(self, listener: Callable[[], None] | None) -> None:
-        super().hear(listener)
+    def set_listener(self, listener: Callable[[], None] | None) -> None:
+        super().set_listener(listener)
         if listener is not None:
             self._open()
 
@@ -168,7 +170,7 @@ class PostgresNotifier(EventNotifier):
                 if has_pooler or any(notice.pid != database.info.backend_pid for notice in database.notifies):
                     super().notify()
                 database.notifies.clear()
-                self._is_closed.wait(GAP_S)
+                self._is_closed.wait(MIN_INTERVAL_S)
 
     def _drain(self) -> None:
         with contextlib.suppress(BlockingIOError):

@@ -9,15 +9,15 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.models import Cluster
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.files.folder_history import Change
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.files.folder_history import FolderHistoryChange
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 # The value of `by` for every admin, so that users can't tell which admin acted.
 OPERATOR = "operator"
@@ -40,12 +40,12 @@ def insert(
 
 
 def record(
-    event: kinds.Event,
+    event: kinds.ClusterEvent,
     *,
     account_id: str = "",
     actor_id: str = "",
-    visitor: Visitor | None = None,
-    change: Change | None = None,
+    visitor: PeerInfo | None = None,
+    change: FolderHistoryChange | None = None,
     by: str | None = None,
     operator: str = "",
     access_key: str = "",
@@ -82,38 +82,38 @@ def record(
         account_id=account_id,
         actor_id=actor_id,
         node_id=details.pop("node_id", ""),
-        details=json.dumps(details, default=kinds.Event.coded),
-        change=change.stored() if change else "",
+        details=json.dumps(details, default=kinds.ClusterEvent.coded),
+        change=change.serialize() if change else "",
     )
     # Have this thread notify the listeners once the transaction is committed.
     event_notifier.mark()
 
 
-def number(limit: int) -> tuple[int, int]:
+def assign_numbers(limit: int) -> tuple[int, int]:
     """Number the oldest `limit` unnumbered events. Return how many were numbered, and the last number.
 
     The cluster's row stays locked until the commit, so numbers become visible in order even with multiple gateways.
     """
     last = _lock_last_number()
-    _give_numbers(last, limit)
+    _assign_numbers(last, limit)
     # Derive the count from the event numbers, because Python's sqlite3 doesn't return a row count for an UPDATE that
     # starts with WITH. If the last numbered event has been deleted, MAX is lower than `last`.
-    given = max(0, _highest_number() - last)
-    if given:
-        _set_last_number(last + given)
-    return given, last + given
+    count = max(0, _highest_number() - last)
+    if count:
+        _set_last_number(last + count)
+    return count, last + count
 
 
-def sweep(age_us: int, limit: int) -> int:
+def delete_expired(age_us: int, limit: int) -> int:
     """Delete up to `limit` events older than `age_us`, oldest first. Return the number deleted.
 
     Unnumbered events are kept: another transaction may be numbering them, which could cause a deadlock.
     """
-    return _sweep(before=confirmed_now() - age_us, limit=limit)
+    return _delete_expired(before=confirmed_now() - age_us, limit=limit)
 
 
 @prepared.change
-def _give_numbers(last: int, limit: int) -> Any:
+def _assign_numbers(last: int, limit: int) -> Any:
     # All IDs are above 0, but the condition makes SQLite use the index of unnumbered events.
     waiting = (
         Event.select(Event.event_id, fn.ROW_NUMBER().over(order_by=[Event.event_id]).alias("place"))
@@ -127,7 +127,7 @@ def _give_numbers(last: int, limit: int) -> Any:
 
 
 @prepared.change
-def _sweep(before: int, limit: int) -> Any:
+def _delete_expired(before: int, limit: int) -> Any:
     old = Event.select(Event.event_id).where(Event.at < before, Event.number.is_null(False))
     return Event.delete().where(Event.event_id.in_(old.order_by(Event.at).limit(limit)))
 

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core.files.folder_history import Seen, mark, seen_from, was_within
-from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core.files.folder_history import VisibleChange, entry_marker, view_from_folder, was_within
+from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.events.history import Happening
+from cloudgrpc.meta.events.history import HistoryEvent
 from cloudgrpc.meta.events.models import Event
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -23,14 +23,14 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # The number of events in the owner's drive that are scanned per call. Only a few may concern this folder.
-SEARCHED_AT_ONCE = 20_000
+SCAN_WINDOW = 20_000
 
 
 @dataclass(frozen=True)
-class _Row:
+class _FolderEventRow:
     event_id: int
     at: int
     kind: str
@@ -45,65 +45,69 @@ class _Row:
         return str(details.get("entry_id") or details.get("file_id") or details.get("folder_id"))
 
 
-def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple[list[Happening], int | None]:
-    """Return a page of the folder's history, like `history.happenings`. Raises: Missing.
+def list_events(person: Principal, folder_id: str, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
+    """Return a page of the folder's history, like `history.list_events`. Raises: Missing.
 
     A page may be short or empty even if more events follow.
 
     For the time before the share was created, or while the folder was outside it, members only see who added or changed
     entries that are still there. The owner may have renamed or removed the others in order to hide them.
     """
-    folder = tree.reach_folder(person, folder_id)
-    top_id = folder.entry_id if folder.way else ""
+    folder = tree.resolve_folder(person, folder_id)
+    top_id = folder.entry_id if folder.path_entries else ""
     share = Share.get_by_id(folder.share_id) if folder.share_id else None
-    found, last = _search(folder.owner_id, top_id, before, limit)
+    event_rows, last = _search(folder.owner_id, top_id, before, limit)
     # Events from before the share was created, or from while the folder was outside it. Their entries are shown under
     # their current paths, if at all.
     unshared = {
         row.event_id: row.entry_id
-        for row in found
+        for row in event_rows
         if share and (row.at < share.created_at or not was_within(share.entry_id, top_id, row.change))
     }
-    present = _present_paths(folder, list(unshared.values()))
+    current_paths = _current_paths(folder, list(unshared.values()))
     shown = []
-    for row in found:
-        seen = seen_from(top_id, row.change)
+    for row in event_rows:
+        seen = view_from_folder(top_id, row.change)
         if seen and row.event_id in unshared:
-            path = present.get(row.entry_id) if seen.action in {"added", "changed"} else None
-            seen = Seen(seen.action, path) if path else None
+            path = current_paths.get(row.entry_id) if seen.action in {"added", "changed"} else None
+            seen = VisibleChange(seen.action, path) if path else None
         if seen:
             # A file uploaded through a link has no author, because the visitor doesn't have an account.
             author = "" if row.kind == "link.received" else row.email or ""
-            message = seen.sentence(folder.seen_path)
-            shown.append(Happening(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action))
+            message = seen.format_message(folder.seen_path)
+            shown.append(HistoryEvent(row.event_id, row.at, row.kind, message, asdict(seen), author, seen.action))
     # Truncate the page to fit in one response, based on each event's estimated size.
-    count = how_many_fit(3 * len(one.message.encode()) for one in shown)
+    count = count_fitting(3 * len(event.message.encode()) for event in shown)
     return shown[:count], shown[count - 1].event_id if count < len(shown) else last
 
 
-def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_Row], int | None]:
+def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_FolderEventRow], int | None]:
     """Return the owner's newest events in the folder `top_id` that have IDs below `before`.
 
     Also return the `before` value for the next page, or None on the last page. Events aren't indexed by folder, so each
-    call only scans `SEARCHED_AT_ONCE` of the drive's events.
+    call only scans `SCAN_WINDOW` of the drive's events.
     """
     earlier = (Event.account_id == owner_id) & (Event.event_id < before)
     newest_first = Event.select(Event.event_id).where(earlier).order_by(Event.event_id.desc())
-    last = newest_first.offset(SEARCHED_AT_ONCE).limit(1).scalar()
+    last = newest_first.offset(SCAN_WINDOW).limit(1).scalar()
     author_id = fn.COALESCE(fn.NULLIF(Event.actor_id, ""), Event.account_id)
     query = (
         newest_first.select_extend(Event.at, Event.kind, Event.change, Event.details, Account.email)
         .join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == author_id) & (Account.root_id != ""))
-        .where(Event.event_id >= (last or 0), Event.change.contains(mark(top_id)))
+        .where(Event.event_id >= (last or 0), Event.change.contains(entry_marker(top_id)))
     )
-    found = records(_Row, query.limit(limit + 1))
-    return found[:limit], found[limit - 1].event_id if len(found) > limit else last
+    event_rows = records(_FolderEventRow, query.limit(limit + 1))
+    return event_rows[:limit], event_rows[limit - 1].event_id if len(event_rows) > limit else last
 
 
-def _present_paths(folder: Reached, entry_ids: Sequence[str]) -> dict[str, str]:
+def _current_paths(folder: AccessibleEntry, entry_ids: Sequence[str]) -> dict[str, str]:
     """Return the paths, relative to the folder, of the entries that are currently inside it."""
     existing = Entry.select(Entry.entry_id)
-    ids = [one for batch in tree.batches(entry_ids) for (one,) in rows(existing.where(Entry.entry_id.in_(batch)))]
+    ids = [
+        entry_id
+        for batch in tree.split_batches(entry_ids)
+        for (entry_id,) in rows(existing.where(Entry.entry_id.in_(batch)))
+    ]
     ancestry = Ancestry()
-    ancestry.learn(ids)
-    return {one: "/".join(ancestry.names_below(one, folder.entry_id) or ()) for one in ids}
+    ancestry.load(ids)
+    return {entry_id: "/".join(ancestry.relative_names(entry_id, folder.entry_id) or ()) for entry_id in ids}

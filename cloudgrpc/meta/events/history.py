@@ -9,27 +9,27 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL
 
-from cloudgrpc.core import old_sentences
-from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core import legacy_messages
+from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.events.models import Event
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # Higher than any event ID.
-NEWEST = (1 << 63) - 1
+MAX_EVENT_ID = (1 << 63) - 1
 
 # Details that describe the caller, and that only the caller may see.
-OF_THE_CALLER = ("from", "client", "operator")
+CALLER_DETAILS = ("from", "client", "operator")
 
-# The columns selected by `_newest`.
+# The columns selected by `_select_newest`.
 _Row = tuple[int, int, str, str, str, str, str, str]
 
 
 @dataclass(frozen=True)
-class Happening:
+class HistoryEvent:
     """An event as shown to the requesting user. `at` is in microseconds since 1970."""
 
     event_id: int
@@ -43,17 +43,17 @@ class Happening:
     code: str
 
 
-def happenings(person: Person, before: int, limit: int) -> tuple[list[Happening], int | None]:
+def list_events(person: Principal, before: int, limit: int) -> tuple[list[HistoryEvent], int | None]:
     """Return the newest events with IDs below `before`, and the next page's `before` (None at the end)."""
-    found = heapq.merge(
-        *(query(before, limit + 1, person.account_id) for query in (_in_mine, _elsewhere)), reverse=True
+    event_rows = heapq.merge(
+        *(query(before, limit + 1, person.account_id) for query in (_in_own_account, _in_other_accounts)), reverse=True
     )
-    seen = [_view(person, row) for row in found]
-    count = min(limit, how_many_fit(len(one.message) + 2 * len(json.dumps(one.details)) for one in seen))
-    return seen[:count], seen[count - 1].event_id if count < len(seen) else None
+    visible = [_to_visible_event(person, row) for row in event_rows]
+    count = min(limit, count_fitting(len(event.message) + 2 * len(json.dumps(event.details)) for event in visible))
+    return visible[:count], visible[count - 1].event_id if count < len(visible) else None
 
 
-def _newest(of_person: Any, before: int, limit: int) -> Any:
+def _select_newest(condition: Any, before: int, limit: int) -> Any:
     return (
         Event.select(
             Event.event_id,
@@ -65,24 +65,24 @@ def _newest(of_person: Any, before: int, limit: int) -> Any:
             Event.account_id,
             Event.actor_id,
         )
-        .where(of_person & (Event.event_id < before))
+        .where(condition & (Event.event_id < before))
         .order_by(Event.event_id.desc())
         .limit(limit)
     )
 
 
 @prepared.rows(_Row)
-def _in_mine(before: int, limit: int, account_id: str) -> Any:
-    return _newest(Event.account_id == account_id, before, limit)
+def _in_own_account(before: int, limit: int, account_id: str) -> Any:
+    return _select_newest(Event.account_id == account_id, before, limit)
 
 
 # `actor_id <> ''` must be written exactly as in the partial index, or SQLite won't use the index.
 @prepared.rows(_Row)
-def _elsewhere(before: int, limit: int, account_id: str) -> Any:
-    return _newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
+def _in_other_accounts(before: int, limit: int, account_id: str) -> Any:
+    return _select_newest((Event.actor_id == account_id) & SQL("actor_id <> ''"), before, limit)
 
 
-def _view(person: Person, row: _Row) -> Happening:
+def _to_visible_event(person: Principal, row: _Row) -> HistoryEvent:
     """Convert a row to an event, including only what this person is allowed to see.
 
     For an event in someone else's drive, the stored "seen" and "seen_facts" replace the owner's message and facts. The
@@ -99,8 +99,8 @@ def _view(person: Person, row: _Row) -> Happening:
     details.pop("for_operators", None)
     # Events from before 0.4.0 have no code, so their code and facts are recovered from the English message.
     if not code:
-        code, facts = old_sentences.event(kind, message)
+        code, facts = legacy_messages.parse_event(kind, message)
         details = facts | details
     if (actor_id and actor_id != person.account_id) or by_email == OPERATOR:
-        details = {name: value for name, value in details.items() if name not in OF_THE_CALLER}
-    return Happening(event_id, at, kind, message, details, by_email, code)
+        details = {name: value for name, value in details.items() if name not in CALLER_DETAILS}
+    return HistoryEvent(event_id, at, kind, message, details, by_email, code)

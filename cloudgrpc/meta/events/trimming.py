@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import AccessKey, Account
 from cloudgrpc.meta.db import rows
@@ -20,13 +20,13 @@ from cloudgrpc.meta.transfers.models import Upload
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-EVENTS_AT_ONCE = 20_000
+BATCH_SIZE = 20_000
 # File events are trimmed separately, so that file activity can't push out the record of who was given access.
 FILE_TOPICS = ("entry.", "file.", "folder.", "link.received", "trash.", "upload.", "version")
 
 
 @dataclass(frozen=True)
-class Pile:
+class TrimmableRecords:
     """A category of records to trim. `of` returns the condition that selects an account's records."""
 
     key: Any
@@ -35,7 +35,7 @@ class Pile:
 
 
 @dataclass(frozen=True)
-class Activity:
+class AccountActivity:
     """The number of events that an account has generated recently."""
 
     account_id: str
@@ -44,10 +44,10 @@ class Activity:
 
     @property
     def limit(self) -> int:
-        return items.RECORDS.of(self.quota_bytes)
+        return item_limits.RECORDS.for_quota(self.quota_bytes)
 
 
-def activity(after_id: int | None) -> tuple[list[Activity], int]:
+def count_activity(after_id: int | None) -> tuple[list[AccountActivity], int]:
     """Count the next batch of events by account, and also return the `after_id` for the next call.
 
     If `after_id` is None, start from the newest event.
@@ -55,22 +55,22 @@ def activity(after_id: int | None) -> tuple[list[Activity], int]:
     newest_id = _newest_id()
     if after_id is None or after_id >= newest_id:
         return [], newest_id
-    last_id = min(newest_id, after_id + EVENTS_AT_ONCE)
-    return _activity(after_id, last_id), last_id
+    last_id = min(newest_id, after_id + BATCH_SIZE)
+    return _count_activity(after_id, last_id), last_id
 
 
-def surplus(pile: Pile, account_id: str, limit: int) -> list[Any]:
-    """Return the keys of up to `EVENTS_AT_ONCE` records that are older than the account's newest `limit`."""
-    newest_first = pile.key.model.select(pile.key).where(pile.of(account_id)).order_by(pile.age.desc())
-    return [key for (key,) in rows(newest_first.offset(limit).limit(EVENTS_AT_ONCE))]
+def find_excess(category: TrimmableRecords, account_id: str, limit: int) -> list[Any]:
+    """Return the keys of up to `BATCH_SIZE` records that are older than the account's newest `limit`."""
+    newest_first = category.key.model.select(category.key).where(category.of(account_id)).order_by(category.age.desc())
+    return [key for (key,) in rows(newest_first.offset(limit).limit(BATCH_SIZE))]
 
 
-def delete(pile: Pile, account_id: str, keys: Sequence[Any]) -> None:
-    pile.key.model.delete().where(pile.key.in_(keys), pile.of(account_id)).execute()
+def delete(category: TrimmableRecords, account_id: str, keys: Sequence[Any]) -> None:
+    category.key.model.delete().where(category.key.in_(keys), category.of(account_id)).execute()
 
 
-def _events(account_id: str) -> Any:
-    # Keep unnumbered events, as `events.sweep` does.
+def _is_trimmable_event(account_id: str) -> Any:
+    # Keep unnumbered events, as `events.delete_expired` does.
     return (Event.account_id == account_id) & Event.number.is_null(False) & ~Event.kind.startswith("payment.")
 
 
@@ -78,15 +78,19 @@ def _is_about_files() -> Any:
     return functools.reduce(operator.or_, (Event.kind.startswith(topic) for topic in FILE_TOPICS))
 
 
-PILES = (
-    Pile(Event.event_id, Event.event_id, lambda account_id: _events(account_id) & _is_about_files()),
-    Pile(Event.event_id, Event.event_id, lambda account_id: _events(account_id) & ~_is_about_files()),
-    Pile(
+CATEGORIES = (
+    TrimmableRecords(
+        Event.event_id, Event.event_id, lambda account_id: _is_trimmable_event(account_id) & _is_about_files()
+    ),
+    TrimmableRecords(
+        Event.event_id, Event.event_id, lambda account_id: _is_trimmable_event(account_id) & ~_is_about_files()
+    ),
+    TrimmableRecords(
         Upload.upload_id,
         Upload.lease_until_at,
         lambda account_id: (Upload.account == account_id) & (Upload.state != "open"),
     ),
-    Pile(
+    TrimmableRecords(
         VacatedName.vacated_at,
         VacatedName.vacated_at,
         lambda account_id: VacatedName.key_id.in_(
@@ -96,8 +100,8 @@ PILES = (
 )
 
 
-@prepared.rows(Activity)
-def _activity(after_id: int, last_id: int) -> Any:
+@prepared.rows(AccountActivity)
+def _count_activity(after_id: int, last_id: int) -> Any:
     query = Event.select(Account.account_id, Account.quota_bytes, fn.COUNT(Event.event_id).alias("events"))
     query = query.join(Account, on=(Account.account_id == Event.account_id))
     return query.where(Event.event_id > after_id, Event.event_id <= last_id).group_by(Account.account_id)

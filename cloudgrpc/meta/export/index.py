@@ -33,7 +33,7 @@ class IndexedFile(NamedTuple):
     stamp: str
 
 
-class Index:
+class ExportIndex:
     """The index stored at `path`. The file is created on the first write."""
 
     def __init__(self, path: Path) -> None:
@@ -51,20 +51,20 @@ class Index:
         row = self._db.execute("SELECT moment FROM last_run").fetchone() if self._db else None
         return int(row[0]) if row else 0
 
-    def set_moment(self, moment: int) -> None:
-        self._change("INSERT OR REPLACE INTO last_run VALUES (1, ?)", [(moment,)])
+    def set_snapshot_time(self, moment: int) -> None:
+        self._write("INSERT OR REPLACE INTO last_run VALUES (1, ?)", [(moment,)])
 
-    def forget(self, paths: Iterable[str]) -> None:
-        self._change("DELETE FROM file WHERE path = ?", ((path,) for path in paths))
+    def remove(self, paths: Iterable[str]) -> None:
+        self._write("DELETE FROM file WHERE path = ?", ((path,) for path in paths))
 
     def add(self, files: Iterable[IndexedFile]) -> None:
-        self._change("INSERT OR REPLACE INTO file VALUES (?, ?, ?)", files)
+        self._write("INSERT OR REPLACE INTO file VALUES (?, ?, ?)", files)
 
     def close(self) -> None:
         if self._db is not None:
             self._db.close()
 
-    def _change(self, statement: str, rows: Iterable[tuple[str | int, ...]]) -> None:
+    def _write(self, statement: str, rows: Iterable[tuple[str | int, ...]]) -> None:
         """Run a statement for each row, in one transaction. Raises: LocalFile."""
         try:
             if self._db is None:

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import FilesExported
+from cloudgrpc.core.accounts.notifications import FilesExportedNotification
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.accounts import notices, users
+from cloudgrpc.meta.accounts import notifications, users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.chunk_lists import Piece
+from cloudgrpc.meta.files.chunk_lists import VersionChunk
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.replication.models import Chunk
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 # How often to record the export in an account's history again, since old events are deleted.
-RECORD_AGAIN_US = 30 * DAY_US
+RECORD_INTERVAL_US = 30 * DAY_US
 
 
 def announce(account_id: str, operator: str) -> None:
@@ -28,25 +28,27 @@ def announce(account_id: str, operator: str) -> None:
 
     Only the first export sends a notification.
     """
-    account_id = tree.without_nul(account_id)
+    account_id = tree.replace_nul(account_id)
     tree.lock([account_id])
     account = Account.get_or_none(users.IS_NOT_REMOVED, Account.account_id == account_id)
     if account is None:
         return
-    moment = now()
+    timestamp = now()
     if account.exported_at is None:
-        notices.add(account.email, FilesExported(at=moment))
-    elif 0 <= moment - account.exported_at < RECORD_AGAIN_US:
+        notifications.add(account.email, FilesExportedNotification(at=timestamp))
+    elif 0 <= timestamp - account.exported_at < RECORD_INTERVAL_US:
         return
     events.record(kinds.FilesExported(email=account.email), account_id=account_id, operator=operator)
-    Account.update(exported_at=moment).where(Account.account_id == account_id).execute()
+    Account.update(exported_at=timestamp).where(Account.account_id == account_id).execute()
 
 
-def stored_pieces(chunk_ids: Sequence[str]) -> dict[str, Piece]:
+def stored_pieces(chunk_ids: Sequence[str]) -> dict[str, VersionChunk]:
     """Return the chunks that exist, by ID. The pieces have no seal, so fetching returns the stored bytes."""
-    holders = copies.holders(chunk_ids)
+    holders = copies.get_holders(chunk_ids)
     query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum).where(Chunk.chunk_id.in_(list(chunk_ids)))
     return {
-        chunk_id: Piece(position=0, chunk_id=chunk_id, length=length, checksum=checksum, holders=(*holders[chunk_id],))
+        chunk_id: VersionChunk(
+            position=0, chunk_id=chunk_id, length=length, checksum=checksum, holders=(*holders[chunk_id],)
+        )
         for chunk_id, length, checksum in rows(query)
     }

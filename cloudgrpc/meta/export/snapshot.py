@@ -15,7 +15,7 @@ from enum import StrEnum
 from operator import itemgetter
 from typing import TYPE_CHECKING, NamedTuple
 
-from cloudgrpc.core.database.backup_format import Header, TableRows
+from cloudgrpc.core.database.backup_format import BackupHeader, TableRows
 from cloudgrpc.core.files.exported_account import FORMAT, ExportedAccount, ExportedAlbum, ExportedCaption
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import LocalFile
@@ -76,7 +76,7 @@ UNREACHABLE = """
 """
 
 
-class Owner(NamedTuple):
+class SnapshotAccount(NamedTuple):
     account_id: str
     email: str
     full_name: str
@@ -109,13 +109,13 @@ class StoredExtent(NamedTuple):
     is_sealed: bool
 
 
-class Action(StrEnum):
+class ExportAction(StrEnum):
     SET_ASIDE = "set aside"
     FOLDER = "folder"
     FILE = "file"
 
 
-class Task(NamedTuple):
+class ExportTask(NamedTuple):
     """An entry to write to a path in the export folder. Its content may already be there, at `former_path`."""
 
     path: str
@@ -125,19 +125,19 @@ class Task(NamedTuple):
 
 
 @contextmanager
-def loaded(backup: BinaryIO) -> Iterator[Snapshot]:
+def open_backup(backup: BinaryIO) -> Iterator[ExportSnapshot]:
     """Yield a backup's snapshot. The caller must have verified the backup's digest.
 
     Raises: BackupUnreadable, LocalFile.
     """
     try:
         with closing(sqlite3.connect("")) as connection:
-            yield Snapshot(connection, backup)
+            yield ExportSnapshot(connection, backup)
     except sqlite3.OperationalError as error:
         raise LocalFile(path="$TMPDIR, /var/tmp", reason=error) from error
 
 
-class Snapshot:
+class ExportSnapshot:
     """The server's accounts and files as of `made_at`. May only be used by the thread that created it."""
 
     def __init__(self, connection: sqlite3.Connection, backup: BinaryIO) -> None:
@@ -146,8 +146,8 @@ class Snapshot:
         self._db.executescript(SCHEMA)
         for table, columns in COLUMNS.items():
             self._db.execute(f"CREATE TABLE {table} ({columns})")
-        for part in restoring.parts_of(backup):
-            if isinstance(part, Header):
+        for part in restoring.read_parts(backup):
+            if isinstance(part, BackupHeader):
                 restoring.check_schema(part)
                 self.made_at = part.made_at
             elif part.heading.table in COLUMNS:
@@ -182,81 +182,81 @@ class Snapshot:
             if top_id in seen and top_id not in path:
                 continue
             seen.add(top_id)
-            home_id = self._make_home(account_id, folder_name, modified_at)
+            orphan_folder_id = self._ensure_orphan_folder(account_id, folder_name, modified_at)
             if top_id in path:
                 # A missing move has left two folders inside each other.
-                self._db.execute("UPDATE entry SET parent_id = ? WHERE entry_id = ?", (home_id, top_id))
+                self._db.execute("UPDATE entry SET parent_id = ? WHERE entry_id = ?", (orphan_folder_id, top_id))
             else:
-                self._add_folder(top_id, home_id, top_id, modified_at)
+                self._add_folder(top_id, orphan_folder_id, top_id, modified_at)
 
-    def _make_home(self, account_id: str, name: str, modified_at: int) -> str:
+    def _ensure_orphan_folder(self, account_id: str, name: str, modified_at: int) -> str:
         """Return the ID of an account's orphan folder, creating the folder if necessary."""
-        home_id = f"orphans of {account_id}"
+        orphan_folder_id = f"orphans of {account_id}"
         account = self._db.execute("SELECT root_id FROM account WHERE account_id = ?", [account_id]).fetchone()
-        if account and not self._db.execute("SELECT 1 FROM entry WHERE entry_id = ?", [home_id]).fetchone():
+        if account and not self._db.execute("SELECT 1 FROM entry WHERE entry_id = ?", [orphan_folder_id]).fetchone():
             (root_id,) = account
-            taken = self.names_in(root_id)
+            taken = self.list_names(root_id)
             while name in taken:
                 name += "_"
-            self._add_folder(home_id, root_id, name, modified_at)
-        return home_id
+            self._add_folder(orphan_folder_id, root_id, name, modified_at)
+        return orphan_folder_id
 
     def _add_folder(self, entry_id: str, parent_id: str, name: str, modified_at: int) -> None:
         statement = "INSERT INTO entry (entry_id, parent_id, name, created_at, modified_at) VALUES (?, ?, ?, ?, ?)"
         self._db.execute(statement, (entry_id, parent_id, name, modified_at, modified_at))
 
-    def owners(self) -> list[Owner]:
+    def owners(self) -> list[SnapshotAccount]:
         """Return all accounts that haven't been removed, sorted by email address."""
         query = f"SELECT {COLUMNS['account']} FROM account WHERE root_id <> '' ORDER BY email"
-        return [Owner(*row) for row in self._db.execute(query)]
+        return [SnapshotAccount(*row) for row in self._db.execute(query)]
 
-    def names_in(self, folder_id: str) -> list[str]:
+    def list_names(self, folder_id: str) -> list[str]:
         """Return the names in a folder, oldest entry first."""
         query = "SELECT name FROM entry WHERE parent_id = ? ORDER BY created_at, entry_id"
         return [name for (name,) in self._db.execute(query, [folder_id])]
 
-    def entries_in(self, folder_id: str) -> Iterator[StoredEntry]:
+    def iter_entries(self, folder_id: str) -> Iterator[StoredEntry]:
         query = f"SELECT {ENTRY_FIELDS} FROM entry LEFT JOIN version USING (version_id) WHERE parent_id = ?"
         return map(StoredEntry._make, self._db.execute(query, [folder_id]))
 
-    def extents_of(self, version_id: str) -> list[StoredExtent]:
+    def list_extents(self, version_id: str) -> list[StoredExtent]:
         """Return a version's content chunks in order, excluding previews."""
         query = """SELECT position, chunk_id, length, IFNULL(is_sealed, 1) FROM extent LEFT JOIN chunk USING (chunk_id)
             WHERE version_id = ? AND position >= 0 ORDER BY position"""
         return [StoredExtent(*row) for row in self._db.execute(query, [version_id])]
 
-    def note_place(self, task: Task) -> None:
-        """Record an entry's export path, for use by `account_file`."""
+    def record_path(self, task: ExportTask) -> None:
+        """Record an entry's export path, for use by `build_account_file`."""
         entry = task.entry
-        below_account = task.path.partition("/")[2]
+        relative_path = task.path.partition("/")[2]
         original_name = None if task.path.endswith(f"/{entry.name}") else entry.name
-        values = (task.account_id, entry.entry_id, entry.version_id, below_account, original_name)
+        values = (task.account_id, entry.entry_id, entry.version_id, relative_path, original_name)
         self._db.execute("INSERT INTO place VALUES (?, ?, ?, ?, ?)", values)
 
-    def add_task(self, action: Action, task: Task) -> None:
+    def add_task(self, action: ExportAction, task: ExportTask) -> None:
         values = (action.value, task.path, task.account_id, task.entry.row, task.former_path)
         self._db.execute("INSERT INTO task VALUES (?, ?, ?, ?, ?)", values)
 
-    def tasks(self, action: Action) -> Iterator[Task]:
+    def tasks(self, action: ExportAction) -> Iterator[ExportTask]:
         """Yield the tasks of one kind, in the order they were added."""
         query = f"""SELECT path, task.account_id, former_path, {ENTRY_FIELDS}
             FROM task CROSS JOIN entry ON entry.rowid = entry_row LEFT JOIN version USING (version_id)
             WHERE action = ? ORDER BY task.rowid"""
         for path, account_id, former_path, *fields in self._db.execute(query, [action.value]):
-            yield Task(path, account_id, StoredEntry(*fields), former_path)
+            yield ExportTask(path, account_id, StoredEntry(*fields), former_path)
 
     def add_obsolete(self, path: bytes) -> None:
         """Record a path in the export folder that's no longer in the drive.
 
         The path is in bytes because it may not be valid UTF-8.
         """
-        self._db.execute("INSERT INTO task (action, path) VALUES (?, ?)", (Action.SET_ASIDE.value, path))
+        self._db.execute("INSERT INTO task (action, path) VALUES (?, ?)", (ExportAction.SET_ASIDE.value, path))
 
     def obsolete_paths(self) -> Iterator[bytes]:
-        found = self._db.execute("SELECT path FROM task WHERE action = ?", [Action.SET_ASIDE.value])
-        return (path for (path,) in found)
+        cursor = self._db.execute("SELECT path FROM task WHERE action = ?", [ExportAction.SET_ASIDE.value])
+        return (path for (path,) in cursor)
 
-    def account_file(self, owner: Owner) -> ExportedAccount:
+    def build_account_file(self, owner: SnapshotAccount) -> ExportedAccount:
         """Collect an account's albums and annotations. Call this after all export paths have been recorded."""
         for column in ("entry_id", "version_id"):
             self._db.execute(f"CREATE INDEX IF NOT EXISTS place_by_{column} ON place (account_id, {column})")
@@ -293,7 +293,7 @@ class Snapshot:
             original_names=dict(sorted(renamed)),
         )
 
-    def _members(self, owner: Owner, album_id: str) -> list[str]:
+    def _members(self, owner: SnapshotAccount, album_id: str) -> list[str]:
         query = """SELECT path FROM album_member CROSS JOIN place USING (entry_id)
             WHERE account_id = ? AND album_id = ? ORDER BY number"""
         return [path for (path,) in self._db.execute(query, [owner.account_id, album_id])]

@@ -18,14 +18,19 @@ class Ancestry:
         # Maps each ID to the entry's name, its parent's ID and whether it's purged.
         self._known: dict[str, tuple[str, str | None, bool]] = {}
 
-    def learn(self, entry_ids: Iterable[str]) -> None:
+    def load(self, entry_ids: Iterable[str]) -> None:
         """Load these entries and all their ancestors into the cache."""
-        wanted = set(entry_ids) - self._known.keys()
-        while wanted:
-            self._known |= {one: (name, parent, bool(purged)) for one, name, parent, purged in _links(sorted(wanted))}
-            wanted = {parent for one in wanted if (parent := self._known[one][1]) is not None} - self._known.keys()
+        missing = set(entry_ids) - self._known.keys()
+        while missing:
+            self._known |= {
+                entry_id: (name, parent, bool(purged))
+                for entry_id, name, parent, purged in _select_entries(sorted(missing))
+            }
+            missing = {
+                parent for entry_id in missing if (parent := self._known[entry_id][1]) is not None
+            } - self._known.keys()
 
-    def names_below(self, entry_id: str, top_id: str) -> list[str] | None:
+    def relative_names(self, entry_id: str, top_id: str) -> list[str] | None:
         """Return the names on the path from `top_id` to the entry, excluding the name of `top_id` itself.
 
         Return None if the entry isn't inside `top_id`.
@@ -39,7 +44,7 @@ class Ancestry:
             entry_id = parent_id
         return names[::-1]
 
-    def ids_upwards(self, entry_id: str) -> list[str]:
+    def ids_to_root(self, entry_id: str) -> list[str]:
         """Return the entry's ID, followed by the IDs of its ancestors."""
         ids = [entry_id]
         while (parent_id := self._known[ids[-1]][1]) is not None:
@@ -57,7 +62,7 @@ class Ancestry:
 
 
 @prepared.rows(tuple[str, str, str | None, int])
-def _links(ids: Sequence[str]) -> Any:
+def _select_entries(ids: Sequence[str]) -> Any:
     # The only other entry without a parent that is neither trashed nor purged is a root folder, which has no name.
     is_unfinished_copy = Entry.parent.is_null() & Entry.trashed_at.is_null() & (Entry.name != "")
     query = Entry.select(Entry.entry_id, Entry.name, Entry.parent, Entry.purged_at.is_null(False) | is_unfinished_copy)

@@ -5,22 +5,22 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.meta.files.changes import check_version, reach_to_change, record
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.meta.files.changes import check_version, lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.photos import dating
+from cloudgrpc.meta.photos import photo_dates
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_version: int | None) -> None:
+def set_attributes(person: Principal, entry_id: str, wanted: FileAttributes, expected_version: int | None) -> None:
     """Store the given time and mode without adding a version. Raises: Missing, ReadOnlyShare, VersionMoved."""
-    entry = reach_to_change(person, entry_id).check_writable()
+    entry = lock_entry(person, entry_id).check_writable()
     check_version(entry.version_id, entry.name, expected_version)
     row = Entry.get_by_id(entry.entry_id) if entry.is_folder else Version.get_by_id(entry.version_id)
-    before = Attributes(row.modified_ns, row.mode)
-    after = wanted.over(before)
+    before = FileAttributes(row.modified_ns, row.mode)
+    after = wanted.apply_to(before)
     if after == before:
         return
     row.modified_ns = after.modified_ns
@@ -32,10 +32,10 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
     row.save(only=row.dirty_fields)
     # A photo's date falls back to its modification time when no better date is available.
     if entry.version_id:
-        dating.redate(entry.version_id)
+        photo_dates.refresh_date(entry.version_id)
     if entry.is_folder and after.mode == before.mode:
         # Changing only a folder's time needs no event. The time follows the folder's contents, which have their own
         # events.
         return
-    changed = kinds.AttributesChanged(path=entry.owner_path, entry_id=entry.entry_id)
-    record(changed, person, entry.owner_id, entry.seen_path)
+    event = kinds.AttributesChanged(path=entry.owner_path, entry_id=entry.entry_id)
+    record(event, person, entry.owner_id, entry.seen_path)

@@ -13,7 +13,7 @@ from peewee import SQL, Case, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import former_states
+from cloudgrpc.meta.files import undo_log
 from cloudgrpc.meta.links.models import AlbumMember, Link
 from cloudgrpc.meta.sharing.models import Share
 
@@ -23,24 +23,24 @@ if TYPE_CHECKING:
 _NO_ROW = SQL("1 = 0")
 
 
-def of_drive(account_id: str) -> dict[str, int]:
+def find_for_drive(account_id: str) -> dict[str, int]:
     """Map each entry in a drive that has audiences to the time when its newest audience gained access."""
-    return _newest(_in_drive(account_id, now()))
+    return _newest_per_entry(_select_for_drive(account_id, now()))
 
 
-def of_entries(entry_ids: Sequence[str]) -> dict[str, int]:
-    """Return the audiences of the given entries (usually one path), in the same form as `of_drive`."""
-    return _newest(_at_entries(entry_ids, now()))
+def find_for_entries(entry_ids: Sequence[str]) -> dict[str, int]:
+    """Return the audiences of the given entries (usually one path), in the same form as `find_for_drive`."""
+    return _newest_per_entry(_select_for_entries(entry_ids, now()))
 
 
-def shared_among(entry_ids: Sequence[str]) -> set[str]:
+def filter_shared(entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that are shared directly."""
-    return {entry_id for entry_id, _ in _shares_at_entries(entry_ids, now())}
+    return {entry_id for entry_id, _ in _select_shares(entry_ids, now())}
 
 
-def linked_among(entry_ids: Sequence[str]) -> set[str]:
+def filter_linked(entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that have their own link, or are in an album that has a link."""
-    return {entry_id for entry_id, _ in _links_at_entries(entry_ids, now())}
+    return {entry_id for entry_id, _ in _select_links(entry_ids, now())}
 
 
 def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bool:
@@ -52,7 +52,7 @@ def is_any_newer(audiences: Mapping[str, int], entry_id: str, moment: int) -> bo
         return False
     if max(audiences.values()) > moment:
         return True
-    return not former_states.way_at(entry_id, moment).issuperset(audiences)
+    return not undo_log.path_ids_at(entry_id, moment).issuperset(audiences)
 
 
 def albums_linked_since(account_id: str, moment: int) -> set[str]:
@@ -63,69 +63,69 @@ def albums_linked_since(account_id: str, moment: int) -> set[str]:
 def last_added_at(account_id: str) -> tuple[int, int]:
     """Return when a drive's newest share and newest link were created.
 
-    Unlike `of_drive`, this is always cheap.
+    Unlike `find_for_drive`, this is always cheap.
     """
     return _last_share_at(account_id), _last_link_at(account_id)
 
 
-def _newest(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
-    found: dict[str, int] = {}
+def _newest_per_entry(audiences: Iterable[tuple[str, int]]) -> dict[str, int]:
+    newest: dict[str, int] = {}
     for entry_id, since_at in audiences:
-        found[entry_id] = max(since_at, found.get(entry_id, 0))
-    return found
+        newest[entry_id] = max(since_at, newest.get(entry_id, 0))
+    return newest
 
 
-def _later(one: Any, other: Any) -> Any:
-    return Case(None, [(one > other, one)], other)
+def _later(first: Any, second: Any) -> Any:
+    return Case(None, [(first > second, first)], second)
 
 
-def _is_link_open(moment: int) -> Any:
+def _link_has_audience(moment: int) -> Any:
     return (Link.access != "drop") & (Link.until_at.is_null() | (Link.until_at > moment))
 
 
-def _audiences(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
+def _audiences_query(moment: int, *, shares: Any, links: Any, album_members: Any) -> Any:
     """Return a query for the entry and start time of each audience that meets the condition for its kind."""
-    is_share_open = Share.until_at.is_null() | (Share.until_at > moment)
-    is_link_open = _is_link_open(moment)
+    is_share_active = Share.until_at.is_null() | (Share.until_at > moment)
+    is_link_active = _link_has_audience(moment)
     link_since_at = _later(Link.created_at, Link.reopened_at)
-    of_shares = Share.select(Share.entry, Share.created_at).where(shares, is_share_open)
-    of_links = Link.select(Link.entry, link_since_at).where(links, is_link_open, Link.album.is_null())
-    of_albums = (
+    share_query = Share.select(Share.entry, Share.created_at).where(shares, is_share_active)
+    link_query = Link.select(Link.entry, link_since_at).where(links, is_link_active, Link.album.is_null())
+    album_query = (
         AlbumMember.select(AlbumMember.entry, _later(link_since_at, AlbumMember.added_at))
         .join(Link, on=(Link.album == AlbumMember.album))
-        .where(album_members, is_link_open)
+        .where(album_members, is_link_active)
     )
-    return of_shares.union_all(of_links).union_all(of_albums)
+    return share_query.union_all(link_query).union_all(album_query)
 
 
 @prepared.rows(tuple[str, int])
-def _in_drive(account_id: str, moment: int) -> Any:
+def _select_for_drive(account_id: str, moment: int) -> Any:
     is_own_link = Link.account == account_id
-    return _audiences(moment, shares=Share.account == account_id, links=is_own_link, album_members=is_own_link)
+    return _audiences_query(moment, shares=Share.account == account_id, links=is_own_link, album_members=is_own_link)
 
 
 @prepared.rows(tuple[str, int])
-def _at_entries(ids: Sequence[str], moment: int) -> Any:
-    return _audiences(
+def _select_for_entries(ids: Sequence[str], moment: int) -> Any:
+    return _audiences_query(
         moment, shares=Share.entry.in_(ids), links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids)
     )
 
 
 @prepared.rows(tuple[str, int])
-def _shares_at_entries(ids: Sequence[str], moment: int) -> Any:
-    return _audiences(moment, shares=Share.entry.in_(ids), links=_NO_ROW, album_members=_NO_ROW)
+def _select_shares(ids: Sequence[str], moment: int) -> Any:
+    return _audiences_query(moment, shares=Share.entry.in_(ids), links=_NO_ROW, album_members=_NO_ROW)
 
 
 @prepared.rows(tuple[str, int])
-def _links_at_entries(ids: Sequence[str], moment: int) -> Any:
-    return _audiences(moment, shares=_NO_ROW, links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids))
+def _select_links(ids: Sequence[str], moment: int) -> Any:
+    return _audiences_query(moment, shares=_NO_ROW, links=Link.entry.in_(ids), album_members=AlbumMember.entry.in_(ids))
 
 
 @prepared.rows(str)
 def _albums_linked_since(account_id: str, since_at: int, moment: int) -> Any:
     is_newer = _later(Link.created_at, Link.reopened_at) > since_at
     is_album_link = (Link.account == account_id) & Link.album.is_null(False)
-    return Link.select(Link.album).where(is_album_link, _is_link_open(moment), is_newer)
+    return Link.select(Link.album).where(is_album_link, _link_has_audience(moment), is_newer)
 
 
 @prepared.number

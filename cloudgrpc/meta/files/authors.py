@@ -14,21 +14,21 @@ from cloudgrpc.meta.jobs.continuations import Step
 from cloudgrpc.meta.models import ROWS_PER_STEP, first_rows
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # Placeholder for an author whose account was removed. Unlike "", it doesn't attribute the version to the owner.
-REMOVED = "removed"
+REMOVED_AUTHOR = "removed"
 
 
-def visible_address(made_by: str | None, person: Person | None) -> str:
+def visible_email(made_by: str | None, person: Principal | None) -> str:
     """Return an author's email address, or "" if it's unknown.
 
     Link visitors, who have no email address themselves, always get "".
     """
-    return made_by if made_by and made_by != REMOVED and person and person.email else ""
+    return made_by if made_by and made_by != REMOVED_AUTHOR and person and person.email else ""
 
 
-def follow(account_id: str, old_email: str) -> None:
+def update_email(account_id: str, old_email: str) -> None:
     """Update the versions that an account made under an address that it has just given up, or lost by its removal."""
     # A `.nomedia` only hides photos while its author is the owner, so these files can't wait for a later step.
     markers = Entry.select(Entry.entry_id).where(Entry.account == account_id, Entry.name_key == SQL("'.nomedia'"))
@@ -39,9 +39,11 @@ def follow(account_id: str, old_email: str) -> None:
 
 
 def update_versions(account_id: str, old_email: str, until_at: int | None) -> None:
-    """Take one step of `follow`. Versions after `until_at` may have been made by the next owner of the address."""
+    """Take one step of `update_email`. Versions after `until_at` may have been made by the next owner of the
+    address.
+    """
     account = Account.get_or_none(Account.account_id == account_id, Account.root_id != "")
-    author = account.email if account else REMOVED
+    author = account.email if account else REMOVED_AUTHOR
     if author == old_email:
         return
     is_outdated = Version.made_by == old_email

@@ -1,8 +1,8 @@
 """Free storage for new data by deleting previous versions and, if the owner has opted in, the oldest items in the
 trash.
 
-The ledger lets such a change exceed the quota. `make_way` and `repay` then run in the transaction that stores the data,
-so a change that is rejected or aborted deletes nothing.
+The ledger lets such a change exceed the quota. `free_file_versions` and `repay_overdraft` then run in the transaction
+that stores the data, so a change that is rejected or aborted deletes nothing.
 """
 
 from __future__ import annotations
@@ -16,34 +16,34 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, past, tree
+from cloudgrpc.meta.files import changes, trash_and_versions, tree
 from cloudgrpc.meta.jobs import continuations
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 MAX_QUEUED_PATH_LENGTH = 400
 
 
-def choose(person: Person, *, is_on: bool) -> None:
+def set_enabled(person: Principal, *, is_on: bool) -> None:
     """Turn `auto_free` on or off for the person's drive, and record an event if the setting changed."""
     if (
         Account.update(auto_free=is_on)
         .where(Account.account_id == person.account_id, Account.auto_free != is_on)
         .execute()
     ):
-        changes.record(kinds.AutoFreeChosen(enabled=is_on), person, person.account_id)
+        changes.record(kinds.AutoFreeChanged(enabled=is_on), person, person.account_id)
 
 
-def make_way(owner_id: str, file_id: str) -> None:
+def free_file_versions(owner_id: str, file_id: str) -> None:
     """Delete a file's oldest versions if its new version has put a drive without `auto_free` over quota.
 
-    With `auto_free`, this does nothing, because `repay` frees storage from the whole drive instead.
+    With `auto_free`, this does nothing, because `repay_overdraft` frees storage from the whole drive instead.
     """
-    balance = quota.balance_of(owner_id)
+    balance = quota.get_balance(owner_id)
     if balance.auto_free or not balance.overdraft_bytes:
         return
 
@@ -51,45 +51,51 @@ def make_way(owner_id: str, file_id: str) -> None:
     def enough(versions: list[tuple[str, int]]) -> list[tuple[str, int]]:
         return versions[: bisect_left(list(accumulate(size for _, size in versions)), balance.overdraft_bytes) + 1]
 
-    older = [(version_id, size) for version_id, size, is_newest in past.of_file(file_id) if not is_newest]
+    previous = [
+        (version_id, size)
+        for version_id, size, is_newest in trash_and_versions.list_freeable_versions(file_id)
+        if not is_newest
+    ]
     # The second pass runs backwards: if a large version has to go anyway, smaller ones before it may be kept.
-    if chosen := enough(enough(older)[::-1]):
-        size = changes.discard(owner_id, [version_id for version_id, _ in chosen])
-        dropped = kinds.VersionsDropped(
-            path=tree.visible_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
+    if chosen := enough(enough(previous)[::-1]):
+        size = changes.delete_versions(owner_id, [version_id for version_id, _ in chosen])
+        event = kinds.VersionsDropped(
+            path=tree.get_owner_path(file_id), file_id=file_id, versions=len(chosen), bytes=size
         )
-        events.record(dropped, account_id=owner_id, by="")
+        events.record(event, account_id=owner_id, by="")
 
 
-def repay(person: Person, owner_id: str, path: str) -> None:
+def repay_overdraft(person: Principal, owner_id: str, path: str) -> None:
     """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it.
 
     This permanently deletes the drive's past, which is its trash and its older versions, the oldest first. It acts only
     on the owner's own change, and only with `auto_free`. `path` appears in the event. If many items have to go, the
     drive stays overdrawn for a few seconds while later steps delete the rest.
     """
-    balance = quota.balance_of(owner_id)
+    balance = quota.get_balance(owner_id)
     if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
         return
-    items = past.oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
+    items = trash_and_versions.find_oldest(owner_id, balance.overdraft_bytes, ITEMS_PER_STEP)
     is_covered = sum(item.size_bytes for item in items) >= balance.overdraft_bytes
     # If the quota was lowered, the trash and previous versions may not cover the overdraft. In that case the change
     # itself needed no storage.
-    if is_covered or (len(items) == ITEMS_PER_STEP and past.holds(owner_id, balance.overdraft_bytes)):
+    if is_covered or (len(items) == ITEMS_PER_STEP and trash_and_versions.can_free(owner_id, balance.overdraft_bytes)):
         _delete(owner_id, items, balance.overdraft_bytes, path)
 
 
 def continue_repaying(owner_id: str, owed_bytes: int, path: str) -> None:
-    """Take the next step of `repay`. It frees no more than `owed_bytes`, even if the quota has been lowered since."""
+    """Take the next step of `repay_overdraft`. It frees no more than `owed_bytes`, even if the quota has been lowered
+    since.
+    """
     tree.lock([owner_id])
     if not Account.select().where(Account.account_id == owner_id, Account.root_id != "", Account.auto_free).exists():
         return
-    owed_bytes = min(owed_bytes, quota.balance_of(owner_id).overdraft_bytes)
-    if items := past.oldest(owner_id, owed_bytes, ITEMS_PER_STEP):
+    owed_bytes = min(owed_bytes, quota.get_balance(owner_id).overdraft_bytes)
+    if items := trash_and_versions.find_oldest(owner_id, owed_bytes, ITEMS_PER_STEP):
         _delete(owner_id, items, owed_bytes, path)
 
 
-def _delete(owner_id: str, items: Sequence[past.Item], owed_bytes: int, path: str) -> None:
+def _delete(owner_id: str, items: Sequence[trash_and_versions.FreeableItem], owed_bytes: int, path: str) -> None:
     """Permanently delete items of a drive's past, and queue the next step if they don't cover `owed_bytes`."""
     size = sum(item.size_bytes for item in items)
     by_file = defaultdict[str, list[str]](list)
@@ -97,9 +103,9 @@ def _delete(owner_id: str, items: Sequence[past.Item], owed_bytes: int, path: st
         if item.version_id:
             by_file[item.entry_id].append(item.version_id)
     for version_ids in by_file.values():
-        changes.discard(owner_id, version_ids)
+        changes.delete_versions(owner_id, version_ids)
     trashed = [item.entry_id for item in items if not item.version_id]
-    changes.take_out(owner_id, trashed)
+    changes.drop_entries(owner_id, trashed)
     freed = kinds.StorageFreed(path=path, entries=len(trashed), versions=len(items) - len(trashed), bytes=size)
     events.record(freed, account_id=owner_id, by="")
     if size < owed_bytes:

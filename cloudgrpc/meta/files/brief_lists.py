@@ -1,4 +1,4 @@
-"""List a folder with only the file details that `ls` shows. Plain rows cost a third of what `folder_lists.page`
+"""List a folder with only the file details that `ls` shows. Plain rows cost a third of what `folder_lists.list_page`
 builds.
 """
 
@@ -16,9 +16,9 @@ from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import Folder
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
-# The columns returned by `_files`.
+# The columns returned by `_files_query`.
 BriefFile = tuple[str, str, int, int, int | None, str, int]
 
 
@@ -26,15 +26,15 @@ BriefFile = tuple[str, str, int, int, int | None, str, int]
 class BriefPage:
     folders: list[Folder]
     files: list[BriefFile]
-    # `last` and `rename_count` have the same meaning as in `folder_lists.Page`.
+    # `last` and `rename_count` have the same meaning as in `folder_lists.FolderPage`.
     last: tuple[str, str, str] | None
     rename_count: int = 0
 
 
-def page(
-    person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
+def list_page(
+    person: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, *, is_natural: bool = False
 ) -> BriefPage:
-    """Return a page of a folder's subfolders and then its files, like `folder_lists.page` without trash.
+    """Return a page of a folder's subfolders and then its files, like `folder_lists.list_page` without trash.
 
     `after` is the previous page's `last`. With `is_natural`, names are sorted in natural order rather than by code
     point. A listing with several pages includes the folder's rename count, so that a client can detect that a rename
@@ -42,40 +42,44 @@ def page(
 
     Raises: Missing.
     """
-    found = _page(person, folder_id, after, limit, is_natural)
+    result = _read_page(person, folder_id, after, limit, is_natural)
     return (
-        replace(found, rename_count=folder_lists.rename_count(folder_id or person.root_id))
-        if after or found.last
-        else found
+        replace(result, rename_count=folder_lists.rename_count(folder_id or person.root_id))
+        if after or result.last
+        else result
     )
 
 
-def _page(
-    person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
+def _read_page(
+    person: Principal, folder_id: str, after: tuple[str, str, str] | None, limit: int, is_natural: bool
 ) -> BriefPage:
     """List the subfolders in full detail, and fill the rest of the page with plain file rows.
 
     `after` and the page's `last` are cursors: the kind, sort key and ID of the entry after which a page starts.
     """
-    first = folder_lists.page(
+    folder_page = folder_lists.list_page(
         person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",), is_natural=is_natural
     )
-    if first.last:
-        return BriefPage(first.folders, [], first.last)
-    remaining = limit - len(first.folders)
+    if folder_page.last:
+        return BriefPage(folder_page.folders, [], folder_page.last)
+    remaining = limit - len(folder_page.folders)
     key = after[1] if after and after[0] == "file" else ""
-    found = _files(is_natural)(folder_id or person.root_id, key, remaining + 1)
-    if len(found) <= remaining:
-        return BriefPage(first.folders, found, None)
-    key_of = sort_key if is_natural else name_key
+    rows = _files_query(is_natural)(folder_id or person.root_id, key, remaining + 1)
+    if len(rows) <= remaining:
+        return BriefPage(folder_page.folders, rows, None)
+    make_key = sort_key if is_natural else name_key
     if not remaining:
-        return BriefPage(first.folders, [], ("folder", key_of(first.folders[-1].name), first.folders[-1].folder_id))
-    file_id, name, *_ = found[remaining - 1]
-    return BriefPage(first.folders, found[:remaining], ("file", key_of(name), file_id))
+        return BriefPage(
+            folder_page.folders,
+            [],
+            ("folder", make_key(folder_page.folders[-1].name), folder_page.folders[-1].folder_id),
+        )
+    file_id, name, *_ = rows[remaining - 1]
+    return BriefPage(folder_page.folders, rows[:remaining], ("file", make_key(name), file_id))
 
 
 @functools.cache
-def _files(is_natural: bool) -> prepared.Query[[str, str, int], list[BriefFile]]:
+def _files_query(is_natural: bool) -> prepared.PreparedQuery[[str, str, int], list[BriefFile]]:
     order = folder_lists.order_column(is_natural=is_natural)
 
     @prepared.rows(BriefFile)

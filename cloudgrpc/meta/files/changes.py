@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
-from cloudgrpc.core.files.folder_history import Change
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
+from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.meta.files.entry_updates import Update
-    from cloudgrpc.meta.files.tree import Limits, Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
 @dataclass(frozen=True)
-class Move:
+class MoveTarget:
     """The destination of a move, and the new name ("" keeps the current name)."""
 
     # None keeps the current folder, and "" means the root folder.
@@ -38,7 +38,7 @@ class Move:
 
 
 @dataclass(frozen=True)
-class Removal:
+class DeleteConditions:
     """The conditions under which an entry may be deleted."""
 
     # The number that a file's newest version must have. None allows any.
@@ -51,15 +51,15 @@ class Removal:
     if_match: str = ""
 
     @property
-    def what(self) -> str:
+    def kind_label(self) -> str:
         return "Folder" if self.is_of_folder else "File"
 
 
-ANY = Removal()
+NO_CONDITIONS = DeleteConditions()
 
 
 def make_folder(
-    person: Person, parent_id: str, name: str, limits: Limits, attributes: Attributes = NO_ATTRIBUTES
+    person: Principal, parent_id: str, name: str, limits: DriveLimits, attributes: FileAttributes = NO_ATTRIBUTES
 ) -> Folder:
     """Create a folder.
 
@@ -68,12 +68,12 @@ def make_folder(
 
     Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries.
     """
-    parent = reach_to_change(person, parent_id, "Folder").check_writable()
+    parent = lock_entry(person, parent_id, "Folder").check_writable()
     if not parent.is_folder:
         raise Missing(what=f"Folder {parent_id}")
-    tree.check_free(parent, name)
-    tree.check_place(parent, name, limits)
-    quota.add(parent.owner_id, items.NEW_FOLDER, actor_id=person.account_id)
+    tree.check_name_free(parent, name)
+    tree.check_path_limits(parent, name, limits)
+    quota.add_items(parent.owner_id, item_limits.NEW_FOLDER, actor_id=person.account_id)
     moment = now()
     entry = Entry.create(
         entry_id=new_id(),
@@ -87,13 +87,15 @@ def make_folder(
         mode=attributes.mode,
         is_foreign=not parent.is_own,
     )
-    made = kinds.FolderMade(path=inside(parent.owner_path, name), folder_id=entry.entry_id)
-    change = Change("added", parent.way_to(entry.entry_id, name))
-    record(made, person, parent.owner_id, inside(parent.seen_path, name), change=change)
+    event = kinds.FolderCreated(path=join_path(parent.owner_path, name), folder_id=entry.entry_id)
+    change = FolderHistoryChange("added", parent.path_entries_to(entry.entry_id, name))
+    record(event, person, parent.owner_id, join_path(parent.seen_path, name), change=change)
     return Folder(entry.entry_id, parent.entry_id, name, moment, moment)
 
 
-def move(person: Person, entry_id: str, to: Move, limits: Limits, *, along_with: Sequence[Update] = ()) -> str:
+def move(
+    person: Principal, entry_id: str, to: MoveTarget, limits: DriveLimits, *, along_with: Sequence[Update] = ()
+) -> str:
     """Move or rename a file or folder. Return its new path as the person sees it.
 
     `along_with` lists further updates to the entry, which are applied in the same step unless the move is rejected.
@@ -101,47 +103,47 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits, *, along_with:
     Raises: Missing, InvalidField for the root folder, ReadOnlyShare, OwnerOnly for the shared entry itself, OtherDrive,
     NameTaken, FolderCycle, VersionMoved, TooDeep, PathTooLong.
     """
-    moved = reach_to_change(person, entry_id).check_movable("file_id")
+    moved = lock_entry(person, entry_id).check_movable("file_id")
     if to.folder_id is None:
-        target = tree.reach_folder(person, moved.parent_id or "")
+        target = tree.resolve_folder(person, moved.parent_id or "")
     else:
-        target = tree.reach_folder(person, to.folder_id).check_writable()
+        target = tree.resolve_folder(person, to.folder_id).check_writable()
     if target.owner_id != moved.owner_id:
         raise OtherDrive(name=moved.name)
     check_version(moved.version_id, moved.name, to.expected_version)
     name = to.name or moved.name
     if moved.is_folder and tree.is_within(moved.entry_id, target.entry_id):
         raise FolderCycle(name=moved.name)
-    existing = tree.live_child(target.entry_id, name)
+    existing = tree.find_live_child(target.entry_id, name)
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
-    _check_fits(moved, target, name, limits)
+    _check_path_limits(moved, target, name, limits)
     entry_updates.apply([MoveEntry(person, moved, target, name), *along_with])
-    event = kinds.Moved(source=moved.owner_path, path=inside(target.owner_path, name), entry_id=moved.entry_id)
-    change = Change("moved", target.way_to(moved.entry_id, name), moved.way)
-    record(event, person, moved.owner_id, inside(target.seen_path, name), moved.seen_path, change=change)
-    return inside(target.path, name)
+    event = kinds.EntryMoved(source=moved.owner_path, path=join_path(target.owner_path, name), entry_id=moved.entry_id)
+    change = FolderHistoryChange("moved", target.path_entries_to(moved.entry_id, name), moved.path_entries)
+    record(event, person, moved.owner_id, join_path(target.seen_path, name), moved.seen_path, change=change)
+    return join_path(target.path, name)
 
 
-def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
+def trash(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> bool:
     """Move a file, or a folder with everything in it, to its owner's trash. Return False if it was purged instead.
 
     Raises: Missing (also if the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
     OwnerOnly, VersionMoved, FolderNotEmpty, PreconditionFailed.
     """
-    entry = reach_to_change(person, entry_id, conditions.what).check_movable("file_id")
+    entry = lock_entry(person, entry_id, conditions.kind_label).check_movable("file_id")
     # A backup access key bypasses the trash in its owner's drive.
-    if tree.keeps_no_past(person, entry.owner_id):
+    if tree.is_history_disabled(person, entry.owner_id):
         purge(person, entry_id, conditions)
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     entry_updates.apply([TrashEntry(person, entry)])
-    trashed = kinds.Trashed(path=entry.owner_path, entry_id=entry.entry_id)
-    record(trashed, person, entry.owner_id, entry.seen_path, change=Change("deleted", entry.way))
+    event = kinds.EntryTrashed(path=entry.owner_path, entry_id=entry.entry_id)
+    record(event, person, entry.owner_id, entry.seen_path, change=FolderHistoryChange("deleted", entry.path_entries))
     return True
 
 
-def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
+def purge(person: Principal, entry_id: str, conditions: DeleteConditions = NO_CONDITIONS) -> int:
     """Permanently delete an entry and its contents, whether or not it's in the trash. Return the bytes freed.
 
     The freed storage is available immediately. The `purging` module deletes the rows later in small batches, after
@@ -150,21 +152,21 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
     Raises: the same errors as `trash`, and OwnerOnly if the entry belongs to someone else.
     """
     tree.lock([person.account_id])
-    if tree.trashed_top(person, entry_id) is None:
-        live = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id")
+    if tree.find_trashed_root(person, entry_id) is None:
+        live = tree.resolve_entry(person, entry_id, conditions.kind_label).check_own().check_movable("file_id")
         path = live.owner_path
-        change = Change("deleted", live.way)
+        change = FolderHistoryChange("deleted", live.path_entries)
     else:
         live = None
-        path = tree.visible_path(entry_id)
+        path = tree.get_owner_path(entry_id)
         change = None
     check_removal(Entry.get_by_id(entry_id), conditions)
     size = entry_updates.apply([PurgeEntry(person, entry_id, live)])[entry_id]
-    record(kinds.Purged(path=path, entry_id=entry_id, bytes=size), person, person.account_id, change=change)
+    record(kinds.EntryPurged(path=path, entry_id=entry_id, bytes=size), person, person.account_id, change=change)
     return size
 
 
-def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
+def drop_entries(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     """Mark entries and their contents as permanently deleted. Return the bytes freed, by entry ID.
 
     The entries must belong to this account, and the caller must have locked its drive. No entry may be inside another.
@@ -172,14 +174,14 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     return entry_updates.apply([DropEntries(account_id, entry_ids)])
 
 
-def discard(owner_id: str, version_ids: Sequence[str]) -> int:
+def delete_versions(owner_id: str, version_ids: Sequence[str]) -> int:
     """Permanently delete some previous versions of one file. Return the bytes freed.
 
     The versions are moved to a new entry that is marked as permanently deleted. The `purging` module then deletes their
     rows in small batches. The caller must have locked the drive.
     """
     # Unfinished uploads to this file may have been relying on freeing these versions, which they no longer can.
-    quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
+    quota.cancel_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
     totals.remove_versions(owner_id, version_ids)
     moment = now()
     purged_entry = Entry.create(
@@ -194,7 +196,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     )
     count = 0
     size = 0
-    for batch in tree.batches(version_ids):
+    for batch in tree.split_batches(version_ids):
         chosen = Version.version_id.in_(batch)
         # Extra versions, which are kept beyond the version limit, never count towards the quota.
         counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
@@ -202,18 +204,18 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
         size = size + sum(size_bytes for (size_bytes,) in counted)
         Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, size)
-    quota.count(owner_id, items.Items(versions=-count))
+    quota.count(owner_id, item_limits.ItemCounts(versions=-count))
     return size
 
 
-def reach_to_change(person: Person, entry_id: str, what: str = "File") -> Reached:
+def lock_entry(person: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
     """Lock the drive that contains an entry, and return the entry's current state. Raises: Missing."""
-    owner_id = tree.reach(person, entry_id, what).owner_id
+    owner_id = tree.resolve_entry(person, entry_id, what).owner_id
     tree.lock([owner_id])
-    return tree.reach(person, entry_id, what)
+    return tree.resolve_entry(person, entry_id, what)
 
 
-def inside(folder_path: str, name: str) -> str:
+def join_path(folder_path: str, name: str) -> str:
     """Return the path of `name` in a folder."""
     return f"{folder_path.rstrip('/')}/{name}"
 
@@ -232,12 +234,12 @@ def check_version(version_id: str | None, name: str, expected: int | None) -> No
 
 def record(
     event: kinds.AccountEvent,
-    person: Person,
+    person: Principal,
     owner_id: str,
     seen_path: str = "",
     seen_source: str = "",
     *,
-    change: Change | None = None,
+    change: FolderHistoryChange | None = None,
     by: str | None = None,
 ) -> None:
     """Record an event in the owner's drive, caused by `person`, who may be a share member.
@@ -259,7 +261,7 @@ def record(
         events.record(event, account_id=owner_id, actor_id=person.account_id, change=change, by=person.email, seen=seen)
 
 
-def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> None:
+def _check_path_limits(moved: AccessibleEntry, target: AccessibleEntry, name: str, limits: DriveLimits) -> None:
     """Check that a moved entry and its contents will stay within the depth and path length limits.
 
     Raises: TooDeep, PathTooLong.
@@ -267,17 +269,17 @@ def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> N
     if target.depth < moved.depth and target.path_bytes + tree.path_bytes(name) <= moved.path_bytes:
         # No path gets deeper or longer, so there is no need to check the folder's contents.
         return
-    height, longest = tree.extent_below(moved.entry_id) if moved.is_folder else (0, 0)
-    tree.check_place(target, name, limits, height, longest)
+    height, longest = tree.measure_subtree(moved.entry_id) if moved.is_folder else (0, 0)
+    tree.check_path_limits(target, name, limits, height, longest)
 
 
-def check_removal(entry: Entry, conditions: Removal) -> None:
+def check_removal(entry: Entry, conditions: DeleteConditions) -> None:
     """Check that an entry meets the conditions of its deletion. The caller must have locked the drive.
 
     Raises: Missing, VersionMoved, PreconditionFailed, FolderNotEmpty.
     """
     if conditions.is_of_folder and entry.kind != "folder":
-        raise Missing(what=f"{conditions.what} {entry.entry_id}")
+        raise Missing(what=f"{conditions.kind_label} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)
     preconditions.check(conditions.if_match, lambda: preconditions.entry_token(entry.entry_id), entry.name)
     if conditions.only_empty and Entry.get_or_none(Entry.parent == entry.entry_id) is not None:

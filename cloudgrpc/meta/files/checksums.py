@@ -23,7 +23,7 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.encryption.sealing import ContentCipher
 
 
 @dataclass(frozen=True)
@@ -32,11 +32,11 @@ class StoredContent:
 
     name: str
     size_bytes: int
-    seal: Seal | None = field(repr=False)
+    seal: ContentCipher | None = field(repr=False)
 
 
 @dataclass(slots=True)
-class _Row:
+class _ChecksumRow:
     version_id: str
     number: int
     size_bytes: int
@@ -50,20 +50,22 @@ class _Row:
     owners_key: str
 
 
-def known(version_ids: Sequence[str]) -> dict[str, str]:
+def get_stored(version_ids: Sequence[str]) -> dict[str, str]:
     """Return the checksums of the given versions, omitting versions that have none. Raises: MasterKeyMissing."""
-    rows = (row for row in _rows(version_ids) if row.checksums)
-    opened = {row.version_id: sealing.listed_digest(row.owners_key, row.wrapped_key, row.checksums) for row in rows}
-    return {version_id: text for version_id, text in opened.items() if text}
+    rows = (row for row in _select_rows(version_ids) if row.checksums)
+    decrypted = {
+        row.version_id: sealing.decrypt_digest_or_empty(row.owners_key, row.wrapped_key, row.checksums) for row in rows
+    }
+    return {version_id: text for version_id, text in decrypted.items() if text}
 
 
-def content(version_id: str) -> StoredContent:
+def get_content(version_id: str) -> StoredContent:
     """Look up a version, regardless of who owns it. Raises: Missing, KeyDamaged, MasterKeyMissing."""
-    row = _row(version_id)
-    return StoredContent(row.name, row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key))
+    row = _get_row(version_id)
+    return StoredContent(row.name, row.size_bytes, sealing.get_seal(row.owners_key, row.wrapped_key))
 
 
-def claims_to_verify() -> list[str]:
+def list_claims_to_verify() -> list[str]:
     """Return the versions whose claimed digests may be needed by someone besides the uploader, newest first.
 
     An owner's own uploads aren't verified until the owner shares something. Until then, their bytes never pass through
@@ -72,7 +74,7 @@ def claims_to_verify() -> list[str]:
     return _claims_to_verify(now())
 
 
-def take_job(version_id: str) -> queue.Attempt | None:
+def start_verification(version_id: str) -> queue.JobAttempt | None:
     """Start an attempt to verify a claim. Return None if another attempt is running or failed too recently.
 
     Sharing a folder can make thousands of claims worth verifying, so a claim's job isn't created until the first
@@ -80,11 +82,11 @@ def take_job(version_id: str) -> queue.Attempt | None:
 
     Raises: Missing.
     """
-    queue.add(DIGEST, version_id, account_id=_row(version_id).owner_id, version_id=version_id)
-    return queue.take(DIGEST, version_id)
+    queue.add(DIGEST, version_id, account_id=_get_row(version_id).owner_id, version_id=version_id)
+    return queue.claim(DIGEST, version_id)
 
 
-def settle(version_id: str, digest: str, checksums: str) -> None:
+def store_computed(version_id: str, digest: str, checksums: str) -> None:
     """Store the digest and checksums that the gateway computed from a version's content.
 
     A claim is a digest that a client reported for a direct upload, whose bytes the gateway didn't see. A false claim is
@@ -95,26 +97,26 @@ def settle(version_id: str, digest: str, checksums: str) -> None:
 
     Raises: Missing, KeyDamaged, MasterKeyMissing.
     """
-    row = _row(version_id)
-    seal = sealing.seal_of(row.owners_key, row.wrapped_key)
-    stored_digest, stored_checksums = (seal.close_digest(text) if seal else text for text in (digest, checksums))
+    row = _get_row(version_id)
+    seal = sealing.get_seal(row.owners_key, row.wrapped_key)
+    stored_digest, stored_checksums = (seal.encrypt_digest(text) if seal else text for text in (digest, checksums))
     # In the meantime, another gateway may have verified the version or given it a key.
-    is_as_read = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
-    settled = Version.update(
+    is_unchanged = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
+    update = Version.update(
         checksums=stored_checksums, claimed_by="", digest=stored_digest if row.claimed_by else row.digest
     )
-    is_changed = settled.where((Version.version_id == version_id) & is_as_read).execute()
+    is_changed = update.where((Version.version_id == version_id) & is_unchanged).execute()
     queue.remove(DIGEST, version_id)
-    if is_changed and row.claimed_by and stored_digest != row.digest and tree.is_kept(row.file_id):
-        corrected = kinds.VersionCorrected(path=tree.visible_path(row.file_id), file_id=row.file_id, version=row.number)
-        events.record(corrected, account_id=row.owner_id, by="")
+    if is_changed and row.claimed_by and stored_digest != row.digest and tree.is_retained(row.file_id):
+        event = kinds.VersionCorrected(path=tree.get_owner_path(row.file_id), file_id=row.file_id, version=row.number)
+        events.record(event, account_id=row.owner_id, by="")
 
 
-def _row(version_id: str) -> _Row:
-    found = _rows([version_id])
-    if not found:
+def _get_row(version_id: str) -> _ChecksumRow:
+    rows = _select_rows([version_id])
+    if not rows:
         raise Missing(what="The version")
-    return found[0]
+    return rows[0]
 
 
 @prepared.rows(str)
@@ -123,18 +125,18 @@ def _claims_to_verify(moment: int) -> Any:
     # Written exactly as in the partial index. SQLite won't match the index if a parameter is used.
     is_claimed = Version.claimed_by != SQL("''")
     is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))
-    is_its_job = (Job.kind == DIGEST.name) & (Job.subject == Version.version_id)
-    is_held_back = fn.EXISTS(Job.select(Job.kind).where(is_its_job, Job.due_at > moment))
+    is_version_job = (Job.kind == DIGEST.name) & (Job.subject == Version.version_id)
+    is_deferred = fn.EXISTS(Job.select(Job.kind).where(is_version_job, Job.due_at > moment))
     return (
         Version.select(Version.version_id)
         .join(Entry)
-        .where(is_claimed, Entry.purged_at.is_null(), (Version.claimed_by != Entry.account) | is_sharing, ~is_held_back)
+        .where(is_claimed, Entry.purged_at.is_null(), (Version.claimed_by != Entry.account) | is_sharing, ~is_deferred)
         .order_by(Version.created_at.desc())
     )
 
 
-@prepared.rows(_Row)
-def _rows(ids: Sequence[str]) -> Any:
+@prepared.rows(_ChecksumRow)
+def _select_rows(ids: Sequence[str]) -> Any:
     return (
         Version.select(
             Version.version_id,
@@ -147,7 +149,7 @@ def _rows(ids: Sequence[str]) -> Any:
             Entry.entry_id.alias("file_id"),
             Entry.name,
             Entry.account.alias("owner_id"),
-            sealing.owners_key(Entry.account).alias("owners_key"),
+            sealing.owner_key_subquery(Entry.account).alias("owners_key"),
         )
         .join(Entry)
         .where(Version.version_id.in_(ids))

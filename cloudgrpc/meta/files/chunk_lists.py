@@ -16,7 +16,7 @@ from cloudgrpc.meta.replication.models import Chunk, Copy
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.encryption.sealing import ContentCipher
 
 
 # One row per copy: the version ID; the chunk's position, ID, length and checksum; whether the chunk is encrypted; and
@@ -25,7 +25,7 @@ _CopyRow = tuple[str, int, str, int, str, int, str | None, str | None]
 
 
 @dataclass(frozen=True)
-class Holder:
+class ChunkReplica:
     """A node that stores a copy of a chunk."""
 
     node_id: str
@@ -33,7 +33,7 @@ class Holder:
 
 
 @dataclass(frozen=True)
-class Piece:
+class VersionChunk:
     """One chunk of a version, with everything needed to read it.
 
     `holders` lists the nodes that store a copy, excluding copies that are marked for deletion.
@@ -43,12 +43,12 @@ class Piece:
     chunk_id: str
     length: int
     checksum: str
-    holders: tuple[Holder, ...]
+    holders: tuple[ChunkReplica, ...]
     # None if the chunk isn't encrypted.
-    seal: Seal | None = field(default=None, repr=False, compare=False)
+    seal: ContentCipher | None = field(default=None, repr=False, compare=False)
 
 
-def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:
+def list_chunks(version_id: str, after: int, limit: int, seal: ContentCipher | None = None) -> list[VersionChunk]:
     """Return up to `limit` chunks of a version in order, starting after position `after` (-1 for the start).
 
     `seal` is the version's Seal, or None if the version wasn't encrypted when the file was looked up. If it has been
@@ -56,29 +56,31 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
     """
     rows = _copies_between(version_id, after, last=after + limit)
     if seal is None and any(is_sealed for *_, is_sealed, _node_id, _state in rows):
-        owners_key, wrapped_key = _keys(version_id)[0]
-        seal = sealing.seal_of(owners_key, wrapped_key)
-    return [piece for _, piece in _pieces_of(rows, {version_id: seal})]
+        owners_key, wrapped_key = _select_keys(version_id)[0]
+        seal = sealing.get_seal(owners_key, wrapped_key)
+    return [piece for _, piece in _rows_to_chunks(rows, {version_id: seal})]
 
 
-def pieces_at(position: int, seals: Mapping[str, Seal | None]) -> dict[str, Piece]:
+def get_chunks_at(position: int, seals: Mapping[str, ContentCipher | None]) -> dict[str, VersionChunk]:
     """Return the chunk at `position` of each version that has one.
 
     Both `seals` and the result are keyed by version ID. This function never loads a Seal. A caller that only fetches
     the stored bytes passes None, so it isn't affected by damaged keys.
     """
-    return dict(_pieces_of(_copies_at(position, list(seals)), seals))
+    return dict(_rows_to_chunks(_copies_at(position, list(seals)), seals))
 
 
-def _pieces_of(rows: Iterable[_CopyRow], seals: Mapping[str, Seal | None]) -> Iterator[tuple[str, Piece]]:
+def _rows_to_chunks(
+    rows: Iterable[_CopyRow], seals: Mapping[str, ContentCipher | None]
+) -> Iterator[tuple[str, VersionChunk]]:
     """Yield each chunk with its version ID. The rows for one chunk must be consecutive."""
     for chunk_columns, copies in itertools.groupby(rows, key=lambda row: row[:6]):
         version_id, position, chunk_id, length, checksum, is_sealed = chunk_columns
         seal = seals[version_id] if is_sealed else None
-        yield version_id, Piece(position, chunk_id, length, checksum, _holders(copies), seal)
+        yield version_id, VersionChunk(position, chunk_id, length, checksum, _to_holders(copies), seal)
 
 
-def _copies() -> Any:
+def _copies_query() -> Any:
     chunk_columns = Extent.position, Extent.chunk, Extent.length, Chunk.checksum, Chunk.is_sealed
     return (
         Extent.select(Extent.version, *chunk_columns, Copy.node, Copy.state)
@@ -89,24 +91,24 @@ def _copies() -> Any:
 
 @prepared.rows(_CopyRow)
 def _copies_between(version_id: str, after: int, last: int) -> Any:
-    query = _copies().where(Extent.version == version_id, Extent.position > after, Extent.position <= last)
+    query = _copies_query().where(Extent.version == version_id, Extent.position > after, Extent.position <= last)
     return query.order_by(Extent.position)
 
 
 @prepared.rows(_CopyRow)
 def _copies_at(position: int, version_ids: Sequence[str]) -> Any:
-    return _copies().where(Extent.version.in_(version_ids), Extent.position == position).order_by(Extent.version)
+    return _copies_query().where(Extent.version.in_(version_ids), Extent.position == position).order_by(Extent.version)
 
 
 @prepared.rows(tuple[str, str])
-def _keys(version_id: str) -> Any:
-    query = Version.select(sealing.owners_key(Entry.account), Version.wrapped_key)
+def _select_keys(version_id: str) -> Any:
+    query = Version.select(sealing.owner_key_subquery(Entry.account), Version.wrapped_key)
     return query.join(Entry).where(Version.version_id == version_id)
 
 
-def _holders(copies: Iterable[tuple[Any, ...]]) -> tuple[Holder, ...]:
+def _to_holders(copies: Iterable[tuple[Any, ...]]) -> tuple[ChunkReplica, ...]:
     """Return the nodes that store copies of a chunk.
 
     A chunk without copies has a single row whose node is None.
     """
-    return tuple(Holder(node_id, state == "good") for *_, node_id, state in copies if node_id is not None)
+    return tuple(ChunkReplica(node_id, state == "good") for *_, node_id, state in copies if node_id is not None)

@@ -23,14 +23,14 @@ from cloudgrpc.meta.replication.models import Copy
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
-ALL = 1 << 30
+NO_LIMIT = 1 << 30
 SECOND_NS = 1_000_000_000
 
 
 @dataclass(slots=True)
-class Holder:
+class CandidateVersion:
     """A version, in the drive or in its trash."""
 
     version_id: str
@@ -50,24 +50,26 @@ class Holder:
     is_live: bool = False
 
 
-class Holders:
+class VersionFinder:
     """A cached version lookup for one person. Only valid within one transaction."""
 
-    def __init__(self, person: Person) -> None:
+    def __init__(self, person: Principal) -> None:
         self._person = person
         self._ancestry = Ancestry()
-        self._of_size: dict[tuple[int, int, int | None], list[Holder]] = {}
+        self._of_size: dict[tuple[int, int, int | None], list[CandidateVersion]] = {}
         self._digests: dict[str, str] = {}
 
     @cached_property
     def owners_key(self) -> str:
-        return sealing.wrapped_of(self._person.account_id)
+        return sealing.get_wrapped_key(self._person.account_id)
 
-    def by_id(self, version_ids: Sequence[str]) -> dict[str, Holder]:
-        found = _by_id(version_ids, self._person.account_id)
-        return {holder.version_id: holder for holder in self._readable(found)}
+    def find_by_id(self, version_ids: Sequence[str]) -> dict[str, CandidateVersion]:
+        versions = _select_by_id(version_ids, self._person.account_id)
+        return {holder.version_id: holder for holder in self._filter_readable(versions)}
 
-    def of_size(self, size_bytes: int, limit: int = ALL, modified_ns: int | None = None) -> list[Holder]:
+    def find_by_size(
+        self, size_bytes: int, limit: int = NO_LIMIT, modified_ns: int | None = None
+    ) -> list[CandidateVersion]:
         """Return up to `limit` versions of this size.
 
         With `modified_ns`, return only versions modified in the same second. Only versions that the person may read are
@@ -79,51 +81,53 @@ class Holders:
         if key not in self._of_size:
             # Files outside an access key's folder must not use up the limit, or the response would reveal that they
             # exist.
-            max_count = ALL if tree.is_confined(self._person) else limit
+            max_count = NO_LIMIT if tree.is_confined(self._person) else limit
             if second is None:
-                found = _with_size(self._person.account_id, size_bytes, max_count)
+                versions = _select_by_size(self._person.account_id, size_bytes, max_count)
             else:
-                found = _with_time(self._person.account_id, size_bytes, max_count, *_span(second))
-            self._of_size[key] = self._readable(found)[:limit]
+                versions = _select_by_size_and_time(
+                    self._person.account_id, size_bytes, max_count, *_nanosecond_range(second)
+                )
+            self._of_size[key] = self._filter_readable(versions)[:limit]
         return self._of_size[key]
 
-    def digest(self, holder: Holder) -> str:
+    def get_digest(self, holder: CandidateVersion) -> str:
         """Return a version's digest, or "" if the person must not rely on it."""
         if not digests.is_trusted(holder.claimed_by, self._person):
             return ""
         if holder.version_id not in self._digests:
-            opened = sealing.listed_digest(self.owners_key, holder.wrapped_key, holder.stored_digest)
-            self._digests[holder.version_id] = opened
+            decrypted = sealing.decrypt_digest_or_empty(self.owners_key, holder.wrapped_key, holder.stored_digest)
+            self._digests[holder.version_id] = decrypted
         return self._digests[holder.version_id]
 
-    def _readable(self, found: Sequence[Holder]) -> list[Holder]:
+    def _filter_readable(self, versions: Sequence[CandidateVersion]) -> list[CandidateVersion]:
         """Set `is_live` on each version, and return those that are live or in a trash the person can open."""
-        self._ancestry.learn(holder.parent_id for holder in found if holder.parent_id)
-        for holder in found:
-            names = holder.parent_id and self._ancestry.names_below(holder.parent_id, self._person.root_id)
+        self._ancestry.load(holder.parent_id for holder in versions if holder.parent_id)
+        for holder in versions:
+            names = holder.parent_id and self._ancestry.relative_names(holder.parent_id, self._person.root_id)
             holder.is_live = names is not None
-        return [holder for holder in found if holder.is_live or self._is_in_trash(holder)]
+        return [holder for holder in versions if holder.is_live or self._is_in_trash(holder)]
 
-    def _is_in_trash(self, holder: Holder) -> bool:
+    def _is_in_trash(self, holder: CandidateVersion) -> bool:
         """Return whether a version that is not live is in a trash that the person can open."""
         is_purged = self._ancestry.is_purged(holder.parent_id) if holder.parent_id else holder.purged_at is not None
         return not is_purged and not tree.is_confined(self._person)
 
 
-def _span(second: int) -> tuple[int, int]:
+def _nanosecond_range(second: int) -> tuple[int, int]:
     """Return the first and last nanosecond of a second, clamped to the column's range."""
     return max(second * SECOND_NS, -(1 << 63)), min((second + 1) * SECOND_NS, 1 << 63) - 1
 
 
-def _lacks(copies: Any) -> Any:
+def _lacks_good_copy(copies: Any) -> Any:
     """Return a condition that is true if any chunk of the version has no good copy among `copies`."""
     good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
     content = Extent.select(Extent.position).where(Extent.version == Version.version_id, IS_CONTENT)
     return fn.EXISTS(content.where(~fn.EXISTS(good)))
 
 
-def _holders(account_id: str) -> Any:
-    """Return a query for an account's versions, with the fields of `Holder`."""
+def _versions_query(account_id: str) -> Any:
+    """Return a query for an account's versions, with the fields of `CandidateVersion`."""
     return (
         Version.select(
             Version.version_id,
@@ -136,8 +140,8 @@ def _holders(account_id: str) -> Any:
             Version.claimed_by,
             Version.checksums,
             (Entry.version_id == Version.version_id).alias("is_newest"),
-            _lacks(Copy.select(Copy.node)).alias("is_lost"),
-            _lacks(Copy.select(Copy.node).join(Node).where(Node.is_online)).alias("is_unreachable"),
+            _lacks_good_copy(Copy.select(Copy.node)).alias("is_lost"),
+            _lacks_good_copy(Copy.select(Copy.node).join(Node).where(Node.is_online)).alias("is_unreachable"),
         )
         .join(Entry)
         # The concatenation stops the database from using the account index, which would read the whole drive.
@@ -145,21 +149,21 @@ def _holders(account_id: str) -> Any:
     )
 
 
-def _of_size(account_id: str, size_bytes: int, limit: int) -> Any:
-    found = _holders(account_id).where(Version.size_bytes == size_bytes, Entry.purged_at.is_null())
-    return found.order_by(Version.modified_ns.desc()).limit(limit)
+def _size_query(account_id: str, size_bytes: int, limit: int) -> Any:
+    query = _versions_query(account_id).where(Version.size_bytes == size_bytes, Entry.purged_at.is_null())
+    return query.order_by(Version.modified_ns.desc()).limit(limit)
 
 
-@prepared.rows(Holder)
-def _by_id(ids: Sequence[str], account_id: str) -> Any:
-    return _holders(account_id).where(Version.version_id.in_(ids))
+@prepared.rows(CandidateVersion)
+def _select_by_id(ids: Sequence[str], account_id: str) -> Any:
+    return _versions_query(account_id).where(Version.version_id.in_(ids))
 
 
-@prepared.rows(Holder)
-def _with_size(account_id: str, size_bytes: int, limit: int) -> Any:
-    return _of_size(account_id, size_bytes, limit)
+@prepared.rows(CandidateVersion)
+def _select_by_size(account_id: str, size_bytes: int, limit: int) -> Any:
+    return _size_query(account_id, size_bytes, limit)
 
 
-@prepared.rows(Holder)
-def _with_time(account_id: str, size_bytes: int, limit: int, first_ns: int, last_ns: int) -> Any:
-    return _of_size(account_id, size_bytes, limit).where(Version.modified_ns.between(first_ns, last_ns))
+@prepared.rows(CandidateVersion)
+def _select_by_size_and_time(account_id: str, size_bytes: int, limit: int, first_ns: int, last_ns: int) -> Any:
+    return _size_query(account_id, size_bytes, limit).where(Version.modified_ns.between(first_ns, last_ns))

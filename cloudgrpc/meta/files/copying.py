@@ -6,28 +6,28 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.files.folder_history import Change
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.errors import FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption.sealing import Rewrapper
 from cloudgrpc.meta.files import auto_free, folder_copies, provenance, tree, versions
-from cloudgrpc.meta.files.changes import inside, record
+from cloudgrpc.meta.files.changes import join_path, record
 from cloudgrpc.meta.files.folder_copies import CopyNeedsSteps, Draft, FolderCopy
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.links import gate
+from cloudgrpc.meta.links import access_check
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import captions
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.folder_copies import Listing
-    from cloudgrpc.meta.files.tree import Child, Limits, Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, ChildEntry, DriveLimits, Principal
 
 
 @dataclass(frozen=True)
-class CopyTo:
+class CopyTarget:
     """The destination of a copy."""
 
     # The destination folder, or "" for the root folder.
@@ -43,7 +43,7 @@ class CopyTo:
 
 
 @dataclass(frozen=True)
-class Copied:
+class EntryCopyResult:
     # The ID of the copy.
     entry_id: str
     files: int
@@ -51,42 +51,42 @@ class Copied:
     size_bytes: int
 
 
-def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -> Copied:
+def copy(person: Principal, entry_id: str, to: CopyTarget, limits: DriveLimits, keep: int) -> EntryCopyResult:
     """Copy a file, or a folder with everything in it. Only the newest version of each file is copied.
 
     If the copy replaces an existing file, `keep` is the number of versions that this file may have.
 
     Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyNeedsSteps,
     CopyInterrupted, QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions, and as
-    `gate.check_copy`.
+    `access_check.check_copy`.
     """
-    tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
-    source = tree.reach(person, entry_id)
+    tree.lock([tree.resolve_entry(person, entry_id).owner_id, tree.resolve_folder(person, to.folder_id).owner_id])
+    source = tree.resolve_entry(person, entry_id)
     # A member who joined through an invitation link must not copy content that an admin has taken down.
-    gate.check_copy(person, source)
-    target = tree.reach_folder(person, to.folder_id).check_writable()
+    access_check.check_copy(person, source)
+    target = tree.resolve_folder(person, to.folder_id).check_writable()
     name = to.name or source.name
     if source.is_folder and tree.is_within(source.entry_id, target.entry_id):
         raise FolderCycle(name=source.name or "The root folder")
     if not name:
         raise InvalidField(field="new_name", reason="is required when copying a root folder")
-    existing = tree.live_child(target.entry_id, name)
+    existing = tree.find_live_child(target.entry_id, name)
     _check_existing(source, existing, to, name)
     if to.draft:
         copied = _attach(to.draft, source, target, name, limits)
     elif existing is not None:
-        copied = _replace(person, source, existing, target, keep)
+        copied = _replace_file(person, source, existing, target, keep)
     else:
-        height, longest = tree.extent_below(source.entry_id) if source.is_folder else (0, 0)
-        tree.check_place(target, name, limits, height, longest)
+        height, longest = tree.measure_subtree(source.entry_id) if source.is_folder else (0, 0)
+        tree.check_path_limits(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
-    _record(person, source, target, name, copied, action="changed" if existing else "added")
+    _record_copy(person, source, target, name, copied, action="changed" if existing else "added")
     # With `auto_free`, the copy may have exceeded the quota. If so, delete the oldest trash and versions to make room.
-    auto_free.repay(person, target.owner_id, inside(target.owner_path, name))
+    auto_free.repay_overdraft(person, target.owner_id, join_path(target.owner_path, name))
     return copied
 
 
-def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None:
+def copy_onto(person: Principal, source: AccessibleEntry, file: AccessibleEntry, keep: int) -> None:
     """Overwrite a file with another file's content, even if the person has no access to its folder.
 
     The caller must have locked both drives and checked access. Afterwards, the caller prunes the versions and repays
@@ -94,12 +94,20 @@ def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None
 
     Raises: QuotaExceeded.
     """
-    gate.check_copy(person, source)
+    access_check.check_copy(person, source)
     _, size_bytes = _add_version(person, source, file, file, keep)
-    _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes), action="changed")
+    _record_copy(person, source, file, "", EntryCopyResult(file.entry_id, 1, 0, size_bytes), action="changed")
 
 
-def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied, *, action: str) -> None:
+def _record_copy(
+    person: Principal,
+    source: AccessibleEntry,
+    target: AccessibleEntry,
+    name: str,
+    copied: EntryCopyResult,
+    *,
+    action: str,
+) -> None:
     """Record a copy event in the target's drive.
 
     `target` is the destination folder, or the overwritten file itself if `name` is "". `action` is "added" or
@@ -110,8 +118,8 @@ def _record(person: Person, source: Reached, target: Reached, name: str, copied:
     else:
         # The target's owner may not be allowed to see the source's path.
         source_path = source.seen_path if target.is_own else source.name
-    path, seen_path = (inside(one, name) if name else one for one in (target.owner_path, target.seen_path))
-    event = kinds.Copied(
+    path, seen_path = (join_path(base, name) if name else base for base in (target.owner_path, target.seen_path))
+    event = kinds.EntryCopied(
         source=source_path,
         path=path,
         entry_id=copied.entry_id,
@@ -119,29 +127,33 @@ def _record(person: Person, source: Reached, target: Reached, name: str, copied:
         folders=copied.folders,
         bytes=copied.size_bytes,
     )
-    change = Change(action, target.way_to(copied.entry_id, name) if name else target.way)
+    change = FolderHistoryChange(action, target.path_entries_to(copied.entry_id, name) if name else target.path_entries)
     record(event, person, target.owner_id, seen_path, source.seen_path, change=change)
 
 
-def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: str) -> None:
+def _check_existing(source: AccessibleEntry, existing: ChildEntry | None, to: CopyTarget, name: str) -> None:
     """Check that the existing entry with this name, if any, may be replaced. Raises: NameTaken, VersionMoved."""
     if existing is not None:
         can_replace = to.replace and {source.kind, existing.kind} == {"file"} and existing.entry_id != source.entry_id
         if not can_replace:
             raise NameTaken(name=name)
-    version = versions.newest_number(existing.entry_id) if existing else 0
+    version = versions.get_newest_number(existing.entry_id) if existing else 0
     if to.expected_version is not None and version != to.expected_version:
         raise VersionMoved(name=name, version=version, expected=to.expected_version)
 
 
-def _replace(person: Person, source: Reached, existing: Child, target: Reached, keep: int) -> Copied:
+def _replace_file(
+    person: Principal, source: AccessibleEntry, existing: ChildEntry, target: AccessibleEntry, keep: int
+) -> EntryCopyResult:
     number, size_bytes = _add_version(person, source, existing, target, keep)
-    keep = versions.limit_for(person, target.owner_id, keep)
-    versions.prune(target.owner_id, existing.entry_id, inside(target.owner_path, existing.name), number, keep)
-    return Copied(existing.entry_id, 1, 0, size_bytes)
+    keep = versions.get_limit(person, target.owner_id, keep)
+    versions.prune(target.owner_id, existing.entry_id, join_path(target.owner_path, existing.name), number, keep)
+    return EntryCopyResult(existing.entry_id, 1, 0, size_bytes)
 
 
-def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
+def _add_version(
+    person: Principal, source: AccessibleEntry, file: ChildEntry | AccessibleEntry, target: AccessibleEntry, keep: int
+) -> tuple[int, int]:
     """Add the source's content to `file` as its newest version. Return that version's number and size.
 
     `target` is the file or its folder, and determines whose quota is charged. `keep` is the maximum number of versions
@@ -150,8 +162,8 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     """
     version = Version.get_by_id(source.version_id)
     owner_id = target.owner_id
-    freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
-    quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
+    freed = versions.get_bytes_freed_by_next(owner_id, file.entry_id, person, keep)
+    quota.add_items(owner_id, item_limits.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     is_overdrawn = quota.charge(person, owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
     wrapped_key = Rewrapper(source.owner_id, owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
@@ -164,31 +176,31 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
         added.save(only=added.dirty_fields)
     # The owner may exceed the quota if deleting previous versions of this file makes up for it.
     if is_overdrawn:
-        auto_free.make_way(owner_id, file.entry_id)
+        auto_free.free_file_versions(owner_id, file.entry_id)
     return number, version.size_bytes
 
 
-def _is_foreign(source: Reached, target: Reached) -> bool:
+def _is_foreign(source: AccessibleEntry, target: AccessibleEntry) -> bool:
     """Return whether the copy's modes and symbolic links were chosen by someone other than its owner."""
     return not (source.is_own and target.is_own)
 
 
-def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
+def _copy_file(person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str) -> EntryCopyResult:
     """Charge the target's quota, and create a file in `target` from the source's newest version."""
     version = Version.get_by_id(source.version_id)
-    quota.add(target.owner_id, items.NEW_FILE, actor_id=person.account_id)
+    quota.add_items(target.owner_id, item_limits.NEW_FILE, actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, version.size_bytes)
-    entry_id = _make_top(source, target, name, target.entry_id)
+    entry_id = _create_top_entry(source, target, name, target.entry_id)
     wrapped_key = Rewrapper(source.owner_id, target.owner_id).rewrap(version.wrapped_key)
     is_foreign = _is_foreign(source, target)
     versions.add(
         person, target.owner_id, entry_id, version.version_id, wrapped_key, source=source, is_foreign=is_foreign
     )
-    captions.pass_on(source.entry_id, entry_id)
-    return Copied(entry_id, 1, 0, version.size_bytes)
+    captions.copy_if_missing(source.entry_id, entry_id)
+    return EntryCopyResult(entry_id, 1, 0, version.size_bytes)
 
 
-def _copy_folder(person: Person, source: Reached, target: Reached, name: str) -> Copied:
+def _copy_folder(person: Principal, source: AccessibleEntry, target: AccessibleEntry, name: str) -> EntryCopyResult:
     """Copy a small folder into `target`, with the newest version of each file in it. Raises: CopyNeedsSteps."""
     folder = Entry.get_by_id(source.entry_id)
     is_foreign = _is_foreign(source, target)
@@ -197,8 +209,8 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
         # This rejects a copy that can't fit before any work is done. The charge is rolled back.
         quota.charge(person, target.owner_id, name, request.source_bytes)
         raise CopyNeedsSteps(request)
-    quota.add(target.owner_id, items.NEW_FOLDER, actor_id=person.account_id)
-    draft = Draft(request, _make_top(source, target, name, target.entry_id))
+    quota.add_items(target.owner_id, item_limits.NEW_FOLDER, actor_id=person.account_id)
+    draft = Draft(request, _create_top_entry(source, target, name, target.entry_id))
     for batch in folder_copies.list_originals(source).batches():
         draft.add(folder_copies.fill(draft, batch))
     return _result_of(draft)
@@ -208,29 +220,33 @@ def begin_draft(request: FolderCopy, listing: Listing) -> Draft:
     """Create the detached folder for a large copy. Raises: Missing, QuotaExceeded, TooManyEntries."""
     owner_id = request.target.owner_id
     tree.lock([request.source.owner_id, owner_id])
-    tree.reach(request.person, request.source.entry_id)
+    tree.resolve_entry(request.person, request.source.entry_id)
     # The steps count the contents. They're only admitted here, so that a copy that can't fit fails right away.
-    quota.add(owner_id, items.Items(entries=listing.entry_count + 1), actor_id=request.person.account_id)
-    quota.count(owner_id, items.Items(entries=-listing.entry_count))
+    quota.add_items(
+        owner_id, item_limits.ItemCounts(entries=listing.entry_count + 1), actor_id=request.person.account_id
+    )
+    quota.count(owner_id, item_limits.ItemCounts(entries=-listing.entry_count))
     # The drive may have filled up, or the source grown, while the request was waiting for its turn.
     may_overdraw = quota.charge(request.person, owner_id, request.name, listing.size_bytes)
     quota.release(owner_id, listing.size_bytes)
-    top_id = _make_top(request.source, request.target, request.name, parent_id=None)
+    top_id = _create_top_entry(request.source, request.target, request.name, parent_id=None)
     folder_copies.postpone_discarding(top_id)
     return Draft(request, top_id, may_overdraw=may_overdraw)
 
 
-def _attach(draft: Draft, source: Reached, target: Reached, name: str, limits: Limits) -> Copied:
-    tree.check_place(target, name, limits, *tree.extent_below(draft.top_id))
+def _attach(
+    draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name: str, limits: DriveLimits
+) -> EntryCopyResult:
+    tree.check_path_limits(target, name, limits, *tree.measure_subtree(draft.top_id))
     folder_copies.attach(draft, source, target, name)
     return _result_of(draft)
 
 
-def _result_of(draft: Draft) -> Copied:
-    return Copied(draft.top_id, draft.file_count, len(draft.folder_ids) + 1, draft.size_bytes)
+def _result_of(draft: Draft) -> EntryCopyResult:
+    return EntryCopyResult(draft.top_id, draft.file_count, len(draft.folder_ids) + 1, draft.size_bytes)
 
 
-def _make_top(source: Reached, target: Reached, name: str, parent_id: str | None) -> str:
+def _create_top_entry(source: AccessibleEntry, target: AccessibleEntry, name: str, parent_id: str | None) -> str:
     """Create the empty entry for the copied file or top-level folder, and return its ID."""
     moment = now()
     original = provenance.original_for_copy(source.entry_id)

@@ -13,10 +13,10 @@ from cloudgrpc.meta.files.models import Entry, Version
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def history(person: Person, file: File) -> DateHistory:
+def get_history(person: Principal, file: File) -> DateHistory:
     """Return the date history of a file that the person has access to.
 
     The history contains the dates of the file's versions with different content, and the time of the drive's last
@@ -25,15 +25,17 @@ def history(person: Person, file: File) -> DateHistory:
 
     Raises: Missing.
     """
-    versions = {one.version_id: one for one in Version.select().where(Version.entry == file.file_id)}
-    shown = versions.pop(file.version_id, None)
-    if shown is None:
+    versions = {version.version_id: version for version in Version.select().where(Version.entry == file.file_id)}
+    current = versions.pop(file.version_id, None)
+    if current is None:
         raise Missing(what=file.name)
     owner_id = Entry.select(Entry.account).where(Entry.entry_id == file.file_id).scalar()
-    owners_key = sealing.wrapped_of(owner_id)
-    others = [one for one in versions.values() if not digests.have_same_bytes(one, shown, owners_key, person)]
+    owners_key = sealing.get_wrapped_key(owner_id)
+    others = [
+        version for version in versions.values() if not digests.have_same_content(version, current, owners_key, person)
+    ]
     # The web app shows when a version was stored, while WebDAV shows the time reported by the uploader.
-    dates = {one.created_at // 10**6 for one in others}
-    dates |= {one.modified_ns // 10**9 for one in others if one.modified_ns is not None}
+    dates = {version.created_at // 10**6 for version in others}
+    dates |= {version.modified_ns // 10**9 for version in others if version.modified_ns is not None}
     changed_at = Event.select(Event.at).where(Event.account_id == owner_id).order_by(Event.event_id.desc()).limit(1)
-    return DateHistory(frozenset(dates), max(changed_at.scalar() or 0, shown.created_at) // 10**6)
+    return DateHistory(frozenset(dates), max(changed_at.scalar() or 0, current.created_at) // 10**6)

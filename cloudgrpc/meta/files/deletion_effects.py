@@ -13,7 +13,7 @@ from peewee import fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import audiences, searching, tree
+from cloudgrpc.meta.files import audiences, file_search, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links.models import Album, AlbumMember
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)
@@ -71,29 +71,29 @@ class DeletableFile:
         return self.has_link or self.is_shared or self.older_version_count > 0
 
 
-def describe(person: Person, file_ids: list[str]) -> list[DeletableFile]:
+def describe(person: Principal, file_ids: list[str]) -> list[DeletableFile]:
     """Describe live files in the person's own drive, in the order of `file_ids`."""
-    root = tree.reach_folder(person, "")
-    files = searching.files_by_id(person, root, file_ids)
+    root = tree.resolve_folder(person, "")
+    files = file_search.get_files_by_id(person, root, file_ids)
     version_counts = dict(_version_counts(file_ids))
     freed_bytes: dict[str, int] = {}
-    for batch in tree.batches(file_ids):
-        freed_bytes |= tree.bytes_below(Entry.entry_id.in_(batch))
+    for batch in tree.split_batches(file_ids):
+        freed_bytes |= tree.sum_subtree_bytes(Entry.entry_id.in_(batch))
 
     # A link, share or album also applies to a file through any of the file's ancestors.
     ancestry = Ancestry()
-    ancestry.learn(file_ids)
-    chains = {file_id: ancestry.ids_upwards(file_id) for file_id in file_ids}
+    ancestry.load(file_ids)
+    chains = {file_id: ancestry.ids_to_root(file_id) for file_id in file_ids}
     entry_ids = sorted({entry_id for chain in chains.values() for entry_id in chain})
-    linked_ids = audiences.linked_among(entry_ids)
-    shared_ids = audiences.shared_among(entry_ids)
-    album_member_ids = set(_album_members_among(entry_ids))
-    writable_ids = set(_shared_for_writing(entry_ids, now()))
+    linked_ids = audiences.filter_linked(entry_ids)
+    shared_ids = audiences.filter_shared(entry_ids)
+    album_member_ids = set(_select_album_members(entry_ids))
+    writable_ids = set(_select_writable(entry_ids, now()))
 
     return [
         DeletableFile(
             file=files[file_id],
-            path="/" + "/".join(ancestry.names_below(file_id, root.entry_id) or []),
+            path="/" + "/".join(ancestry.relative_names(file_id, root.entry_id) or []),
             freed_bytes=freed_bytes[file_id],
             older_version_count=version_counts[file_id] - 1,
             has_link=not linked_ids.isdisjoint(chains[file_id]),
@@ -112,13 +112,13 @@ def _version_counts(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _shared_for_writing(ids: Sequence[str], moment: int) -> Any:
-    is_lasting = Share.until_at.is_null() | (Share.until_at > moment)
-    return Share.select(Share.entry).where(Share.entry.in_(ids), Share.permission == "write", is_lasting)
+def _select_writable(ids: Sequence[str], moment: int) -> Any:
+    is_active = Share.until_at.is_null() | (Share.until_at > moment)
+    return Share.select(Share.entry).where(Share.entry.in_(ids), Share.permission == "write", is_active)
 
 
 @prepared.rows(str)
-def _album_members_among(ids: Sequence[str]) -> Any:
+def _select_album_members(ids: Sequence[str]) -> Any:
     """Return the entries that are in an album.
 
     Selections don't count: to the owner, a selection is just the content of a link, not an album.

@@ -1,6 +1,7 @@
 """Describe files and folders as clients see them: the shared query for their columns, and its conversion to records.
 
-Lookups, listings and searches add their own conditions to the `listed` query, and use this module to convert the rows.
+Lookups, listings and searches add their own conditions to the `entries_query` query, and use this module to convert the
+rows.
 """
 
 from __future__ import annotations
@@ -10,12 +11,12 @@ from typing import TYPE_CHECKING, Any, NotRequired
 
 from peewee import JOIN, Case, fn
 
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers import chunking
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import authors, digests, favourites, stamps
+from cloudgrpc.meta.files import authors, change_tokens, digests, favourites
 from cloudgrpc.meta.files.models import IS_CONTENT, Entry, Extent, Version
 from cloudgrpc.meta.links.models import Link
 from cloudgrpc.meta.photos import media
@@ -27,9 +28,9 @@ if TYPE_CHECKING:
 
     import peewee
 
-    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.encryption.sealing import ContentCipher
     from cloudgrpc.core.photos.media import MediaInfo
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # The modification time of either a file or a folder.
 MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)
@@ -59,8 +60,8 @@ class File:
     version_id: str
     chunk_count: int = 0
     # None if the file isn't encrypted, or if the caller doesn't need the seal.
-    seal: Seal | None = field(default=None, repr=False, compare=False)
-    attributes: Attributes = NO_ATTRIBUTES
+    seal: ContentCipher | None = field(default=None, repr=False, compare=False)
+    attributes: FileAttributes = NO_ATTRIBUTES
     # Another person's unverified claim goes here instead of in `digest`. The worst it can do is make a download fail.
     claimed_digest: str = ""
     is_favourite: bool = False
@@ -68,7 +69,7 @@ class File:
     # Only set for pictures, videos and PDFs.
     media: MediaInfo | None = None
     entry_number: int = 0
-    # The author's email address, as filtered by `authors.visible_address`.
+    # The author's email address, as filtered by `authors.visible_email`.
     made_by: str = ""
     owner_id: str = ""
 
@@ -87,7 +88,7 @@ class Folder:
     is_shared: bool = False
     is_favourite: bool = False
     is_hidden: bool = False
-    attributes: Attributes = NO_ATTRIBUTES
+    attributes: FileAttributes = NO_ATTRIBUTES
     entry_number: int = 0
     # The total size of the newest versions of all files in the folder, at any depth.
     size_bytes: int = 0
@@ -95,8 +96,8 @@ class Folder:
     stamp: str = ""
 
 
-class Listed(media.Columns):
-    """A row of the `listed` query. For a folder, the version columns are None."""
+class ListedEntryRow(media.MediaColumns):
+    """A row of the `entries_query` query. For a folder, the version columns are None."""
 
     entry_id: str
     parent: str | None
@@ -133,22 +134,22 @@ class Listed(media.Columns):
     is_favourite: NotRequired[bool]
 
 
-def listed(*, with_digests: bool = True) -> Any:
-    """Return a query for files and folders with the columns that `views` needs. The caller adds conditions."""
-    return with_version(IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests)
+def entries_query(*, with_digests: bool = True) -> Any:
+    """Return a query for files and folders with the columns that `convert_rows` needs. The caller adds conditions."""
+    return version_query(IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests)
 
 
-def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
-    """Return a query for `Listed` rows, joining each entry with the version that matches `version`.
+def version_query(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
+    """Return a query for `ListedEntryRow` rows, joining each entry with the version that matches `version`.
 
     An outer `join` includes folders, which have no version. `with_digests` adds the digest and the keys that decrypt
     it. Long listings omit these, because decryption would take most of their time.
     """
-    sealed = (
+    digest_columns = (
         Version.digest,
         Version.claimed_by,
         Version.wrapped_key,
-        sealing.owners_key(Entry.account).alias("owners_key"),
+        sealing.owner_key_subquery(Entry.account).alias("owners_key"),
     )
     return (
         Entry.select(
@@ -162,7 +163,7 @@ def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_dig
             Entry.is_hidden,
             Entry.entry_number,
             Entry.stamp,
-            Case(Entry.kind, [("folder", stamps.FINGERPRINT)]).alias("fingerprint"),
+            Case(Entry.kind, [("folder", change_tokens.FINGERPRINT)]).alias("fingerprint"),
             Entry.total_bytes,
             Version.version_id,
             Version.number,
@@ -176,7 +177,7 @@ def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_dig
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
             *media.COLUMNS,
-            *(sealed if with_digests else ()),
+            *(digest_columns if with_digests else ()),
         )
         .join(Version, join, on=version)
         .join(Media, JOIN.LEFT_OUTER, on=(Media.version == Version.version_id))
@@ -184,52 +185,54 @@ def with_version(version: peewee.Expression, join: str = JOIN.INNER, *, with_dig
     )
 
 
-def views(found: Sequence[Listed], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
-    """Convert rows of the `listed` query to folders and files.
+def convert_rows(
+    rows: Sequence[ListedEntryRow], person: Principal | None, *, is_own: bool
+) -> tuple[list[Folder], list[File]]:
+    """Convert rows of the `entries_query` query to folders and files.
 
     `is_own` is True if the person owns them. Only the owner may see whether they are shared.
     """
-    folder_rows = [row for row in found if row["kind"] == "folder"]
-    file_rows = [row for row in found if row["kind"] == "file"]
+    folder_rows = [row for row in rows if row["kind"] == "folder"]
+    file_rows = [row for row in rows if row["kind"] == "file"]
 
     # Look up these details for all rows together, to avoid one query per row.
     counts = child_counts([row["entry_id"] for row in folder_rows])
     shared: set[str] = set()
     if is_own:
-        shared = _shared_ids([row["entry_id"] for row in found])
-    mark_favourites(found, person)
+        shared = _shared_ids([row["entry_id"] for row in rows])
+    mark_favourites(rows, person)
 
-    folders = [folder_of(row, counts, shared, person) for row in folder_rows]
-    files = [file_to_list(row, shared, person) for row in file_rows]
+    folders = [to_folder(row, counts, shared, person) for row in folder_rows]
+    files = [to_file(row, shared, person) for row in file_rows]
     return folders, files
 
 
-def unsealed(row: Listed, person: Person, *, is_top: bool = False) -> File:
-    """Convert a `listed` row to a file, like `files.readable`. The caller must have checked access."""
-    seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
+def to_unsealed_file(row: ListedEntryRow, person: Principal, *, is_top: bool = False) -> File:
+    """Convert a `entries_query` row to a file, like `files.get_readable`. The caller must have checked access."""
+    seal = sealing.get_seal(row["owners_key"], row["wrapped_key"])
     count = chunking.chunk_count(row["size_bytes"])
-    return file_to_list(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
+    return to_file(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
 
 
-def file_to_read(row: Listed, shared: set[str], person: Person, *, is_top: bool = False) -> File:
+def to_readable_file(row: ListedEntryRow, shared: set[str], person: Principal, *, is_top: bool = False) -> File:
     """Return a file with its seal, so that its content can be read.
 
     Raises: MasterKeyMissing, KeyDamaged, Missing.
     """
-    seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
-    return file_to_list(row, shared, person, is_top=is_top, chunk_count=count_chunks(row["version_id"]), seal=seal)
+    seal = sealing.get_seal(row["owners_key"], row["wrapped_key"])
+    return to_file(row, shared, person, is_top=is_top, chunk_count=count_chunks(row["version_id"]), seal=seal)
 
 
-def file_to_list(
-    row: Listed,
+def to_file(
+    row: ListedEntryRow,
     shared: set[str],
-    person: Person | None,
+    person: Principal | None,
     *,
     is_top: bool = False,
     chunk_count: int = 0,
-    seal: Seal | None = None,
+    seal: ContentCipher | None = None,
 ) -> File:
-    """Convert a `listed` row to a `File`, with only the details that the person may see.
+    """Convert a `entries_query` row to a `File`, with only the details that the person may see.
 
     `shared` contains the IDs of the entries to mark as shared. `is_top` is True if the file itself was shared with the
     person, in which case its folder is hidden. Only callers that read the content pass `chunk_count` and `seal` (the
@@ -237,13 +240,13 @@ def file_to_list(
     """
     digest = row.get("digest", "")
     if seal:
-        digest = seal.open_digest(digest)
+        digest = seal.decrypt_digest(digest)
     elif digest:
-        digest = sealing.listed_digest(row["owners_key"], row["wrapped_key"], digest)
+        digest = sealing.decrypt_digest_or_empty(row["owners_key"], row["wrapped_key"], digest)
     is_trusted = digests.is_trusted(row.get("claimed_by", ""), person)
     return File(
         file_id=row["entry_id"],
-        parent_id=_parent(row, is_top=is_top),
+        parent_id=_visible_parent_id(row, is_top=is_top),
         name=row["name"],
         size_bytes=row["size_bytes"],
         mime_type=row["mime_type"],
@@ -259,37 +262,37 @@ def file_to_list(
         version_id=row["version_id"],
         chunk_count=chunk_count,
         seal=seal,
-        attributes=_attributes(row, person),
-        media=media.info(row),
-        made_by=authors.visible_address(row["made_by"], person),
+        attributes=_to_attributes(row, person),
+        media=media.info_from_row(row),
+        made_by=authors.visible_email(row["made_by"], person),
         owner_id=row["owner_id"],
         entry_number=row["entry_number"],
     )
 
 
-def folder_of(
-    row: Listed,
+def to_folder(
+    row: ListedEntryRow,
     counts: dict[tuple[str, str], int],
     shared: set[str],
-    person: Person | None,
+    person: Principal | None,
     *,
     is_top: bool = False,
 ) -> Folder:
-    """Convert a `listed` row to a `Folder`, with only the details that the person may see.
+    """Convert a `entries_query` row to a `Folder`, with only the details that the person may see.
 
     `counts` is the result of `child_counts`, and `shared` contains the IDs of the entries to mark as shared. `is_top`
     is True if the folder is the person's root or the shared folder itself, in which case its parent is hidden.
     """
     return Folder(
         folder_id=row["entry_id"],
-        parent_id=_parent(row, is_top=is_top),
+        parent_id=_visible_parent_id(row, is_top=is_top),
         name=row["name"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],
-        attributes=_attributes(row, person),
+        attributes=_to_attributes(row, person),
         entry_number=row["entry_number"],
         size_bytes=row["total_bytes"],
-        stamp=stamps.digest(row["fingerprint"], row["entry_id"], row["stamp"], person and person.account_id),
+        stamp=change_tokens.hash_state(row["fingerprint"], row["entry_id"], row["stamp"], person and person.account_id),
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
@@ -299,10 +302,10 @@ def folder_of(
     )
 
 
-def mark_favourites(found: Sequence[Listed], person: Person | None) -> None:
-    marked = favourites.among(person, [row["entry_id"] for row in found])
-    for row in found:
-        row["is_favourite"] = row["entry_id"] in marked
+def mark_favourites(rows: Sequence[ListedEntryRow], person: Principal | None) -> None:
+    favourite_ids = favourites.filter_ids(person, [row["entry_id"] for row in rows])
+    for row in rows:
+        row["is_favourite"] = row["entry_id"] in favourite_ids
 
 
 @prepared.number
@@ -315,45 +318,45 @@ def child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
     return {(parent_id, kind): count for parent_id, kind, count in _count_children(folder_ids)}
 
 
-def own_shared(entry: Reached) -> set[str]:
+def shared_ids_if_owner(entry: AccessibleEntry) -> set[str]:
     """Return the equivalent of `_shared_ids` for one entry, or an empty set if the person doesn't own it."""
-    return {entry.entry_id} if entry.is_own and _shared(entry.entry_id, now()) else set()
+    return {entry.entry_id} if entry.is_own and _is_shared(entry.entry_id, now()) else set()
 
 
-def _is_owner(row: Listed, person: Person | None) -> bool:
+def _is_owner(row: ListedEntryRow, person: Principal | None) -> bool:
     # A link visitor has the owner's account ID, but no email address.
     return person is not None and person.email != "" and person.account_id == row["owner_id"]
 
 
-def _attributes(row: Listed, person: Person | None) -> Attributes:
+def _to_attributes(row: ListedEntryRow, person: Principal | None) -> FileAttributes:
     is_foreign = row["is_foreign"] or not _is_owner(row, person)
-    return Attributes(row["modified_ns"], row["mode"], row["link_target"] or "", is_foreign, row["creation_s"])
+    return FileAttributes(row["modified_ns"], row["mode"], row["link_target"] or "", is_foreign, row["creation_s"])
 
 
-def _parent(row: Listed, *, is_top: bool) -> str:
+def _visible_parent_id(row: ListedEntryRow, *, is_top: bool) -> str:
     return "" if is_top else row["parent"] or ""
 
 
 def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that are currently shared, with someone or through a public link."""
-    return set(_shared_of(now(), entry_ids))
+    return set(_select_shared(now(), entry_ids))
 
 
 @prepared.exists
-def _shared(entry_id: str, moment: int) -> Any:
-    return _lasting(Share, [entry_id], moment) + _lasting(Link, [entry_id], moment)
+def _is_shared(entry_id: str, moment: int) -> Any:
+    return _unexpired_query(Share, [entry_id], moment) + _unexpired_query(Link, [entry_id], moment)
 
 
 @prepared.rows(str)
-def _shared_of(moment: int, ids: Sequence[str]) -> Any:
-    return _lasting(Share, ids, moment) + _lasting(Link, ids, moment)
+def _select_shared(moment: int, ids: Sequence[str]) -> Any:
+    return _unexpired_query(Share, ids, moment) + _unexpired_query(Link, ids, moment)
 
 
-def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
-    is_lasting = table.until_at.is_null() | (table.until_at > moment)
+def _unexpired_query(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
+    is_active = table.until_at.is_null() | (table.until_at > moment)
     if table is Link:
-        is_lasting &= Link.album.is_null()
-    return table.select(table.entry).where(table.entry.in_(entry_ids) & is_lasting)
+        is_active &= Link.album.is_null()
+    return table.select(table.entry).where(table.entry.in_(entry_ids) & is_active)
 
 
 @prepared.rows(tuple[str, str, int])

@@ -9,40 +9,40 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files.tree import key_id_of
+from cloudgrpc.meta.files.tree import get_key_id
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.models import Version
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def sender_id(person: Person) -> str:
+def uploader_id(person: Principal) -> str:
     """Return the `Version.claimed_by` value for a digest that the person claims.
 
     A claim made with an access key belongs to that key, not to its whole account.
     """
-    return key_id_of(person) or person.account_id
+    return get_key_id(person) or person.account_id
 
 
-def is_trusted(claimed_by: str, person: Person | None) -> bool:
+def is_trusted(claimed_by: str, person: Principal | None) -> bool:
     """Return whether the person may rely on a digest with this `Version.claimed_by` value."""
     if not claimed_by:
         return True
     # A link visitor has the owner's account ID, but no email address.
-    return person is not None and person.email != "" and claimed_by in {person.account_id, key_id_of(person)}
+    return person is not None and person.email != "" and claimed_by in {person.account_id, get_key_id(person)}
 
 
-def trusted_digest(version: Version, owners_key: str, person: Person | None) -> str:
+def trusted_digest(version: Version, owners_key: str, person: Principal | None) -> str:
     """Return a version's decrypted digest, or "" if the person must not rely on it or its key is damaged."""
     if not is_trusted(version.claimed_by, person):
         return ""
-    return sealing.listed_digest(owners_key, version.wrapped_key, version.digest)
+    return sealing.decrypt_digest_or_empty(owners_key, version.wrapped_key, version.digest)
 
 
-def have_same_bytes(one: Version, other: Version, owners_key: str, person: Person | None) -> bool:
+def have_same_content(version: Version, other: Version, owners_key: str, person: Principal | None) -> bool:
     """Return whether two versions with the same owner are known to have identical content."""
-    digest = trusted_digest(one, owners_key, person)
+    digest = trusted_digest(version, owners_key, person)
     if digest and digest == trusted_digest(other, owners_key, person):
         return True
     # Each upload has its own data key, so only copies of the same upload share a key.
-    return one.wrapped_key == other.wrapped_key != "" and one.digest == other.digest
+    return version.wrapped_key == other.wrapped_key != "" and version.digest == other.digest

@@ -3,7 +3,7 @@
 A caller locks the drive, checks access and limits, passes its updates to `apply`, and records the event. `apply` keeps
 everything else consistent:
 
-- `former_states` lets a rewind undo the update, and `mass_changes` watches for a device that destroys many files.
+- `undo_log` lets a rewind undo the update, and `mass_changes` watches for a device that destroys many files.
 - `shared_versions` hides previous versions from the members of a share that an entry enters.
 - `withdrawals` keeps a restored backup from publishing an entry in a link that it has left.
 - `albums` keeps an entry that returns from the trash out of links that were created in the meantime.
@@ -24,31 +24,31 @@ from typing import TYPE_CHECKING, Any, TypedDict, assert_never
 
 from peewee import SQL, Case, fn
 
-from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, prefer_indexes
-from cloudgrpc.meta.files import audiences, former_states, large_deletions, mass_changes, tree
+from cloudgrpc.meta.files import audiences, large_deletions, mass_changes, tree, undo_log
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import albums, withdrawals
 from cloudgrpc.meta.models import first_rows
-from cloudgrpc.meta.photos import hidden, media
+from cloudgrpc.meta.photos import hidden_filter, media
 from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
 @dataclass(frozen=True)
 class MoveEntry:
     """Move or rename a live entry within its drive."""
 
-    person: Person
-    entry: Reached
-    folder: Reached
+    person: Principal
+    entry: AccessibleEntry
+    folder: AccessibleEntry
     name: str
 
 
@@ -56,17 +56,17 @@ class MoveEntry:
 class TrashEntry:
     """Move a live entry to its owner's trash."""
 
-    person: Person
-    entry: Reached
+    person: Principal
+    entry: AccessibleEntry
 
 
 @dataclass(frozen=True)
 class RestoreEntry:
     """Move an entry from the trash, or from a folder in the trash, to a live folder."""
 
-    person: Person
+    person: Principal
     entry: Entry
-    folder: Reached
+    folder: AccessibleEntry
     name: str
     # When the entry, or the folder that contains it, was deleted.
     trashed_at: int
@@ -80,10 +80,10 @@ class RestoreEntry:
 class PurgeEntry:
     """Permanently delete an entry at its owner's request."""
 
-    owner: Person
+    owner: Principal
     entry_id: str
     # None if the entry is in the trash.
-    live_entry: Reached | None
+    live_entry: AccessibleEntry | None
 
 
 @dataclass(frozen=True)
@@ -115,13 +115,13 @@ class VersionCause(Enum):
 class SetVersion:
     """Make a new version the newest of its file."""
 
-    person: Person
+    person: Principal
     owner_id: str
     file_id: str
     version_id: str
     cause: VersionCause
     # The file that the content was copied from.
-    source: Reached | None = None
+    source: AccessibleEntry | None = None
 
 
 @dataclass(frozen=True)
@@ -139,7 +139,7 @@ class RevertVersion:
 class RewindVersion:
     """Give a previous version the next number. This needs no storage, and works in the trash too."""
 
-    owner: Person
+    owner: Principal
     file_id: str
     version_id: str
     size_bytes: int
@@ -155,9 +155,9 @@ class RewindVersion:
 class AbsorbFile:
     """Give a file the only version of `carrier`, and delete the carrier. The caller has moved the version's row."""
 
-    person: Person
-    file: Reached
-    carrier: Reached
+    person: Principal
+    file: AccessibleEntry
+    carrier: AccessibleEntry
 
 
 @dataclass(frozen=True)
@@ -167,20 +167,20 @@ class TakePlace:
     The successor is left without a folder, so the caller must absorb or drop it in the same transaction.
     """
 
-    person: Person
+    person: Principal
     document: Entry
     # None if the document is in the trash.
-    live_document: Reached | None
-    successor: Reached
+    live_document: AccessibleEntry | None
+    successor: AccessibleEntry
 
 
 @dataclass(frozen=True)
 class AttachCopy:
     """Put the finished copy of a large folder into its target. For a rewind, it didn't have a place until now."""
 
-    person: Person
+    person: Principal
     entry_id: str
-    folder: Reached
+    folder: AccessibleEntry
     name: str
 
 
@@ -257,16 +257,16 @@ class _Batch:
         """Return the batch's timestamp. The clock is read lazily, because that costs a query on PostgreSQL."""
         return self.given_moment or now()
 
-    def record_state(self, person: Person, entry_id: str, *, is_loss: bool = False) -> None:
+    def record_state(self, person: Principal, entry_id: str, *, is_loss: bool = False) -> None:
         """Record an entry's state for a rewind. Call this before writing the entry's row."""
         if entry_id not in self.recorded_ids:
             self.recorded_ids.add(entry_id)
-            former_states.note(person, entry_id, self.moment, is_loss=is_loss)
+            undo_log.record_state(person, entry_id, self.moment, is_loss=is_loss)
 
-    def record_loss(self, person: Person, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
+    def record_loss(self, person: Principal, owner_id: str, entry_id: str, *, is_folder: bool = False) -> None:
         """Record an entry's state before it's deleted or overwritten, and watch for a mass change."""
         self.record_state(person, entry_id, is_loss=True)
-        mass_changes.note(person, owner_id, is_folder=is_folder)
+        mass_changes.record_loss(person, owner_id, is_folder=is_folder)
 
 
 def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - one case for each kind
@@ -285,7 +285,7 @@ def _apply_one(update: Update, batch: _Batch) -> None:  # noqa: C901, PLR0912 - 
             _set_version(update, batch)
         case RevertVersion():
             prepared.update_row(Entry.entry_id, update.file_id, version_id=update.version_id)
-            media.review(update.version_id)
+            media.add_if_needed(update.version_id)
         case RewindVersion():
             _rewind_version(update, batch)
         case AbsorbFile():
@@ -318,12 +318,12 @@ def _move(update: MoveEntry, batch: _Batch) -> None:
         Entry.entry_id, entry.entry_id, parent=update.folder.entry_id, modified_at=modified_at, **columns, **placement
     )
     if update.name != entry.name:
-        media.review(entry.version_id)
+        media.add_if_needed(entry.version_id)
 
 
 def _trash(update: TrashEntry, batch: _Batch) -> None:
     entry = update.entry
-    withdrawals.note_deletion(entry)
+    withdrawals.record_deletion(entry)
     # The undo record ends exactly at `trashed_at`, so it shows where the entry was deleted from.
     batch.record_loss(update.person, entry.owner_id, entry.entry_id, is_folder=entry.is_folder)
     prepared.update_row(
@@ -333,7 +333,7 @@ def _trash(update: TrashEntry, batch: _Batch) -> None:
         trashed_at=batch.moment,
         trashed_from_id=entry.parent_id,
         trashed_path="/" + "/".join(entry.owner_names[:-1]),
-        trashed_by=tree.device_id_of(update.person),
+        trashed_by=tree.get_device_id(update.person),
         deleted_by="" if entry.is_own else update.person.account_id,
     )
 
@@ -344,13 +344,13 @@ def _restore(update: RestoreEntry, batch: _Batch) -> None:
     _record_audience_change(entry.entry_id, former_folder_id, None, update.folder)
     if not update.stays_in_albums:
         for album_id in audiences.albums_linked_since(entry.account_id, update.trashed_at):
-            albums.withdraw(album_id, entry)
+            albums.remove_subtree(album_id, entry)
     batch.record_state(update.person, entry.entry_id)
     _make_live(entry.entry_id, update.folder.entry_id, update.name, _placement(update, former_folder_id))
     if update.is_displaced:
-        hidden.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
+        hidden_filter.keep_hidden(entry.account_id, entry.entry_id, former_folder_id)
     if update.name != entry.name:
-        media.review(entry.version_id)
+        media.add_if_needed(entry.version_id)
 
 
 def _take_place(update: TakePlace, batch: _Batch) -> None:
@@ -358,21 +358,23 @@ def _take_place(update: TakePlace, batch: _Batch) -> None:
     folder_id = update.successor.parent_id or ""
     former_folder_id = document.parent_id or document.trashed_from_id
     if former_folder_id != folder_id:
-        folder = tree.reach_folder(update.person, folder_id)
+        folder = tree.resolve_folder(update.person, folder_id)
         _record_audience_change(document.entry_id, former_folder_id, update.live_document, folder)
     batch.record_state(update.person, document.entry_id)
     prepared.update_row(Entry.entry_id, update.successor.entry_id, parent=None)
     _make_live(document.entry_id, folder_id, update.successor.name, _Placement())
 
 
-def _record_audience_change(entry_id: str, from_id: str | None, live_entry: Reached | None, to: Reached) -> None:
+def _record_audience_change(
+    entry_id: str, from_id: str | None, live_entry: AccessibleEntry | None, to: AccessibleEntry
+) -> None:
     """Record which shares an entry enters, and which links and shares it leaves. Call this before it moves.
 
     `live_entry` is None for an entry in the trash, which left its links and shares when it was deleted.
     """
-    shared_versions.note_move(entry_id, from_id, to)
+    shared_versions.record_move(entry_id, from_id, to)
     if live_entry:
-        withdrawals.note_move(live_entry, to)
+        withdrawals.record_move(live_entry, to)
 
 
 class _Placement(TypedDict, total=False):
@@ -385,7 +387,11 @@ def _placement(update: MoveEntry | RestoreEntry, former_folder_id: str | None) -
     if update.entry.kind == "file" and has_new_place:
         return _Placement(is_foreign=not update.folder.is_own)
     # For a folder, the column also says who chose its mode. So it's only set for a name that would hide photos.
-    if update.name != update.entry.name and update.name in hidden.THUMBNAIL_FOLDER_NAMES and not update.folder.is_own:
+    if (
+        update.name != update.entry.name
+        and update.name in hidden_filter.THUMBNAIL_FOLDER_NAMES
+        and not update.folder.is_own
+    ):
         return _Placement(is_foreign=True)
     return _Placement()
 
@@ -406,7 +412,7 @@ def _make_live(entry_id: str, folder_id: str, name: str, placement: _Placement) 
 
 def _purge(update: PurgeEntry, batch: _Batch) -> None:
     if update.live_entry:
-        withdrawals.note_deletion(update.live_entry)
+        withdrawals.record_deletion(update.live_entry)
     # The undo record lets a rewind list what it can't bring back.
     batch.record_state(update.owner, update.entry_id)
     _drop(DropEntries(update.owner.account_id, [update.entry_id]), batch)
@@ -417,12 +423,12 @@ def _drop(update: DropEntries, batch: _Batch) -> None:
     sizes = dict.fromkeys(update.entry_ids, 0)
     prefer_indexes()
     large_deletions.subtract(owner_id, update.entry_ids)
-    for entry_ids in tree.batches(update.entry_ids):
+    for entry_ids in tree.split_batches(update.entry_ids):
         tops = Entry.entry_id.in_(entry_ids)
-        sizes |= tree.bytes_below(tops)
-        _purging(batch.moment).where(tops).execute()
+        sizes |= tree.sum_subtree_bytes(tops)
+        _purge_query(batch.moment).where(tops).execute()
     quota.release(owner_id, sum(sizes.values()))
-    quota.end_purged_credits(owner_id)
+    quota.cancel_purged_credits(owner_id)
     batch.freed_bytes |= sizes
 
 
@@ -433,7 +439,7 @@ def _set_version(update: SetVersion, batch: _Batch) -> None:
         batch.record_state(update.person, update.file_id)
     _write_version(update.file_id, update.version_id, batch.moment, _hiding_source_id(update))
     if update.cause is not VersionCause.UPLOAD:
-        media.review(update.version_id)
+        media.add_if_needed(update.version_id)
 
 
 def _hiding_source_id(update: SetVersion) -> str:
@@ -452,23 +458,23 @@ def _rewind_version(update: RewindVersion, batch: _Batch) -> None:
     if update.is_extra:
         # An extra version is stored in the free part of the quota, so it always fits.
         quota.release(update.owner.account_id, -update.size_bytes)
-        quota.count(update.owner.account_id, items.NEW_VERSION)
+        quota.count(update.owner.account_id, item_limits.NEW_VERSION)
     prepared.update_row(
         Version.version_id, update.version_id, number=update.new_number, created_at=batch.moment, is_extra=False
     )
     _write_version(update.file_id, update.version_id, batch.moment, source_id="")
-    media.review(update.version_id)
+    media.add_if_needed(update.version_id)
     # Members can open previous versions. They must not keep access to a version that was written elsewhere or revealed
     # by mistake.
     if update.may_be_unseen or shared_versions.has_entered_since(update.file_id, update.rewind_began_at):
-        shared_versions.hide_older(update.file_id)
+        shared_versions.hide_previous(update.file_id)
 
 
 def _absorb(update: AbsorbFile, batch: _Batch) -> None:
     file = update.file
     carrier = update.carrier
     if carrier.parent_id != file.parent_id:
-        withdrawals.note_move(carrier, file)
+        withdrawals.record_move(carrier, file)
     version_id = carrier.version_id or ""
     overwrite = SetVersion(update.person, file.owner_id, file.entry_id, version_id, VersionCause.OVERWRITE, carrier)
     _set_version(overwrite, batch)
@@ -484,17 +490,17 @@ def _write_version(file_id: str, version_id: str, moment: int, source_id: str) -
     return Entry.update(version_id=version_id, modified_at=moment, is_hidden=is_hidden).where(Entry.entry_id == file_id)
 
 
-def _purging(moment: int) -> Any:
+def _purge_query(moment: int) -> Any:
     return Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=moment)
 
 
 @prepared.change
 def _mark_purged(moment: int, ids: Sequence[str]) -> Any:
-    return _purging(moment).where(Entry.entry_id.in_(ids))
+    return _purge_query(moment).where(Entry.entry_id.in_(ids))
 
 
 def _mark_drive_purged(account_id: str, root_id: str, moment: int) -> None:
     """Mark the root folder and the top-level trash entries as purged, which deletes everything in them."""
     is_trashed = (Entry.account == account_id) & Entry.trashed_at.is_null(False)
     tops = (Entry.entry_id == root_id) | first_rows(Entry, is_trashed)
-    _purging(moment).where(tops).execute()
+    _purge_query(moment).where(tops).execute()

@@ -13,7 +13,7 @@ from cloudgrpc.meta.files.models import Favourite
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
 @prepared.change
@@ -27,40 +27,40 @@ def _remove(account_id: str, entry_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _among(account_id: str, ids: Sequence[str]) -> Any:
+def _select_favourites(account_id: str, ids: Sequence[str]) -> Any:
     return Favourite.select(Favourite.entry).where(Favourite.account == account_id, Favourite.entry.in_(ids))
 
 
 @prepared.rows(str)
-def _after(account_id: str, after: str, limit: int) -> Any:
+def _select_page(account_id: str, after: str, limit: int) -> Any:
     query = Favourite.select(Favourite.entry).where(Favourite.account == account_id, Favourite.entry > after)
     return query.order_by(Favourite.entry).limit(limit)
 
 
-def mark(person: Person, entry_id: str, *, is_favourite: bool) -> None:
+def mark(person: Principal, entry_id: str, *, is_favourite: bool) -> None:
     """Add an entry to the person's favourites, or remove it. View permission is enough. Raises: Missing."""
-    tree.lock([person.account_id, tree.reach(person, entry_id).owner_id])
+    tree.lock([person.account_id, tree.resolve_entry(person, entry_id).owner_id])
     # Look up the entry again, because it may have been deleted before the lock was acquired.
-    entry = tree.reach(person, entry_id)
+    entry = tree.resolve_entry(person, entry_id)
     (_add if is_favourite else _remove)(person.account_id, entry.entry_id)
 
 
-def among(person: Person | None, entry_ids: Sequence[str]) -> set[str]:
+def filter_ids(person: Principal | None, entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of the given entries that are among the person's favourites."""
     # A link visitor has the owner's account ID but no email address, and must not see the owner's favourites.
     if person is None or not person.email:
         return set()
-    return set(_among(person.account_id, entry_ids))
+    return set(_select_favourites(person.account_id, entry_ids))
 
 
-def reachable(person: Person, after: str, limit: int) -> tuple[list[Reached], str]:
+def list_accessible(person: Principal, after: str, limit: int) -> tuple[list[AccessibleEntry], str]:
     """Read the next `limit` favourites in ID order, and return those that the person can currently access.
 
     The second value is the `after` for the next call, or "" on the last page.
     """
-    ids = _after(person.account_id, after, limit=limit + 1)
-    found = []
+    ids = _select_page(person.account_id, after, limit=limit + 1)
+    entries = []
     for entry_id in ids[:limit]:
         with suppress(Missing):
-            found.append(tree.reach(person, entry_id))
-    return found, ids[limit - 1] if len(ids) > limit else ""
+            entries.append(tree.resolve_entry(person, entry_id))
+    return entries, ids[limit - 1] if len(ids) > limit else ""

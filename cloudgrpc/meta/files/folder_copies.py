@@ -18,25 +18,25 @@ import msgspec
 from peewee import JOIN, fn
 
 from cloudgrpc.core import jobs
-from cloudgrpc.core.accounts.items import Items
+from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.errors import CopyInterrupted, CopyTooLarge
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, prefer_indexes, refresh_stamps
 from cloudgrpc.meta.encryption.sealing import Rewrapper
-from cloudgrpc.meta.files import entry_updates, former_states, purging, tree
+from cloudgrpc.meta.files import entry_updates, purging, tree, undo_log
 from cloudgrpc.meta.files.entry_updates import AttachCopy, DetachFolders, DropEntries
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.names import name_columns
-from cloudgrpc.meta.files.new_versions import Twin, add_copies
+from cloudgrpc.meta.files.new_versions import EntryClone, add_copies
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import DATABASE, new_id
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # A folder that is copied may contain this many files and folders. Their list takes about 18 MB.
 MAX_ENTRIES = 100_000
@@ -53,9 +53,9 @@ ABANDONED_US = 60_000_000
 class FolderCopy:
     """A request to copy the folder `source` into the folder `target`, which has passed its checks."""
 
-    person: Person
-    source: Reached
-    target: Reached
+    person: Principal
+    source: AccessibleEntry
+    target: AccessibleEntry
     name: str
     is_foreign: bool
     requested_at: int
@@ -141,15 +141,15 @@ def needs_steps(request: FolderCopy) -> bool:
     return request.source_bytes > BYTES_PER_STEP or tree.contain_more_than([request.source.entry_id], ENTRIES_PER_STEP)
 
 
-def list_originals(source: Reached) -> Listing:
+def list_originals(source: AccessibleEntry) -> Listing:
     """Return everything inside a folder, parents before their children. Raises: CopyTooLarge."""
     if tree.contain_more_than([source.entry_id], MAX_ENTRIES):
         raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
     prefer_indexes()
-    found = tree.below(Entry.entry_id == source.entry_id)
+    found = tree.subtree_cte(Entry.entry_id == source.entry_id)
     size_bytes = fn.COALESCE(Version.size_bytes, 0)
     query = (
-        tree.entries_of(found, Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes)
+        tree.select_entries(found, Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(found.c.step > 0)
         .order_by(found.c.step)
@@ -180,7 +180,7 @@ def fill(draft: Draft, originals: Sequence[Original]) -> StepResult:
     person = request.person
     owner_id = request.target.owner_id
     twins, result = _choose_twins(draft, originals)
-    quota.add(owner_id, Items(entries=len(twins), versions=result.file_count), actor_id=person.account_id)
+    quota.add_items(owner_id, ItemCounts(entries=len(twins), versions=result.file_count), actor_id=person.account_id)
     if draft.may_overdraw:
         quota.release(owner_id, -result.size_bytes)
     else:
@@ -197,8 +197,8 @@ def take_step(draft: Draft, originals: Sequence[Original]) -> StepResult:
     request = draft.request
     tree.lock([request.source.owner_id, request.target.owner_id])
     _check_not_discarded(draft)
-    tree.reach(request.person, request.source.entry_id)
-    tree.reach_folder(request.person, request.target.entry_id).check_writable()
+    tree.resolve_entry(request.person, request.source.entry_id)
+    tree.resolve_folder(request.person, request.target.entry_id).check_writable()
     postpone_discarding(draft.top_id)
     return fill(draft, originals)
 
@@ -208,7 +208,7 @@ def postpone_discarding(top_id: str) -> None:
     queue.schedule(jobs.COPY, top_id, now() + ABANDONED_US, account_id="")
 
 
-def attach(draft: Draft, source: Reached, target: Reached, name: str) -> None:
+def attach(draft: Draft, source: AccessibleEntry, target: AccessibleEntry, name: str) -> None:
     """Make a finished draft visible. The caller must have locked the drives, and then repays an overdraft.
 
     `source`, `target` and `name` are what the request names now. Raises: CopyInterrupted, QuotaExceeded.
@@ -238,7 +238,7 @@ def discard(top_id: str) -> None:
     top = Entry.get_or_none(Entry.entry_id == top_id)
     if top is not None:
         tree.lock([top.account_id])
-    if top is not None and queue.state(jobs.COPY, top_id) is not None:
+    if top is not None and queue.get_state(jobs.COPY, top_id) is not None:
         # Removing an account has reset its counters.
         is_removed = not Account.get_by_id(top.account_id).root_id
         entry_updates.apply([DetachFolders([top_id]) if is_removed else DropEntries(top.account_id, [top_id])])
@@ -246,11 +246,11 @@ def discard(top_id: str) -> None:
 
 
 def _check_not_discarded(draft: Draft) -> None:
-    if queue.state(jobs.COPY, draft.top_id) is None:
+    if queue.get_state(jobs.COPY, draft.top_id) is None:
         raise CopyInterrupted(name=draft.request.source.name)
 
 
-def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Twin], StepResult]:
+def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[EntryClone], StepResult]:
     """Choose the IDs, the parent and the wrapped data key of each copy. Raises: CopyInterrupted.
 
     An original that was permanently deleted after the listing is left out, because the sweep may already have taken its
@@ -271,7 +271,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Twi
         key = keys.get((original.entry_id, original.version_id)) if original.version_id else ""
         if key is None or original.parent_id not in folder_ids:
             raise CopyInterrupted(name=source.name)
-        twin = Twin(
+        twin = EntryClone(
             entry_id=new_id(),
             like_version_id=original.version_id,
             version_id=new_id() if original.version_id else None,
@@ -290,7 +290,7 @@ def _choose_twins(draft: Draft, originals: Sequence[Original]) -> tuple[list[Twi
 
 def _kept_entries(originals: Sequence[Original]) -> dict[str, _PresentEntry]:
     """Return the present state of the originals that are still live or in the trash, by ID."""
-    is_folder_kept = cache(tree.is_kept)
+    is_folder_kept = cache(tree.is_retained)
     return {
         entry.entry_id: entry
         for entry in _present_entries([original.entry_id for original in originals])
@@ -310,5 +310,5 @@ def _wrapped_keys(ids: Sequence[str]) -> Any:
 
 @prepared.exists
 def _has_changed_contents(folder_id: str, moment: int) -> Any:
-    contents = tree.below(Entry.parent == folder_id)
-    return tree.entries_of(contents, Entry.entry_id).where(former_states.is_changed_since(moment)).limit(1)
+    contents = tree.subtree_cte(Entry.parent == folder_id)
+    return tree.select_entries(contents, Entry.entry_id).where(undo_log.is_changed_since(moment)).limit(1)

@@ -9,16 +9,16 @@ from typing import TYPE_CHECKING, Any, Literal
 from cloudgrpc.core.files import paths
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import descriptions, tree
-from cloudgrpc.meta.files.descriptions import File, Folder, Listed
+from cloudgrpc.meta.files.descriptions import File, Folder, ListedEntryRow
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import side_files
+from cloudgrpc.meta.photos import sidecar_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
-    _PageQuery = prepared.Query[[str, str, str, str, int], list[Listed]]
+    _PageQuery = prepared.PreparedQuery[[str, str, str, str, int], list[ListedEntryRow]]
 
 # A listing shows all folders first, then all files.
 KINDS = ("folder", "file")
@@ -28,7 +28,7 @@ LAST_CHARACTER = "\U0010ffff"
 
 
 @dataclass(frozen=True)
-class Page:
+class FolderPage:
     """One page of a folder's contents."""
 
     folders: list[Folder]
@@ -44,8 +44,8 @@ class Page:
     side_file_count: int = 0
 
 
-def page(
-    person: Person,
+def list_page(
+    person: Principal,
     folder_id: str,
     *,
     with_trash: bool,
@@ -56,11 +56,11 @@ def page(
     kinds: Sequence[str] = KINDS,
     is_natural: bool = False,
     with_side_files: bool = True,
-) -> Page:
+) -> FolderPage:
     """Return up to `limit` entries in a folder whose names start with `prefix`: folders first, then by name.
 
     With `with_trash`, the folder's owner also gets the entries that were moved from the folder to the trash. `after` is
-    the previous page's `Page.last`, or None for the first page. Most of the time is spent decrypting digests.
+    the previous page's `FolderPage.last`, or None for the first page. Most of the time is spent decrypting digests.
 
     With `is_natural`, names are sorted in natural order rather than by code point. This can't be combined with
     `prefix`. Sidecar files count towards `limit` even when they are omitted, so a page may be empty even though more
@@ -68,40 +68,40 @@ def page(
 
     Raises: Missing.
     """
-    folder = tree.reach_folder(person, folder_id)
-    lists_trash = with_trash and folder.is_own and not tree.is_confined(person)
+    folder = tree.resolve_folder(person, folder_id)
+    include_trash = with_trash and folder.is_own and not tree.is_confined(person)
     prefix_key = paths.name_key(prefix)
     end_key = prefix_key + LAST_CHARACTER
     order: Literal["sort_key", "name_key"] = "sort_key" if is_natural else "name_key"
     first_kind = KINDS.index(after[0]) if after else 0
 
-    found: list[Listed] = []
+    rows: list[ListedEntryRow] = []
     for kind in kinds[first_kind:]:
         start = (prefix_key, "")
         if after and after[0] == kind:
             start = max(start, after[1:])
         # Fetch one extra row to find out whether there is another page.
-        wanted_count = limit + 1 - len(found)
+        fetch_count = limit + 1 - len(rows)
 
         # For each kind, query live entries and the trash separately. An index can then return each query's rows in
         # order, so few rows are read.
-        rows_of_kind: list[Listed] = []
-        for in_trash in (False, True) if lists_trash else (False,):
-            query = _of_kind(kind, in_trash, bool(prefix), with_digests, is_natural)
-            rows_of_kind += query(folder.entry_id, *start, end_key, wanted_count)
-        found += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
-        if len(found) > limit:
+        rows_of_kind: list[ListedEntryRow] = []
+        for in_trash in (False, True) if include_trash else (False,):
+            query = _page_query(kind, in_trash, bool(prefix), with_digests, is_natural)
+            rows_of_kind += query(folder.entry_id, *start, end_key, fetch_count)
+        rows += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
+        if len(rows) > limit:
             break
 
-    has_more = len(found) > limit
-    found = found[:limit]
-    folders, files = descriptions.views(found, person, is_own=folder.is_own)
-    last = (found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if has_more else None
+    has_more = len(rows) > limit
+    rows = rows[:limit]
+    folders, files = descriptions.convert_rows(rows, person, is_own=folder.is_own)
+    last = (rows[-1]["kind"], rows[-1][order], rows[-1]["entry_id"]) if has_more else None
     is_only_page = after is None and not has_more
     renames = 0 if is_only_page else rename_count(folder.entry_id)
-    side_ids = set() if with_side_files else side_files.owners_among(files)
-    listed = [file for file in files if file.file_id not in side_ids]
-    return Page(folders, listed, last, rename_count=renames, side_file_count=len(side_ids))
+    sidecar_ids = set() if with_side_files else sidecar_files.owners_among(files)
+    visible_files = [file for file in files if file.file_id not in sidecar_ids]
+    return FolderPage(folders, visible_files, last, rename_count=renames, side_file_count=len(sidecar_ids))
 
 
 def order_column(*, is_natural: bool) -> Any:
@@ -114,14 +114,14 @@ def rename_count(folder_id: str) -> Any:
 
 
 @functools.cache
-def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
+def _page_query(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> _PageQuery:
     """Return a query for a folder's entries of one kind, sorted by name, after `key` and `entry_id`."""
 
-    @prepared.rows(Listed)
+    @prepared.rows(ListedEntryRow)
     def build(folder_id: str, key: str, entry_id: str, end: str, limit: int) -> Any:
         order = order_column(is_natural=is_natural)
         is_trashed = (Entry.trashed_from_id == folder_id) & Entry.trashed_at.is_null(False)
-        query = descriptions.listed(with_digests=with_digests).where(
+        query = descriptions.entries_query(with_digests=with_digests).where(
             Entry.kind == kind,
             is_trashed if in_trash else Entry.parent == folder_id,
             # Kept separate from the next condition so that the database can use an index.

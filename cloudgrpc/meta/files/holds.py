@@ -15,7 +15,7 @@ from peewee import SQL, fn
 
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import DeletingKey
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.files.models import Entry, RewindHold, Version
 
 if TYPE_CHECKING:
@@ -23,11 +23,13 @@ if TYPE_CHECKING:
 
 
 @prepared.rows(int)
-def held_moments(owner_id: str) -> Any:
+def list_timestamps(owner_id: str) -> Any:
     """Return the points in time that a drive's holds protect."""
-    of_devices = DeletingKey.select(DeletingKey.held_at).where(DeletingKey.account == owner_id, DeletingKey.held_at > 0)
-    of_rewinds = RewindHold.select(RewindHold.held_at).where(RewindHold.account == owner_id)
-    return of_devices.union_all(of_rewinds)
+    device_holds = DeletingKey.select(DeletingKey.held_at).where(
+        DeletingKey.account == owner_id, DeletingKey.held_at > 0
+    )
+    rewind_holds = RewindHold.select(RewindHold.held_at).where(RewindHold.account == owner_id)
+    return device_holds.union_all(rewind_holds)
 
 
 @prepared.change
@@ -36,15 +38,15 @@ def add_for_rewind(owner_id: str, held_at: int, until_at: int) -> Any:
     return query.on_conflict(conflict_target=[RewindHold.account, RewindHold.held_at], update={"until_at": until_at})
 
 
-def end(owner_id: str) -> None:
+def release_all(owner_id: str) -> None:
     """Release all holds on a drive."""
     DeletingKey.update(held_at=None).where(DeletingKey.account == owner_id).execute()
     RewindHold.delete().where(RewindHold.account == owner_id).execute()
 
 
-def end_expired() -> None:
-    """Release expired rewind holds. Device holds are released by `mass_changes`."""
-    _end_expired(confirmed_now())
+def release_expired() -> None:
+    """Release expired rewind holds. Device holds are released by `list_mass_changes`."""
+    _delete_expired(confirmed_now())
 
 
 def covers_version() -> Any:
@@ -71,15 +73,15 @@ def covers_trash() -> Any:
 
 def _has_hold(condition_for: Callable[[Any], Any]) -> Any:
     """Return a condition that is true if the drive of an `Entry` has a hold that matches `condition_for`."""
-    of_devices = DeletingKey.select(SQL("1")).where(
+    device_holds = DeletingKey.select(SQL("1")).where(
         DeletingKey.account == Entry.account, DeletingKey.held_at > 0, condition_for(DeletingKey.held_at)
     )
-    of_rewinds = RewindHold.select(SQL("1")).where(
+    rewind_holds = RewindHold.select(SQL("1")).where(
         RewindHold.account == Entry.account, condition_for(RewindHold.held_at)
     )
-    return fn.EXISTS(of_devices) | fn.EXISTS(of_rewinds)
+    return fn.EXISTS(device_holds) | fn.EXISTS(rewind_holds)
 
 
 @prepared.change
-def _end_expired(moment: int) -> Any:
+def _delete_expired(moment: int) -> Any:
     return RewindHold.delete().where(RewindHold.until_at <= moment)

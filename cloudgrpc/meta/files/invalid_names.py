@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from cloudgrpc.core.files.paths import free_name, without_controls
+from cloudgrpc.core.files.paths import find_free_name, replace_control_chars
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import entry_updates, tree
 from cloudgrpc.meta.files.entry_updates import RepairName
@@ -12,26 +12,26 @@ from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.files.names import PAGE
 
 
-def replace_controls() -> None:
+def replace_control_characters() -> None:
     """Rename entries whose names were allowed by an earlier release but are now rejected by `check_name`."""
     after = ""
-    while found := _names(after):
-        for entry_id, parent_id, name, trashed_path in found:
-            if without_controls(name + trashed_path) != name + trashed_path:
-                _rename(entry_id, parent_id or "", name, without_controls(trashed_path))
-        after = found[-1][0]
+    while rows := _select_names(after):
+        for entry_id, parent_id, name, trashed_path in rows:
+            if replace_control_chars(name + trashed_path) != name + trashed_path:
+                _rename(entry_id, parent_id or "", name, replace_control_chars(trashed_path))
+        after = rows[-1][0]
 
 
 def _rename(entry_id: str, parent_id: str, old_name: str, trashed_path: str) -> None:
     def is_taken(name: str) -> bool:
-        return name != old_name and tree.live_child(parent_id, name) is not None
+        return name != old_name and tree.find_live_child(parent_id, name) is not None
 
-    name = without_controls(old_name)
-    new_name = free_name(name, is_taken) if is_taken(name) else name
+    name = replace_control_chars(old_name)
+    new_name = find_free_name(name, is_taken) if is_taken(name) else name
     entry_updates.apply([RepairName(entry_id, new_name, trashed_path)])
 
 
 @prepared.rows(tuple[str, str | None, str, str])
-def _names(after: str) -> Any:
+def _select_names(after: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.trashed_path)
     return query.where(Entry.entry_id > after).order_by(Entry.entry_id).limit(PAGE)

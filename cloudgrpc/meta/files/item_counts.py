@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, fn
 
 from cloudgrpc.core import jobs
-from cloudgrpc.core.accounts.items import NEW_FOLDER, NO_ITEMS, Items
+from cloudgrpc.core.accounts.item_limits import NEW_FOLDER, NO_ITEMS, ItemCounts
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import detached, tree
 from cloudgrpc.meta.files.models import Entry, Version
@@ -19,24 +19,26 @@ if TYPE_CHECKING:
 _Row = tuple[str, int, int, int]
 
 
-def within(entry_ids: Sequence[str]) -> Items:
+def count_subtrees(entry_ids: Sequence[str]) -> ItemCounts:
     """Count the given entries and everything in them. No entry may be inside another."""
-    return sum((one for _, one in _counted(_within(entry_ids))), NO_ITEMS)
+    return sum((counts for _, counts in _rows_to_items(_select_subtree_counts(entry_ids))), NO_ITEMS)
 
 
-def of_drives(account_ids: Sequence[str]) -> dict[str, Items]:
+def count_drives(account_ids: Sequence[str]) -> dict[str, ItemCounts]:
     """Count the items in each drive, including its trash but not its root folder. Omit removed accounts."""
-    return {account_id: one + -NEW_FOLDER for account_id, one in _counted(_of_drives(account_ids))}
+    return {
+        account_id: counts + -NEW_FOLDER for account_id, counts in _rows_to_items(_select_drive_counts(account_ids))
+    }
 
 
-def _counted(found: list[_Row]) -> list[tuple[str, Items]]:
+def _rows_to_items(rows: list[_Row]) -> list[tuple[str, ItemCounts]]:
     return [
-        (owner, Items(entries=entries, versions=versions, property_bytes=size))
-        for owner, entries, versions, size in found
+        (owner, ItemCounts(entries=entries, versions=versions, property_bytes=size))
+        for owner, entries, versions, size in rows
     ]
 
 
-def _counts(tops: Any) -> Any:
+def _counts_query(tops: Any) -> Any:
     """Return a query that counts, by owner, the entries matching `tops` and everything inside them.
 
     The columns are the owner's ID, the number of entries, the number of versions that count towards the quota, and the
@@ -48,8 +50,8 @@ def _counts(tops: Any) -> Any:
 
     versions = Version.select(fn.COUNT(Version.entry)).where(Version.entry == Entry.entry_id, ~Version.is_extra)
     return (
-        tree.entries_of(
-            tree.below(tops),
+        tree.select_entries(
+            tree.subtree_cte(tops),
             Entry.account,
             fn.COUNT(Entry.entry_id),
             total(fn.COALESCE(versions, 0)),
@@ -61,11 +63,11 @@ def _counts(tops: Any) -> Any:
 
 
 @prepared.rows(_Row)
-def _within(ids: Sequence[str]) -> Any:
-    return _counts(Entry.entry_id.in_(ids))
+def _select_subtree_counts(ids: Sequence[str]) -> Any:
+    return _counts_query(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(_Row)
-def _of_drives(ids: Sequence[str]) -> Any:
+def _select_drive_counts(ids: Sequence[str]) -> Any:
     is_counted = Entry.purged_at.is_null() | Entry.entry_id.in_(detached.entry_ids(jobs.DELETION))
-    return _counts(Entry.account.in_(ids) & Entry.parent.is_null() & is_counted)
+    return _counts_query(Entry.account.in_(ids) & Entry.parent.is_null() & is_counted)

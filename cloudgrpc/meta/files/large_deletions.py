@@ -21,7 +21,7 @@ from cloudgrpc.meta.jobs import queue
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.accounts.items import Items
+    from cloudgrpc.core.accounts.item_limits import ItemCounts
 
 # Counting this many entries takes about 30 ms.
 MAX_COUNTED_BY_WRITER = 2000
@@ -33,8 +33,8 @@ class DeletedContents:
 
     owner_id: str
     entry_id: str
-    items: Items
-    totals: totals.Totals
+    items: ItemCounts
+    totals: totals.DriveSums
 
 
 def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
@@ -43,8 +43,8 @@ def subtract(owner_id: str, entry_ids: Sequence[str]) -> None:
         for entry_id in entry_ids:
             queue.add(jobs.DELETION, entry_id)
     else:
-        quota.count(owner_id, -item_counts.within(entry_ids))
-        totals.subtract(owner_id, totals.within(entry_ids))
+        quota.count(owner_id, -item_counts.count_subtrees(entry_ids))
+        totals.subtract(owner_id, totals.count_subtrees(entry_ids))
 
 
 def limit_batch(entry_ids: list[str]) -> list[str]:
@@ -61,13 +61,15 @@ def count_next(owner_id: str = "") -> DeletedContents | None:
         return None
     its_owner_id, entry_id = found
     prefer_indexes()
-    return DeletedContents(its_owner_id, entry_id, item_counts.within([entry_id]), totals.within([entry_id]))
+    return DeletedContents(
+        its_owner_id, entry_id, item_counts.count_subtrees([entry_id]), totals.count_subtrees([entry_id])
+    )
 
 
 def finish(contents: DeletedContents) -> None:
     """Subtract what `count_next` has counted, unless another task was faster."""
     tree.lock([contents.owner_id])
-    if queue.state(jobs.DELETION, contents.entry_id) is None:
+    if queue.get_state(jobs.DELETION, contents.entry_id) is None:
         return
     queue.remove(jobs.DELETION, contents.entry_id)
     # Removing an account has reset its counters.

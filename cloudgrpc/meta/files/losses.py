@@ -13,7 +13,7 @@ from cloudgrpc.meta.files import preconditions, totals, trash, tree, versions
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)
@@ -30,34 +30,34 @@ class Loss:
     version_count: int = 0
 
 
-def preview_entries(person: Person, entry_ids: Sequence[str]) -> list[Loss]:
+def preview_entries(person: Principal, entry_ids: Sequence[str]) -> list[Loss]:
     """Count each entry with its contents. Entries that are gone or belong to someone else are left out."""
     prefer_indexes()
     losses = []
     for entry_id in dict.fromkeys(entry_ids):
         with suppress(Missing, OwnerOnly):
-            if tree.trashed_top(person, entry_id) is None:
-                tree.reach(person, entry_id).check_own()
+            if tree.find_trashed_root(person, entry_id) is None:
+                tree.resolve_entry(person, entry_id).check_own()
             token = preconditions.entry_token(entry_id)
-            losses.append(_from_totals(entry_id, token, totals.within([entry_id])))
+            losses.append(_from_totals(entry_id, token, totals.count_subtrees([entry_id])))
     return losses
 
 
-def preview_trash(person: Person) -> Loss:
+def preview_trash(person: Principal) -> Loss:
     """Count the person's own trash. Raises: AccessKeyConfined."""
     trash.check_unconfined(person)
     prefer_indexes()
-    return _from_totals("", preconditions.trash_token(person.account_id), totals.of_trash(person.account_id))
+    return _from_totals("", preconditions.trash_token(person.account_id), totals.count_trash(person.account_id))
 
 
-def preview_previous_versions(person: Person, entry_id: str) -> Loss:
+def preview_previous_versions(person: Principal, entry_id: str) -> Loss:
     """Count the previous versions of a file, or of all files below a folder. Raises: Missing, OwnerOnly."""
     previous = versions.list_previous(person, entry_id)
     size_bytes = sum(version.size_bytes for version in previous if not version.is_extra)
     return Loss(entry_id, versions.previous_token(previous), size_bytes, version_count=len(previous))
 
 
-def _from_totals(entry_id: str, change_token: str, sums: totals.Totals) -> Loss:
+def _from_totals(entry_id: str, change_token: str, sums: totals.DriveSums) -> Loss:
     file_count = sums.counts[totals.ENTRY, "file"]
     folder_count = sums.counts[totals.ENTRY, "folder"]
     return Loss(entry_id, change_token, sums.size_bytes, file_count, folder_count)

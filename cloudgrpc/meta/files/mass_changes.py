@@ -16,11 +16,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, SQL, Case, fn
 
 from cloudgrpc.core import jobs
-from cloudgrpc.core.accounts.notices import ManyDeleted, ManyOverwritten, Notice
+from cloudgrpc.core.accounts.notifications import ManyFilesDeleted, ManyFilesOverwritten, Notification
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices
+from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account, DeletingKey, MissingFile, Session
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
@@ -28,26 +28,26 @@ from cloudgrpc.meta.files.models import Entry, FormerState, Version
 from cloudgrpc.meta.jobs import queue
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # How long a device must pause before its changes are counted, so that the email reports the full number.
-QUIET_US = 30_000_000
+DEBOUNCE_US = 30_000_000
 
 # The longest wait before counting the changes of a device that never pauses.
-PATIENCE_US = 600_000_000
+MAX_WAIT_US = 600_000_000
 
 # The device's earlier changes are counted too, if they fall within this window.
 WINDOW_US = 3_600_000_000
 
-# A change to fewer than `MIN_ENTRIES` entries is never reported, and a change to `ALWAYS_ENTRIES` or more always is. In
-# between, the threshold is a quarter of the drive's entries or bytes.
+# A change to fewer than `MIN_ENTRIES` entries is never reported, and a change to `ALWAYS_REPORT_ENTRIES` or more always
+# is. In between, the threshold is a quarter of the drive's entries or bytes.
 MIN_ENTRIES = 10
-ALWAYS_ENTRIES = 1000
-LARGE_PART = 1 / 4
+ALWAYS_REPORT_ENTRIES = 1000
+LARGE_FRACTION = 1 / 4
 
-# `HELD_ENTRIES` losses within `BURST_US` start a hold. Fewer count as normal use, for which a full drive frees up
+# `BURST_ENTRIES` losses within `BURST_US` start a hold. Fewer count as normal use, for which a full drive frees up
 # storage.
-HELD_ENTRIES = 3
+BURST_ENTRIES = 3
 BURST_US = 120_000_000
 
 # How long a reported change is protected, unless the owner responds.
@@ -81,19 +81,19 @@ class _Tally:
         return self.change.entry_count + self.change.overwritten_count + self.refused_count
 
 
-def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
+def record_loss(person: Principal, owner_id: str, *, is_folder: bool) -> None:
     """Schedule a count of the deletions and overwrites by the person's device, and start a hold on a burst.
 
     The caller must have locked the drive and recorded the entry's previous state.
     """
-    key_id = tree.device_id_of(person)
-    if not key_id or tree.keeps_no_past(person, owner_id):
+    key_id = tree.get_device_id(person)
+    if not key_id or tree.is_history_disabled(person, owner_id):
         return
     moment = now()
     device = _device_name(person, owner_id)
-    _note(account_id=owner_id, key_id=key_id, device=device, moment=moment)
-    ((began_at, held_at, counts_from_at),) = _watched(owner_id, key_id)
-    _schedule_check(owner_id, key_id, min(moment + QUIET_US, (began_at or moment) + PATIENCE_US))
+    _upsert_device(account_id=owner_id, key_id=key_id, device=device, moment=moment)
+    ((began_at, held_at, counts_from_at),) = _select_device_state(owner_id, key_id)
+    _schedule_check(owner_id, key_id, min(moment + DEBOUNCE_US, (began_at or moment) + MAX_WAIT_US))
 
     if held_at is not None:
         return
@@ -101,24 +101,24 @@ def note(person: Person, owner_id: str, *, is_folder: bool) -> None:
     burst_at = max(since_at, moment - BURST_US)
     # A deleted folder may contain any number of files, so it counts as a burst by itself. The hold extends back to the
     # device's first change in the window.
-    if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == HELD_ENTRIES:
-        _hold(owner_id, key_id, _first_at(owner_id, key_id, since_at) or None)
+    if is_folder or len(_first_losses(owner_id, key_id, burst_at)) == BURST_ENTRIES:
+        _start_hold(owner_id, key_id, _first_change_at(owner_id, key_id, since_at) or None)
 
 
-def note_refusal(person: Person, folder_id: str, name: str) -> None:
+def record_rejected_upload(person: Principal, folder_id: str, name: str) -> None:
     """Count an upload rejected for lack of storage, if it would overwrite a file during its device's hold.
 
     A hold stops a full drive from deleting previous versions, so such uploads are rejected. They still count towards
     the mass change, because they would go ahead as soon as the hold is released.
     """
-    key_id = tree.device_id_of(person)
+    key_id = tree.get_device_id(person)
     try:
-        folder = tree.reach_folder(person, folder_id)
+        folder = tree.resolve_folder(person, folder_id)
     except Missing:
         return
-    if tree.live_child(folder.entry_id, name):
+    if tree.find_live_child(folder.entry_id, name):
         tree.lock([folder.owner_id])
-        is_held = _is(folder.owner_id, key_id) & DeletingKey.held_at.is_null(False)
+        is_held = _is_device(folder.owner_id, key_id) & DeletingKey.held_at.is_null(False)
         DeletingKey.update(refused_count=DeletingKey.refused_count + 1).where(is_held).execute()
 
 
@@ -127,7 +127,7 @@ def job_subject(account_id: str, key_id: str) -> str:
     return f"{account_id} {key_id}"
 
 
-def check_subject(subject: str) -> None:
+def run_check_job(subject: str) -> None:
     """Run `check` for the drive and device named in a job's subject."""
     account_id, _, key_id = subject.partition(" ")
     check(account_id, key_id)
@@ -139,7 +139,7 @@ def check(account_id: str, key_id: str) -> None:
     Each device triggers at most one email a day.
     """
     tree.lock([account_id])
-    row = DeletingKey.get_or_none(_is(account_id, key_id))
+    row = DeletingKey.get_or_none(_is_device(account_id, key_id))
     if row is None:
         # A backup includes the job, but not the row.
         queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
@@ -150,7 +150,7 @@ def check(account_id: str, key_id: str) -> None:
     if row.began_at is not None and not was_reported_today:
         _report_if_large(row, since_at=max(row.counts_from_at, row.began_at - WINDOW_US))
     if row.since_at is None:
-        _close(account_id, key_id, row.counts_from_at)
+        _close_report(account_id, key_id, row.counts_from_at)
     else:
         _update_report(row, row.since_at)
 
@@ -159,18 +159,18 @@ def recount(account_id: str, rewound_to: int | None = None) -> None:
     """Close each report whose changes have nearly all been undone, or were undone by a whole-drive rewind."""
     for report in _all_reports(account_id):
         if rewound_to is not None and rewound_to <= report.since_at:
-            _close(account_id, report.key_id, now())
+            _close_report(account_id, report.key_id, now())
         else:
             check(account_id, report.key_id)
 
 
-def dismiss(person: Person, key_id: str) -> None:
+def dismiss(person: Principal, key_id: str) -> None:
     """Close a report because the change was intentional. The device's changes are then ignored for a while."""
     tree.lock([person.account_id])
-    _close(person.account_id, tree.without_nul(key_id), now() + WINDOW_US)
+    _close_report(person.account_id, tree.replace_nul(key_id), now() + WINDOW_US)
 
 
-def reported(person: Person) -> list[MassChange]:
+def list_open_reports(person: Principal) -> list[MassChange]:
     """Return the person's open mass change reports. Access keys always get an empty list.
 
     A report about deletions is no longer open once none of the deleted entries is in the trash.
@@ -178,25 +178,25 @@ def reported(person: Person) -> list[MassChange]:
     return [] if person.key else _open_reports(person.account_id)
 
 
-def _device_name(person: Person, owner_id: str) -> str:
+def _device_name(person: Principal, owner_id: str) -> str:
     if person.account_id != owner_id:
         return person.email
     if person.key:
         return person.key.name
     # The session may have ended during an upload.
-    return _client_of(tree.shell_id_of(person)) or "shell"
+    return _session_client(tree.get_shell_id(person)) or "shell"
 
 
 def _report_if_large(row: DeletingKey, since_at: int) -> None:
     """Notify the owner of a device's changes since `since_at`, if there are many. The caller saves the row."""
-    tally = _tally(row, since_at)
+    tally = _count_changes(row, since_at)
     account = Account.get_by_id(row.account_id)
     if not _is_large(tally, account):
         return
     first_at = tally.change.since_at
     row.since_at = first_at
     row.held_at = min(first_at, row.held_at or first_at)
-    notices.add(account.email, _notice(tally.change))
+    notifications.add(account.email, _build_notification(tally.change))
 
 
 def _is_large(tally: _Tally, account: Account) -> bool:
@@ -204,18 +204,22 @@ def _is_large(tally: _Tally, account: Account) -> bool:
 
     There must be at least `MIN_ENTRIES` changes, and one of the following must be true:
 
-    - There are at least `ALWAYS_ENTRIES` changes.
+    - There are at least `ALWAYS_REPORT_ENTRIES` changes.
     - At least `MIN_ENTRIES` files have lost their previous content.
     - Further overwrites were rejected because the drive is full.
-    - The changes affect `LARGE_PART` of the drive's entries or bytes.
+    - The changes affect `LARGE_FRACTION` of the drive's entries or bytes.
     """
     if tally.total_count < MIN_ENTRIES or not account.root_id:
         return False
-    if tally.total_count >= ALWAYS_ENTRIES or tally.unrecoverable_count >= MIN_ENTRIES or tally.refused_count > 0:
+    if (
+        tally.total_count >= ALWAYS_REPORT_ENTRIES
+        or tally.unrecoverable_count >= MIN_ENTRIES
+        or tally.refused_count > 0
+    ):
         return True
     lost_bytes = tally.change.size_bytes + tally.overwritten_bytes
     drive_bytes = tally.change.size_bytes + Entry.get_by_id(account.root_id).total_bytes
-    return bool(tally.total_count >= account.entry_count * LARGE_PART or lost_bytes > drive_bytes * LARGE_PART)
+    return bool(tally.total_count >= account.entry_count * LARGE_FRACTION or lost_bytes > drive_bytes * LARGE_FRACTION)
 
 
 def _update_report(row: DeletingKey, since_at: int) -> None:
@@ -224,9 +228,9 @@ def _update_report(row: DeletingKey, since_at: int) -> None:
     What remains are the entries that are still in the trash or still overwritten. `since_at` is the time of the first
     reported change. The hold expires `HOLD_US` after that, but the report stays open.
     """
-    tally = _tally(row, since_at)
+    tally = _count_changes(row, since_at)
     if tally.total_count < MIN_ENTRIES:
-        _close(row.account_id, row.key_id, now())
+        _close_report(row.account_id, row.key_id, now())
         return
     is_still_held = since_at > now() - HOLD_US
     DeletingKey.update(
@@ -236,11 +240,11 @@ def _update_report(row: DeletingKey, since_at: int) -> None:
         entry_count=tally.change.entry_count,
         size_bytes=tally.change.size_bytes,
         overwritten_count=tally.change.overwritten_count,
-    ).where(_is(row.account_id, row.key_id)).execute()
+    ).where(_is_device(row.account_id, row.key_id)).execute()
     _schedule_check(row.account_id, row.key_id, now() + DAY_US)
 
 
-def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
+def _close_report(account_id: str, key_id: str, counts_from_at: int) -> None:
     """Close a device's report, release its hold, and stop counting its changes before `counts_from_at`.
 
     Each count looks back by `WINDOW_US`, so the row must keep that timestamp for the same length of time. A later check
@@ -248,7 +252,7 @@ def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
     """
     needed_until_at = counts_from_at + WINDOW_US
     if needed_until_at <= now():
-        DeletingKey.delete().where(_is(account_id, key_id)).execute()
+        DeletingKey.delete().where(_is_device(account_id, key_id)).execute()
         queue.remove(jobs.MASS_CHANGE, job_subject(account_id, key_id))
         return
     update = DeletingKey.update(
@@ -258,7 +262,7 @@ def _close(account_id: str, key_id: str, counts_from_at: int) -> None:
         refused_count=0,
         counts_from_at=counts_from_at,
     )
-    if update.where(_is(account_id, key_id)).execute():
+    if update.where(_is_device(account_id, key_id)).execute():
         _schedule_check(account_id, key_id, needed_until_at)
 
 
@@ -266,34 +270,36 @@ def _schedule_check(account_id: str, key_id: str, due_at: int) -> None:
     queue.schedule(jobs.MASS_CHANGE, job_subject(account_id, key_id), due_at, account_id=account_id)
 
 
-def _notice(change: MassChange) -> Notice:
+def _build_notification(change: MassChange) -> Notification:
     if change.overwritten_count > change.entry_count:
-        return ManyOverwritten(device=change.device, count=change.overwritten_count)
-    return ManyDeleted(device=change.device, count=change.entry_count, bytes=change.size_bytes)
+        return ManyFilesOverwritten(device=change.device, count=change.overwritten_count)
+    return ManyFilesDeleted(device=change.device, count=change.entry_count, bytes=change.size_bytes)
 
 
-def _tally(row: DeletingKey, since_at: int) -> _Tally:
+def _count_changes(row: DeletingKey, since_at: int) -> _Tally:
     """Count a device's changes since `since_at` that haven't been undone.
 
     These are the entries it deleted that are still in the trash, the files that are still overwritten, and the
     overwrites that were rejected because the drive is full.
     """
-    trashed = tree.below(_is_trashed_by(row.account_id, row.key_id, since_at))
-    query = tree.entries_of(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
+    trashed = tree.subtree_cte(_is_trashed_by(row.account_id, row.key_id, since_at))
+    query = tree.select_entries(trashed, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     ((trashed_count, trashed_bytes),) = rows(query)
-    ((overwritten_count, unrecoverable_count, overwritten_bytes),) = _overwritten(row.account_id, row.key_id, since_at)
+    ((overwritten_count, unrecoverable_count, overwritten_bytes),) = _count_overwritten(
+        row.account_id, row.key_id, since_at
+    )
 
     # A full drive rejects ordinary uploads too, so rejections only count for a device that has started overwriting
     # files.
     refused_count = 0
-    if overwritten_count >= HELD_ENTRIES:
-        refused_count = max(row.refused_count, _missing_overwrites(row.account_id, row.key_id, since_at))
+    if overwritten_count >= BURST_ENTRIES:
+        refused_count = max(row.refused_count, _count_failed_overwrites(row.account_id, row.key_id, since_at))
 
     change = MassChange(
         key_id=row.key_id,
         device=row.device,
-        since_at=_first_at(row.account_id, row.key_id, since_at) or since_at,
+        since_at=_first_change_at(row.account_id, row.key_id, since_at) or since_at,
         entry_count=int(trashed_count),
         size_bytes=int(trashed_bytes or 0),
         overwritten_count=overwritten_count,
@@ -301,7 +307,7 @@ def _tally(row: DeletingKey, since_at: int) -> _Tally:
     return _Tally(change, int(overwritten_bytes or 0), int(unrecoverable_count or 0), refused_count)
 
 
-def _missing_overwrites(account_id: str, key_id: str, since_at: int) -> int:
+def _count_failed_overwrites(account_id: str, key_id: str, since_at: int) -> int:
     """Count the files that a sync app couldn't upload for lack of storage and whose names already exist."""
     names = MissingFile.select(MissingFile.name).where(
         MissingFile.key == key_id,
@@ -315,7 +321,7 @@ def _missing_overwrites(account_id: str, key_id: str, since_at: int) -> int:
     return int(Entry.select(fn.COUNT(Entry.name.distinct())).where(is_file, Entry.name.in_(names)).scalar())
 
 
-def _is(account_id: str, key_id: str) -> Any:
+def _is_device(account_id: str, key_id: str) -> Any:
     return (DeletingKey.account == account_id) & (DeletingKey.key_id == key_id)
 
 
@@ -328,7 +334,7 @@ def _is_changed_by(account_id: str, key_id: str, since_at: int) -> Any:
     return (FormerState.key_id == key_id) & (FormerState.account == account_id) & (FormerState.ended_at >= since_at)
 
 
-def _reports(account_id: str) -> Any:
+def _reports_query(account_id: str) -> Any:
     query = DeletingKey.select(
         DeletingKey.key_id,
         DeletingKey.device,
@@ -343,18 +349,18 @@ def _reports(account_id: str) -> Any:
 
 @prepared.rows(MassChange)
 def _all_reports(account_id: str) -> Any:
-    return _reports(account_id)
+    return _reports_query(account_id)
 
 
 @prepared.rows(MassChange)
 def _open_reports(account_id: str) -> Any:
     is_trashed = _is_trashed_by(DeletingKey.account, DeletingKey.key_id, DeletingKey.since_at)
     has_trash = fn.EXISTS(Entry.select(Entry.entry_id).where(is_trashed))
-    return _reports(account_id).where((DeletingKey.overwritten_count >= HELD_ENTRIES) | has_trash)
+    return _reports_query(account_id).where((DeletingKey.overwritten_count >= BURST_ENTRIES) | has_trash)
 
 
 @prepared.rows(tuple[int, prepared.Sum, prepared.Sum])
-def _overwritten(account_id: str, key_id: str, since_at: int) -> Any:
+def _count_overwritten(account_id: str, key_id: str, since_at: int) -> Any:
     """Return the number of files still overwritten, how many have no replaced version left, and their bytes."""
     is_kept = (Version.version_id == FormerState.version_id) & (Version.entry == Entry.entry_id)
 
@@ -373,34 +379,34 @@ def _overwritten(account_id: str, key_id: str, since_at: int) -> Any:
 
 
 @prepared.row(str)
-def _client_of(session_id: str) -> Any:
+def _session_client(session_id: str) -> Any:
     return Session.select(Session.client).where(Session.session_id == session_id)
 
 
 @prepared.rows(tuple[int | None, int | None, int])
-def _watched(account_id: str, key_id: str) -> Any:
+def _select_device_state(account_id: str, key_id: str) -> Any:
     query = DeletingKey.select(DeletingKey.began_at, DeletingKey.held_at, DeletingKey.counts_from_at)
-    return query.where(_is(account_id, key_id))
+    return query.where(_is_device(account_id, key_id))
 
 
 @prepared.rows(str)
 def _first_losses(account_id: str, key_id: str, since_at: int) -> Any:
     query = FormerState.select(FormerState.entry_id).distinct()
-    return query.where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss).limit(HELD_ENTRIES)
+    return query.where(_is_changed_by(account_id, key_id, since_at), FormerState.is_loss).limit(BURST_ENTRIES)
 
 
 @prepared.number
-def _first_at(account_id: str, key_id: str, since_at: int) -> Any:
+def _first_change_at(account_id: str, key_id: str, since_at: int) -> Any:
     return FormerState.select(fn.MIN(FormerState.ended_at)).where(_is_changed_by(account_id, key_id, since_at))
 
 
 @prepared.change
-def _hold(account_id: str, key_id: str, held_at: int | None) -> Any:
-    return DeletingKey.update(held_at=held_at).where(_is(account_id, key_id))
+def _start_hold(account_id: str, key_id: str, held_at: int | None) -> Any:
+    return DeletingKey.update(held_at=held_at).where(_is_device(account_id, key_id))
 
 
 @prepared.change
-def _note(account_id: str, key_id: str, device: str, moment: int) -> Any:
+def _upsert_device(account_id: str, key_id: str, device: str, moment: int) -> Any:
     query = DeletingKey.insert(account=account_id, key_id=key_id, device=device, began_at=moment)
     return query.on_conflict(
         conflict_target=[DeletingKey.account, DeletingKey.key_id],

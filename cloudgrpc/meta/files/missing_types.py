@@ -21,11 +21,11 @@ def fill() -> None:
         .limit(BATCH_ROWS)
     )
     after = ""
-    while found := rows(untyped.where(Version.version_id > after)):
+    while batch := rows(untyped.where(Version.version_id > after)):
         by_type = defaultdict(list)
-        for version_id, name in found:
+        for version_id, name in batch:
             by_type[type_by_name(name)].append(version_id)
         by_type.pop(UNKNOWN_TYPE, None)
         for mime_type, version_ids in by_type.items():
             Version.update(mime_type=mime_type).where(Version.version_id.in_(version_ids)).execute()
-        after = found[-1][0]
+        after = batch[-1][0]

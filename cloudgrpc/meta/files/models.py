@@ -64,7 +64,7 @@ class Entry(Table):
     trashed_from_id = TextField(null=True)
     trashed_path = TextField(default="")
 
-    # The device that last moved the entry to the trash. See `tree.device_id_of`.
+    # The device that last moved the entry to the trash. See `tree.get_device_id`.
     trashed_by = TextField(default="")
 
     # The account that last moved the entry to the trash, or "" for the owner.
@@ -85,10 +85,10 @@ class Entry(Table):
     # When the entry was last moved into a shared folder. `sharing.shared_versions` uses this to hide previous versions.
     entered_at = BigIntegerField(default=0)
 
-    # Whether the owner has hidden the entry from the timeline. If null, the defaults in `photos.hidden` apply.
+    # Whether the owner has hidden the entry from the timeline. If null, the defaults in `photos.hidden_filter` apply.
     is_hidden = BooleanField(null=True)
 
-    # The next four columns are maintained by triggers. See `files.stamps`.
+    # The next four columns are maintained by triggers. See `files.change_tokens`.
 
     # A numeric ID for apps that can't use string IDs. Always greater than 1, and never reused.
     entry_number = BigIntegerField(null=True, unique=True)
@@ -127,7 +127,7 @@ class Version(Table):
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
 
     # The entry's account, which never changes. It's denormalised here so that each drive's versions can be indexed by
-    # size. See `files.by_size`.
+    # size. See `files.largest_files`.
     owner_id = TextField(default="")
 
     # The sequence number within the file: 1, 2, 3 and so on.
@@ -265,7 +265,7 @@ class FormerState(Table):
     version_id = TextField(null=True)
     created_at = BigIntegerField()
 
-    # The device that made the change. See `tree.device_id_of`.
+    # The device that made the change. See `tree.get_device_id`.
     key_id = TextField(default="")
 
     # Whether the change deleted or replaced content.
@@ -288,7 +288,7 @@ class Rewind(Table):
     target_at = BigIntegerField()
     began_at = BigIntegerField()
 
-    # For the next three columns, see `Request` and `Options` in `core.files.rewinding`.
+    # For the next three columns, see `Request` and `Options` in `core.files.rewind_planner`.
     is_undo = BooleanField(default=False)
     reveals = BooleanField(default=False)
     trashes_photos = BooleanField(default=False)
@@ -306,7 +306,9 @@ class RewindHold(Table):
 
 
 class DisplacedEntry(Table):
-    """An entry that was restored to a different folder because its own was in the trash. See `files.displaced`."""
+    """An entry that was restored to a different folder because its own was in the trash. See
+    `files.displaced_entries`.
+    """
 
     entry_id: str
     entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")

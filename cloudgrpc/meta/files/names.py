@@ -27,17 +27,17 @@ def name_columns(name: str) -> NameColumns:
 def add_sort_keys() -> None:
     """Backfill the sort keys of entries that were stored by an earlier release."""
     after = ""
-    while found := _without_key(after):
-        given = ", ".join([f"({DATABASE.param}, {DATABASE.param})"] * len(found))
+    while batch := _list_without_sort_key(after):
+        params = ", ".join([f"({DATABASE.param}, {DATABASE.param})"] * len(batch))
         DATABASE.execute_sql(
-            f"UPDATE entry SET sort_key = given.column2 FROM (VALUES {given}) given WHERE entry_id = given.column1",  # noqa: S608 - placeholders
-            [value for entry_id, name in found for value in (entry_id, sort_key(name))],
+            f"UPDATE entry SET sort_key = given.column2 FROM (VALUES {params}) given WHERE entry_id = given.column1",  # noqa: S608 - placeholders
+            [value for entry_id, name in batch for value in (entry_id, sort_key(name))],
         )
-        after = found[-1][0]
+        after = batch[-1][0]
 
 
 @prepared.rows(tuple[str, str])
-def _without_key(after: str) -> Any:
+def _list_without_sort_key(after: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.name)
     query = query.where(Entry.entry_id > after, Entry.sort_key == "", Entry.name != "")
     return query.order_by(Entry.entry_id).limit(PAGE)

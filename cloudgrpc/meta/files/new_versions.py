@@ -14,7 +14,7 @@ from peewee import Value, ValuesList, chunked, fn
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import provenance
 from cloudgrpc.meta.files.models import Entry, Extent, Version
-from cloudgrpc.meta.models import fields_of
+from cloudgrpc.meta.models import get_fields
 from cloudgrpc.meta.photos import captions, media
 from cloudgrpc.meta.photos.models import Media, StoredCaption
 
@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 # The number of copies inserted per statement.
-TWINS_AT_ONCE = 100
+COPY_BATCH_SIZE = 100
 
 
 @dataclass(frozen=True)
-class Twin:
+class EntryClone:
     """A copy to make of a version, an entry or both. The `like_*` fields identify the original."""
 
     entry_id: str
@@ -44,7 +44,7 @@ class Twin:
     sort_key: str | None = None
 
 
-_COLUMNS = [field.name for field in fields(Twin)]
+_COLUMNS = [field.name for field in fields(EntryClone)]
 
 
 @prepared.change
@@ -71,31 +71,31 @@ def add_uploaded(
 ) -> Any:
     """Insert a version. Fails if the model has a column with no matching parameter."""
     values = locals()
-    return Version.insert({field: values[field.column_name] for field in fields_of(Version)})
+    return Version.insert({field: values[field.column_name] for field in get_fields(Version)})
 
 
 def add_copies(
-    twins: Sequence[Twin], owner_id: str, made_by: str, moment: int, *, number: int = 1, is_foreign: bool
+    copies: Sequence[EntryClone], owner_id: str, made_by: str, moment: int, *, number: int = 1, is_foreign: bool
 ) -> None:
     """Insert copies along with their versions, extents, media and captions.
 
-    Each `Twin` identifies an original and gives the IDs for its copy. Parents must come before their children.
+    Each `EntryClone` identifies an original and gives the IDs for its copy. Parents must come before their children.
     `made_by` is the author's email address, and `number` is the version number for the new versions. `is_foreign` marks
     modes and link targets that the new owner didn't set.
     """
     # A prepared statement has a fixed number of parameters, so only two batch sizes are used.
-    batch_size = 1 if len(twins) == 1 else TWINS_AT_ONCE
-    for batch in chunked(twins, batch_size):
-        ids = [getattr(twin, column) for twin in batch for column in _COLUMNS]
+    batch_size = 1 if len(copies) == 1 else COPY_BATCH_SIZE
+    for batch in chunked(copies, batch_size):
+        ids = [getattr(copy, column) for copy in batch for column in _COLUMNS]
 
         # Pad a short batch with rows of NULLs, which don't match any original.
         ids += [None] * (batch_size * len(_COLUMNS) - len(ids))
         for statement in _STATEMENTS:
             statement(owner_id, made_by, moment, number, is_foreign, *ids)
-    media.queue_new([twin.version_id for twin in twins if twin.version_id], moment)
+    media.queue_new([copy.version_id for copy in copies if copy.version_id], moment)
 
 
-def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:
+def _build_copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str | None, ...]], int]:
     """Build the statement that copies the rows of one table whose `key` column refers to an original."""
     table = key.model
 
@@ -105,9 +105,9 @@ def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str 
         values_by_table = {
             Entry: _entry_values(twin, owner_id, moment, is_foreign=is_foreign),
             Version: _version_values(twin, owner_id, made_by, moment, number, is_foreign=is_foreign),
-            Extent: _unchanged(fields_of(Extent)) | {Extent.version: twin.c.version_id},
-            Media: media.copied(twin.c.version_id, owner_id),
-            StoredCaption: captions.copied(twin.c.entry_id, owner_id),
+            Extent: _keep_values(get_fields(Extent)) | {Extent.version: twin.c.version_id},
+            Media: media.values_for_copy(twin.c.version_id, owner_id),
+            StoredCaption: captions.values_for_copy(twin.c.entry_id, owner_id),
         }
         values = values_by_table[table]
         original_id = twin.c.like_id if table in {Entry, StoredCaption} else twin.c.like_version_id
@@ -117,17 +117,17 @@ def _copy_statement(key: Any) -> Callable[[str, str, int, int, bool, *tuple[str 
     return build
 
 
-def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
+def _entry_values(copy: Any, owner_id: str, moment: int, *, is_foreign: bool) -> dict[Any, Any]:
     """Return the column values for a copied entry. Columns that aren't listed get their defaults."""
     kept = [Entry.kind, Entry.modified_ns, Entry.mode, Entry.is_hidden]
-    return _unchanged(kept) | {
-        Entry.entry_id: twin.c.entry_id,
+    return _keep_values(kept) | {
+        Entry.entry_id: copy.c.entry_id,
         Entry.account: owner_id,
-        Entry.parent: twin.c.parent_id,
-        Entry.name: fn.COALESCE(twin.c.name, Entry.name),
-        Entry.name_key: fn.COALESCE(twin.c.name_key, Entry.name_key),
-        Entry.sort_key: fn.COALESCE(twin.c.sort_key, Entry.sort_key),
-        Entry.version_id: twin.c.version_id,
+        Entry.parent: copy.c.parent_id,
+        Entry.name: fn.COALESCE(copy.c.name, Entry.name),
+        Entry.name_key: fn.COALESCE(copy.c.name_key, Entry.name_key),
+        Entry.sort_key: fn.COALESCE(copy.c.sort_key, Entry.sort_key),
+        Entry.version_id: copy.c.version_id,
         Entry.created_at: moment,
         Entry.modified_at: moment,
         Entry.is_foreign: provenance.is_copy_foreign(Entry) | is_foreign,
@@ -135,29 +135,29 @@ def _entry_values(twin: Any, owner_id: str, moment: int, *, is_foreign: bool) ->
 
 
 def _version_values(
-    twin: Any, owner_id: str, made_by: str, moment: int, number: int, *, is_foreign: bool
+    copy: Any, owner_id: str, made_by: str, moment: int, number: int, *, is_foreign: bool
 ) -> dict[Any, Any]:
     """Return the column values for a copied version."""
-    return _unchanged(fields_of(Version)) | {
-        Version.version_id: twin.c.version_id,
-        Version.entry: twin.c.entry_id,
+    return _keep_values(get_fields(Version)) | {
+        Version.version_id: copy.c.version_id,
+        Version.entry: copy.c.entry_id,
         Version.owner_id: owner_id,
         Version.number: number,
         Version.created_at: moment,
         Version.made_by: made_by,
-        Version.wrapped_key: twin.c.wrapped_key,
+        Version.wrapped_key: copy.c.wrapped_key,
         Version.is_foreign: Version.is_foreign | is_foreign,
         Version.is_extra: Value(False),
     }
 
 
-def _unchanged(columns: Sequence[Any]) -> dict[Any, Any]:
+def _keep_values(columns: Sequence[Any]) -> dict[Any, Any]:
     """Map each column to itself, so that the copy keeps the original's value."""
     return {column: column for column in columns}
 
 
 # The order is dictated by foreign keys.
 _STATEMENTS = [
-    _copy_statement(key)
+    _build_copy_statement(key)
     for key in (Entry.entry_id, Version.version_id, Extent.version, Media.version, StoredCaption.entry)
 ]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.errors import PreconditionFailed
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import refresh_stamps
-from cloudgrpc.meta.files import stamps, tree
+from cloudgrpc.meta.files import change_tokens, tree
 from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
@@ -32,9 +32,9 @@ def check(if_match: str, current_token: Callable[[], str], name: str) -> None:
 
 def entry_token(entry_id: str) -> str:
     """Return the token for deleting a file or folder, which may be in the trash."""
-    top_id, _ = tree.way_from_top(entry_id)[0]
+    top_id, _ = tree.get_path_entries(entry_id)[0]
     trashed_at = Entry.get_by_id(top_id).trashed_at
-    return listed_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, stamps.fingerprint())
+    return listed_entry_token(entry_id, Entry.get_by_id(entry_id).stamp, trashed_at, change_tokens.get_fingerprint())
 
 
 def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, fingerprint: str) -> str:
@@ -42,12 +42,12 @@ def listed_entry_token(entry_id: str, stamp: int, trashed_at: int | None, finger
 
     `trashed_at` may be that of a folder above the entry. Restoring that folder doesn't change the entry's own stamp.
     """
-    return stamps.digest(entry_id, stamp, trashed_at, fingerprint)
+    return change_tokens.hash_state(entry_id, stamp, trashed_at, fingerprint)
 
 
 def trash_token(account_id: str) -> str:
     """Return the token for emptying a drive's trash."""
-    return stamps.digest(account_id, sorted(_trashed_stamps(account_id)), stamps.fingerprint())
+    return change_tokens.hash_state(account_id, sorted(_trashed_stamps(account_id)), change_tokens.get_fingerprint())
 
 
 def versions_token(versions: Iterable[tuple[str, str]]) -> str:
@@ -55,7 +55,7 @@ def versions_token(versions: Iterable[tuple[str, str]]) -> str:
 
     IDs are never reused, not even after a backup is restored, so this needs no fingerprint.
     """
-    return stamps.digest(sorted(versions))
+    return change_tokens.hash_state(sorted(versions))
 
 
 def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
@@ -63,7 +63,9 @@ def account_token(account: Account, root_stamp: int, fingerprint: str) -> str:
     # A quota that follows the disks changes without anyone using the account.
     quota_bytes = None if account.follows_disks else account.quota_bytes
     status = account.email, account.last_login_at, account.disabled_at, account.closes_at
-    return stamps.digest(account.account_id, root_stamp, account.used_bytes, quota_bytes, status, fingerprint)
+    return change_tokens.hash_state(
+        account.account_id, root_stamp, account.used_bytes, quota_bytes, status, fingerprint
+    )
 
 
 @prepared.rows(tuple[str, int])

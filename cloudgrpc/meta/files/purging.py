@@ -40,21 +40,21 @@ def sweep(limit: int, owner_id: str = "") -> int:
     """
     # Start from the entries that were themselves permanently deleted. The query locks them, which serialises concurrent
     # sweeps.
-    tops = _tops(limit, owner_id)
-    top_folder_ids = _ids_of_kind("folder", tops)
-    children = _first(_held, top_folder_ids, limit)
+    roots = _lock_purged_roots(limit, owner_id)
+    root_folder_ids = _filter_ids_by_kind("folder", roots)
+    children = _fetch_up_to(_list_children, root_folder_ids, limit)
 
     # Detach each subfolder so that a later sweep empties it as a separate root. That way, no step has to walk a whole
     # tree.
-    subfolder_ids = _ids_of_kind("folder", children)
+    subfolder_ids = _filter_ids_by_kind("folder", children)
     entry_updates.apply([DetachFolders(subfolder_ids)])
     handled = len(subfolder_ids)
-    handled += _delete_files(_ids_of_kind("file", [*children, *tops]), limit)
-    handled += _delete_empty(top_folder_ids)
+    handled += _delete_files(_filter_ids_by_kind("file", [*children, *roots]), limit)
+    handled += _delete_empty_folders(root_folder_ids)
     return handled
 
 
-def _ids_of_kind(wanted_kind: str, entries: Sequence[tuple[str, str]]) -> list[str]:
+def _filter_ids_by_kind(wanted_kind: str, entries: Sequence[tuple[str, str]]) -> list[str]:
     return [entry_id for entry_id, kind in entries if kind == wanted_kind]
 
 
@@ -75,16 +75,16 @@ def release_previews(version_id: str, is_chosen: Any = ~IS_CONTENT) -> None:
 
     Pass the condition `is_chosen` to delete only some of them. The caller must hold the lock on the version's drive.
     """
-    extents = list(_extents().where(Extent.version == version_id, is_chosen).tuples())
-    _let_go(extents, partial(_delete_each, extents))
+    extents = list(_select_extents().where(Extent.version == version_id, is_chosen).tuples())
+    _let_go(extents, partial(_delete_extents, extents))
 
 
-def _first(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
+def _fetch_up_to(query: Callable[[Sequence[str], int], list[Row]], ids: Sequence[str], limit: int) -> list[Row]:
     """Run `query` on `ids` in batches, and return up to `limit` rows in total."""
-    found: list[Row] = []
-    for batch in chunked(ids, prepared.SOME):
-        found += query(batch, limit - len(found))
-    return found
+    results: list[Row] = []
+    for batch in chunked(ids, prepared.BATCH_SIZE):
+        results += query(batch, limit - len(results))
+    return results
 
 
 def _delete_files(files: Sequence[str], limit: int) -> int:
@@ -92,12 +92,12 @@ def _delete_files(files: Sequence[str], limit: int) -> int:
 
     If there are more than `limit` versions or extents, delete only `limit` of them and leave the rest for later sweeps.
     """
-    extents = _first(_first_extents, files, limit + 1)
+    extents = _fetch_up_to(_list_extents, files, limit + 1)
     if len(extents) > limit:
-        _let_go(extents[:limit], partial(_delete_each, extents[:limit]))
+        _let_go(extents[:limit], partial(_delete_extents, extents[:limit]))
         return limit
-    _let_go(extents, partial(_delete_all_of, files))
-    versions = _first(_versions, files, limit + 1)
+    _let_go(extents, partial(_delete_all_extents, files))
+    versions = _fetch_up_to(_list_version_ids, files, limit + 1)
     _delete_versions(versions[:limit])
     if len(versions) > limit:
         return limit
@@ -120,43 +120,43 @@ def _let_go(extents: Sequence[_Extent], delete: Callable[[], list[str]]) -> None
     for chunk_id, owner_id in (chunks | dict.fromkeys(replacements)).items():
         by_owner[owner_id].append(chunk_id)
     for owner_id, chunk_ids in by_owner.items():
-        _release(now(), owner_id, chunk_ids)
+        _mark_unreferenced(now(), owner_id, chunk_ids)
 
 
-def _delete_each(extents: Sequence[_Extent]) -> list[str]:
-    named = []
+def _delete_extents(extents: Sequence[_Extent]) -> list[str]:
+    chunk_ids = []
     for version_id, position, *_ in extents:
-        named += _chunk(version_id, position)
+        chunk_ids += _get_extent_chunk(version_id, position)
         _delete_extent(version_id, position)
-    return named
+    return chunk_ids
 
 
-def _delete_all_of(files: Sequence[str]) -> list[str]:
-    named = _chunks_of(files)
-    _delete_extents_of(files)
-    return named
+def _delete_all_extents(files: Sequence[str]) -> list[str]:
+    chunk_ids = _list_file_chunks(files)
+    _delete_file_extents(files)
+    return chunk_ids
 
 
-def _delete_empty(folders: Sequence[str]) -> int:
+def _delete_empty_folders(folders: Sequence[str]) -> int:
     """Delete the given folders that are now empty, and return how many were deleted."""
-    full = set(_full(folders))
-    return _delete_entries([folder_id for folder_id in folders if folder_id not in full])
+    non_empty = set(_list_non_empty_folders(folders))
+    return _delete_entries([folder_id for folder_id in folders if folder_id not in non_empty])
 
 
-def _extents() -> Any:
+def _select_extents() -> Any:
     return Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account).join(Version).join(Entry)
 
 
-def _one_extent(version_id: str, position: int) -> Any:
+def _is_extent_at(version_id: str, position: int) -> Any:
     return (Extent.version == version_id) & (Extent.position == position)
 
 
-def _extents_of_some(ids: Sequence[str]) -> Any:
+def _is_extent_of_files(ids: Sequence[str]) -> Any:
     return Extent.version.in_(Version.select(Version.version_id).where(Version.entry.in_(ids)))
 
 
 @prepared.rows(tuple[str, str])
-def _tops(limit: int, owner_id: str) -> Any:
+def _lock_purged_roots(limit: int, owner_id: str) -> Any:
     query = Entry.select(Entry.entry_id, Entry.kind)
     query = query.where(Entry.purged_at.is_null(False), cast("Any", owner_id).in_(["", Entry.account]))
     query = query.where(Entry.entry_id.not_in(detached.entry_ids(jobs.DELETION)))
@@ -164,22 +164,22 @@ def _tops(limit: int, owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str])
-def _held(ids: Sequence[str], limit: int) -> Any:
+def _list_children(ids: Sequence[str], limit: int) -> Any:
     return Entry.select(Entry.entry_id, Entry.kind).where(Entry.parent.in_(ids)).limit(limit)
 
 
 @prepared.rows(str)
-def _full(ids: Sequence[str]) -> Any:
+def _list_non_empty_folders(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.parent).distinct().where(Entry.parent.in_(ids))
 
 
 @prepared.rows(tuple[str, int, str, str])
-def _first_extents(ids: Sequence[str], limit: int) -> Any:
-    return _extents().where(Version.entry.in_(ids)).limit(limit)
+def _list_extents(ids: Sequence[str], limit: int) -> Any:
+    return _select_extents().where(Version.entry.in_(ids)).limit(limit)
 
 
 @prepared.rows(str)
-def _versions(ids: Sequence[str], limit: int) -> Any:
+def _list_version_ids(ids: Sequence[str], limit: int) -> Any:
     return Version.select(Version.version_id).where(Version.entry.in_(ids)).limit(limit)
 
 
@@ -189,7 +189,7 @@ def _lock_chunks(ids: Sequence[str]) -> Any:
 
 
 @prepared.change
-def _release(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
+def _mark_unreferenced(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
     return Chunk.update(unreferenced_at=moment, account_id=owner_id).where(
         Chunk.chunk_id.in_(ids) & ~fn.EXISTS(Extent.select(Extent.chunk).where(Extent.chunk == Chunk.chunk_id))
     )
@@ -197,23 +197,23 @@ def _release(moment: int, owner_id: str | None, ids: Sequence[str]) -> Any:
 
 # The next two queries read the chunk IDs of extents that are about to be deleted.
 @prepared.rows(str)
-def _chunk(version_id: str, position: int) -> Any:
-    return locked(Extent.select(Extent.chunk).where(_one_extent(version_id, position)))
+def _get_extent_chunk(version_id: str, position: int) -> Any:
+    return locked(Extent.select(Extent.chunk).where(_is_extent_at(version_id, position)))
 
 
 @prepared.rows(str)
-def _chunks_of(ids: Sequence[str]) -> Any:
-    return locked(Extent.select(Extent.chunk).where(_extents_of_some(ids)))
+def _list_file_chunks(ids: Sequence[str]) -> Any:
+    return locked(Extent.select(Extent.chunk).where(_is_extent_of_files(ids)))
 
 
 @prepared.change
 def _delete_extent(version_id: str, position: int) -> Any:
-    return Extent.delete().where(_one_extent(version_id, position))
+    return Extent.delete().where(_is_extent_at(version_id, position))
 
 
 @prepared.change
-def _delete_extents_of(ids: Sequence[str]) -> Any:
-    return Extent.delete().where(_extents_of_some(ids))
+def _delete_file_extents(ids: Sequence[str]) -> Any:
+    return Extent.delete().where(_is_extent_of_files(ids))
 
 
 @prepared.change

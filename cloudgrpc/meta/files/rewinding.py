@@ -13,11 +13,18 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults, jobs
-from cloudgrpc.core.accounts.notices import RewoundByDevice
+from cloudgrpc.core import field_errors, jobs
+from cloudgrpc.core.accounts.notifications import FilesRewoundByDevice
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.rewind_changes import Amount, affected_states, changes_of
-from cloudgrpc.core.files.rewinding import CAUTIOUS, REWIND_DAYS, Facts, Options, Planner, Request
+from cloudgrpc.core.files.rewind_changes import RewindAmount, affected_states, list_changes
+from cloudgrpc.core.files.rewind_planner import (
+    DEFAULT_OPTIONS,
+    REWIND_DAYS,
+    RewindContext,
+    RewindOptions,
+    RewindParameters,
+    RewindPlanner,
+)
 from cloudgrpc.core.units import to_protocol_precision
 from cloudgrpc.errors import (
     FolderCycle,
@@ -30,21 +37,21 @@ from cloudgrpc.errors import (
     TooDeep,
 )
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices
+from cloudgrpc.meta.accounts import notifications
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import (
     audiences,
+    change_tokens,
     changes,
     entry_updates,
-    former_states,
     holds,
     mass_changes,
     preconditions,
-    stamps,
     trash,
     tree,
+    undo_log,
     versions,
 )
 from cloudgrpc.meta.files.models import Entry, Rewind, Version
@@ -54,24 +61,24 @@ from cloudgrpc.meta.photos.models import Media
 if TYPE_CHECKING:
     from collections.abc import Sequence, Set
 
-    from cloudgrpc.core.files.rewind_changes import Change
-    from cloudgrpc.core.files.rewinding import Simulation, Step
-    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.core.files.rewind_changes import RewindChange
+    from cloudgrpc.core.files.rewind_planner import RewindSimulation, RewindStep
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
 
 # The job queue takes over a rewind if no step has been applied for this long.
-ABANDONED_US = 60_000_000
+IDLE_TIMEOUT_US = 60_000_000
 
 # How long the drive keeps what a rewind replaced. A device may have started a rewind without the owner's involvement.
 HOLD_US = DAY_US
 DEVICE_HOLD_US = mass_changes.HOLD_US
 
 # Errors that a step raises before it has changed anything.
-_REFUSALS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong)
+_STEP_ERRORS = (Missing, NotInTrash, NameTaken, FolderCycle, TooDeep, PathTooLong)
 
 
 @dataclass(frozen=True)
-class Job(Request):
-    """A rewind of a drive. Also acts as the `Person` who applies the steps: the owner, without an access key."""
+class RewindJob(RewindParameters):
+    """A rewind of a drive. Also acts as the `Principal` who applies the steps: the owner, without an access key."""
 
     account_id: str
     email: str
@@ -82,9 +89,9 @@ class Job(Request):
 
 
 @dataclass(frozen=True)
-class Plan:
-    job: Job
-    steps: list[Step]
+class RewindPlan:
+    job: RewindJob
+    steps: list[RewindStep]
     # Whether the rewind skips a change because it would reveal something to other people.
     withholds: bool
     # Used to detect a new share or link, which invalidates the plan. See `audiences.last_added_at`.
@@ -99,7 +106,7 @@ class Plan:
 
 
 @dataclass(frozen=True)
-class Progress:
+class RewindProgress:
     """The result of a batch of steps. Later steps depend on earlier ones, so a failure aborts the rest of the plan."""
 
     taken_count: int = 0
@@ -107,12 +114,14 @@ class Progress:
     needs_new_plan: bool = False
 
 
-def job_for(person: Person, folder_id: str, moment: int | None, options: Options = CAUTIOUS) -> Job:
+def prepare_job(
+    person: Principal, folder_id: str, moment: int | None, options: RewindOptions = DEFAULT_OPTIONS
+) -> RewindJob:
     """Return the unfinished rewind with this target if there is one, or else a new rewind.
 
     `moment` is the restore point. If it's None, the last rewind is undone, by rewinding the same folder to the time
     that rewind began. Clients send that time as the preview reported it, which is without microseconds. Nothing is
-    stored until `take` runs.
+    stored until `apply_steps` runs.
 
     Raises: AccessKeyConfined, Missing, OwnerOnly, InvalidField.
     """
@@ -123,24 +132,24 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
             raise Missing(what="The rewind you want to undo")
         folder_id = last.folder_id
         moment = int(last.began_at)
-    folder_id = tree.reach_folder(person, folder_id).check_own().entry_id
+    folder_id = tree.resolve_folder(person, folder_id).check_own().entry_id
 
     if last is not None and _is_rewinding(person):
-        unfinished = _stored_job(last)
-        has_same_target = unfinished.folder_id == folder_id and _is_same_moment(unfinished.target_at, moment)
+        unfinished = _job_from_row(last)
+        has_same_target = unfinished.folder_id == folder_id and _is_same_timestamp(unfinished.target_at, moment)
         if has_same_target and unfinished.options == options:
             return unfinished
 
     is_undo = False
-    if last is not None and last.folder_id == folder_id and _is_same_moment(last.began_at, moment):
+    if last is not None and last.folder_id == folder_id and _is_same_timestamp(last.began_at, moment):
         is_undo = True
         # Use the exact time. The rounded time would also undo changes made in the millisecond before the last rewind.
         moment = int(last.began_at)
 
     began_at = now()
     if not began_at - REWIND_DAYS * DAY_US <= moment <= began_at:
-        raise InvalidField(field="moment", reason=faults.NotRecent(days=REWIND_DAYS))
-    return Job(
+        raise InvalidField(field="moment", reason=field_errors.DateNotRecent(days=REWIND_DAYS))
+    return RewindJob(
         folder_id=folder_id,
         target_at=moment,
         began_at=began_at,
@@ -153,7 +162,7 @@ def job_for(person: Person, folder_id: str, moment: int | None, options: Options
     )
 
 
-def begun_job(person: Person, began_at: int) -> tuple[Job, bool]:
+def get_started_job(person: Principal, began_at: int) -> tuple[RewindJob, bool]:
     """Return the rewind that began at `began_at`, and whether it has finished.
 
     Raises: AccessKeyConfined; RewindSuperseded if it isn't the drive's most recent rewind.
@@ -162,15 +171,15 @@ def begun_job(person: Person, began_at: int) -> tuple[Job, bool]:
     row = Rewind.get_or_none(Rewind.account == person.account_id, Rewind.began_at == began_at)
     if row is None:
         raise RewindSuperseded
-    return _stored_job(row), not _is_rewinding(person)
+    return _job_from_row(row), not _is_rewinding(person)
 
 
-def last_began_at(person: Person) -> int:
+def get_last_start_time(person: Principal) -> int:
     """Return when the most recent rewind of the user's drive began, or 0 if there hasn't been one."""
     return int(Rewind.select(Rewind.began_at).where(Rewind.account == person.account_id).scalar() or 0)
 
 
-def abandoned(account_id: str) -> Job | None:
+def get_interrupted_job(account_id: str) -> RewindJob | None:
     """Return the rewind that a drive's queued job should finish. If there isn't one, remove the job."""
     tree.lock([account_id])
     row = Rewind.get_or_none(Rewind.account == account_id)
@@ -178,20 +187,20 @@ def abandoned(account_id: str) -> Job | None:
         # Backups include the job but not the rewind.
         queue.remove(jobs.REWIND, account_id)
         return None
-    return _stored_job(row)
+    return _job_from_row(row)
 
 
-def preview(job: Job) -> tuple[list[Change], bool, str]:
+def preview(job: RewindJob) -> tuple[list[RewindChange], bool, str]:
     """Return a rewind's changes, whether a link or share gets anything back, and its change token. Raises: Missing."""
     simulation = _simulate(job, failed_ids=frozenset())
     unchanged = {
-        folder_id: Amount(file_count, int(size_bytes or 0))
-        for folder_id, file_count, size_bytes in _unchanged_files(job.account_id, job.target_at)
+        folder_id: RewindAmount(file_count, int(size_bytes or 0))
+        for folder_id, file_count, size_bytes in _sum_unchanged_files(job.account_id, job.target_at)
     }
-    return changes_of(simulation, unchanged), simulation.reaches_others, _change_token(simulation)
+    return list_changes(simulation, unchanged), simulation.reaches_others, _change_token(simulation)
 
 
-def plan(job: Job, failed_ids: Set[str] = frozenset(), if_match: str = "") -> Plan:
+def plan(job: RewindJob, failed_ids: Set[str] = frozenset(), if_match: str = "") -> RewindPlan:
     """Return the steps that are left, except those of the entries in `failed_ids`.
 
     `if_match` is the preview's change token. It's checked only until the rewind begins, because from then on each step
@@ -204,12 +213,14 @@ def plan(job: Job, failed_ids: Set[str] = frozenset(), if_match: str = "") -> Pl
     simulation = _simulate(job, failed_ids)
     # A running rewind outdates every preview of its undo, but it must be possible to stop it.
     stops_running_rewind = job.is_undo and was_rewinding
-    if if_match and not stops_running_rewind and last_began_at(job) != job.began_at:
+    if if_match and not stops_running_rewind and get_last_start_time(job) != job.began_at:
         preconditions.check(if_match, lambda: _change_token(simulation), name="")
-    return Plan(job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at, was_rewinding)
+    return RewindPlan(
+        job, simulation.steps, "withheld" in simulation.left_out.values(), audiences_added_at, was_rewinding
+    )
 
 
-def count_left(job: Job) -> int:
+def count_remaining(job: RewindJob) -> int:
     """Count a rewind's remaining steps. Return 0 if its folder has been deleted."""
     try:
         return len(plan(job).steps)
@@ -217,7 +228,7 @@ def count_left(job: Job) -> int:
         return 0
 
 
-def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
+def apply_steps(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimits) -> RewindProgress:
     """Apply the next steps of a plan. The first call also stores the rewind.
 
     If this interrupts an earlier rewind, ask for a new plan instead. Do the same if a share or link has been added to
@@ -227,69 +238,69 @@ def take(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
     """
     job = plan.job
     tree.lock([job.account_id])
-    moment = now()
-    last_at = last_began_at(job)
-    if job.began_at < last_at <= moment:
+    timestamp = now()
+    last_started_at = get_last_start_time(job)
+    if job.began_at < last_started_at <= timestamp:
         raise RewindSuperseded
     if audiences.last_added_at(job.account_id) != plan.audiences_added_at:
-        return Progress(needs_new_plan=True)
-    is_new = last_at != job.began_at
+        return RewindProgress(needs_new_plan=True)
+    is_new = last_started_at != job.began_at
     interrupts_another = is_new and (plan.was_rewinding or _is_rewinding(job))
     if is_new:
-        _begin(job, moment)
+        _begin(job, timestamp)
 
     # Keep postponing the queued job, which takes over if the steps stop coming.
-    queue.schedule(jobs.REWIND, job.account_id, moment + ABANDONED_US, account_id=job.account_id)
+    queue.schedule(jobs.REWIND, job.account_id, timestamp + IDLE_TIMEOUT_US, account_id=job.account_id)
     # The earlier rewind has only just been stopped, so it may have applied steps that this plan doesn't know about.
     if interrupts_another:
-        return Progress(needs_new_plan=True)
-    progress = _take_steps(plan, steps, limits)
-    former_states.mark_as_rewind(job.account_id, moment)
+        return RewindProgress(needs_new_plan=True)
+    progress = _apply_in_order(plan, steps, limits)
+    undo_log.mark_as_rewind(job.account_id, timestamp)
     return progress
 
 
-def finish(job: Job, *, is_complete: bool) -> None:
+def finish(job: RewindJob, *, is_complete: bool) -> None:
     """Finish a rewind, and clear the reports of any mass changes it has undone.
 
     `is_complete` means that the rewind didn't skip anything.
     """
     tree.lock([job.account_id])
-    if last_began_at(job) != job.began_at:
+    if get_last_start_time(job) != job.began_at:
         return
     queue.remove(jobs.REWIND, job.account_id)
     has_undone_all = is_complete and job.folder_id == job.root_id
     mass_changes.recount(job.account_id, rewound_to=job.target_at if has_undone_all else None)
 
 
-def _change_token(simulation: Simulation) -> str:
-    return stamps.digest(affected_states(simulation), simulation.reaches_others)
+def _change_token(simulation: RewindSimulation) -> str:
+    return change_tokens.hash_state(affected_states(simulation), simulation.reaches_others)
 
 
-def _is_rewinding(person: Person) -> bool:
+def _is_rewinding(person: Principal) -> bool:
     """Return whether the user's drive has an unfinished rewind."""
-    return queue.state(jobs.REWIND, person.account_id) is not None
+    return queue.get_state(jobs.REWIND, person.account_id) is not None
 
 
-def _is_same_moment(stored_at: int, requested_at: int) -> bool:
+def _is_same_timestamp(stored_at: int, requested_at: int) -> bool:
     """Return whether a requested time matches a stored time, either exactly or at the protocol's precision."""
     return requested_at in {stored_at, to_protocol_precision(stored_at)}
 
 
-def _stored_job(row: Rewind) -> Job:
+def _job_from_row(row: Rewind) -> RewindJob:
     account = Account.get_by_id(row.account_id)
-    return Job(
+    return RewindJob(
         folder_id=row.folder_id,
         target_at=row.target_at,
         began_at=row.began_at,
         is_undo=row.is_undo,
-        options=Options(reveals=row.reveals, trashes_photos=row.trashes_photos),
+        options=RewindOptions(reveals=row.reveals, trashes_photos=row.trashes_photos),
         account_id=account.account_id,
         email=account.email,
         root_id=account.root_id,
     )
 
 
-def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
+def _simulate(job: RewindJob, failed_ids: Set[str]) -> RewindSimulation:
     """Simulate the rewind in memory from the undo log, without changing the drive.
 
     The planner needs the links and shares (audiences) and the new photos, because by default it doesn't reveal anything
@@ -299,28 +310,28 @@ def _simulate(job: Job, failed_ids: Set[str]) -> Simulation:
     """
 
     def child_id(folder_id: str, name: str) -> str | None:
-        child = tree.live_child(folder_id, name)
+        child = tree.find_live_child(folder_id, name)
         return child.entry_id if child else None
 
     # The folder may have been deleted since the rewind began.
-    tree.reach_folder(job, job.folder_id)
-    facts = Facts(
-        audiences=audiences.of_drive(job.account_id),
-        new_photo_ids=set(_new_photo_ids(job.account_id, job.target_at)),
+    tree.resolve_folder(job, job.folder_id)
+    facts = RewindContext(
+        audiences=audiences.find_for_drive(job.account_id),
+        new_photo_ids=set(_list_new_photo_ids(job.account_id, job.target_at)),
         failed_ids=failed_ids,
         child_id=child_id,
     )
-    timeline = former_states.timeline(job.account_id, job.root_id, job.target_at)
-    return Planner(timeline, job, facts).simulate()
+    timeline = undo_log.load_timeline(job.account_id, job.root_id, job.target_at)
+    return RewindPlanner(timeline, job, facts).simulate()
 
 
-def _begin(job: Job, moment: int) -> None:
+def _begin(job: RewindJob, moment: int) -> None:
     """Store a new rewind in place of the last one, and record its event.
 
     If a device requested the rewind, email the owner. Two holds preserve the drive's state at the restore point and
     just before the rewind, so that the owner can undo the rewind or choose a different restore point.
     """
-    path = tree.reach_folder(job, job.folder_id).owner_path
+    path = tree.resolve_folder(job, job.folder_id).owner_path
     Rewind.delete().where(Rewind.account == job.account_id).execute()
     Rewind.create(
         account=job.account_id,
@@ -332,48 +343,48 @@ def _begin(job: Job, moment: int) -> None:
         trashes_photos=job.options.trashes_photos,
     )
 
-    event = kinds.Rewound(path=path, entry_id=job.folder_id, moment=job.target_at)
+    event = kinds.FolderRewound(path=path, entry_id=job.folder_id, moment=job.target_at)
     events.record(event, account_id=job.account_id, access_key=job.device)
     if job.device:
-        notices.add(job.email, RewoundByDevice(device=job.device, path=path, moment=job.target_at))
+        notifications.add(job.email, FilesRewoundByDevice(device=job.device, path=path, moment=job.target_at))
 
     until_at = moment + (DEVICE_HOLD_US if job.device else HOLD_US)
     holds.add_for_rewind(job.account_id, job.target_at, until_at)
     holds.add_for_rewind(job.account_id, job.began_at, until_at)
 
 
-def _take_steps(plan: Plan, steps: Sequence[Step], limits: Limits) -> Progress:
+def _apply_in_order(plan: RewindPlan, steps: Sequence[RewindStep], limits: DriveLimits) -> RewindProgress:
     """Apply steps in order, stopping if one is rejected or someone else has since changed its entry.
 
     A step that has already been applied is skipped, but still counted.
     """
     job = plan.job
-    changed_ids = former_states.changed_among([step.entry_id for step in steps], job.began_at)
+    changed_ids = undo_log.filter_changed([step.entry_id for step in steps], job.began_at)
     for taken_count, step in enumerate(steps):
         # The next plan will skip entries that someone else has changed.
         if step.entry_id in changed_ids:
-            return Progress(taken_count, needs_new_plan=True)
-        if _is_done(plan, step):
+            return RewindProgress(taken_count, needs_new_plan=True)
+        if _is_applied(plan, step):
             continue
         if step.goes_to_trash and _has_changed_contents(step.entry_id, job.began_at):
-            return Progress(taken_count, needs_new_plan=True)
+            return RewindProgress(taken_count, needs_new_plan=True)
         try:
-            _take_step(job, step, limits)
-        except _REFUSALS:
-            return Progress(taken_count, failed_id=step.entry_id, needs_new_plan=True)
-    return Progress(len(steps))
+            _apply_step(job, step, limits)
+        except _STEP_ERRORS:
+            return RewindProgress(taken_count, failed_id=step.entry_id, needs_new_plan=True)
+    return RewindProgress(len(steps))
 
 
-def _is_done(plan: Plan, step: Step) -> bool:
+def _is_applied(plan: RewindPlan, step: RewindStep) -> bool:
     """Return whether another worker on the same rewind has already applied a step.
 
-    There can be two workers if planning takes longer than `ABANDONED_US`, or if a client sends another request while
+    There can be two workers if planning takes longer than `IDLE_TIMEOUT_US`, or if a client sends another request while
     the job queue is continuing its rewind.
     """
-    present = _present_state(step.entry_id)
-    if present is None:
+    current = _get_current_state(step.entry_id)
+    if current is None:
         return False
-    parent_id, name, version_id = present
+    parent_id, name, version_id = current
     if step.goes_to_trash:
         # A trashed or purged entry has no parent.
         return parent_id is None
@@ -383,7 +394,7 @@ def _is_done(plan: Plan, step: Step) -> bool:
     return (parent_id, name) in {step.place, plan.final_places[step.entry_id]}
 
 
-def _take_step(job: Job, step: Step, limits: Limits) -> None:
+def _apply_step(job: RewindJob, step: RewindStep, limits: DriveLimits) -> None:
     """Revert one entry: move it to the trash, or restore its earlier folder and name, version, or both.
 
     `step.place` is the folder and name to go back to, or None if they don't change. An entry that isn't live is
@@ -404,7 +415,7 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
     if step.place is None:
         entry_updates.apply(version_updates)
     elif tree.is_within(job.root_id, step.entry_id):
-        changes.move(job, step.entry_id, changes.Move(*step.place), limits, along_with=version_updates)
+        changes.move(job, step.entry_id, changes.MoveTarget(*step.place), limits, along_with=version_updates)
     else:
         target = trash.RestoreTarget(*step.place, stays_in_albums=True)
         trash.restore(job, step.entry_id, target, limits, along_with=version_updates)
@@ -415,18 +426,18 @@ def _take_step(job: Job, step: Step, limits: Limits) -> None:
 @prepared.exists
 def _has_changed_contents(entry_id: str, moment: int) -> Any:
     """Return whether anything but a rewind has added or changed a descendant of the entry since `moment`."""
-    contents = tree.below(Entry.parent == entry_id)
-    is_changed = former_states.is_changed_since(moment, counts_rewinds=False)
-    return tree.entries_of(contents, Entry.entry_id).where(is_changed).limit(1)
+    contents = tree.subtree_cte(Entry.parent == entry_id)
+    is_changed = undo_log.is_changed_since(moment, counts_rewinds=False)
+    return tree.select_entries(contents, Entry.entry_id).where(is_changed).limit(1)
 
 
 @prepared.row(tuple[str | None, str, str | None])
-def _present_state(entry_id: str) -> Any:
+def _get_current_state(entry_id: str) -> Any:
     return Entry.select(Entry.parent, Entry.name, Entry.version_id).where(Entry.entry_id == entry_id)
 
 
 @prepared.rows(str)
-def _new_photo_ids(account_id: str, moment: int) -> Any:
+def _list_new_photo_ids(account_id: str, moment: int) -> Any:
     return (
         Entry.select(Entry.entry_id)
         .join(Media, on=(Media.version == Entry.version_id))
@@ -435,11 +446,11 @@ def _new_photo_ids(account_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[str, int, prepared.Sum])
-def _unchanged_files(account_id: str, moment: int) -> Any:
+def _sum_unchanged_files(account_id: str, moment: int) -> Any:
     """Return, for each folder, the count and total size of its direct files that aren't in the timeline."""
     return (
         Entry.select(Entry.parent, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes))
         .join(Version, on=(Version.version_id == Entry.version_id))
-        .where(Entry.account == account_id, Entry.parent.is_null(False), ~former_states.is_changed_since(moment))
+        .where(Entry.account == account_id, Entry.parent.is_null(False), ~undo_log.is_changed_since(moment))
         .group_by(Entry.parent)
     )

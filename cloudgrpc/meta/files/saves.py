@@ -17,7 +17,7 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.files import saves as rules
-from cloudgrpc.core.files.folder_history import Change
+from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.temporary_names import is_temporary
@@ -46,14 +46,14 @@ from cloudgrpc.meta.webdav import properties
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Limits, Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 # For paths that already existed, which don't need to be checked against the limits again.
-_UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)
+_UNLIMITED = tree.DriveLimits(tree.MAX_RECURSION_DEPTH, 1 << 30)
 
 
 @dataclass(frozen=True)
-class Writing:
+class VersionWrite:
     """How a version was written."""
 
     # When the version's upload began. None means now.
@@ -64,7 +64,7 @@ class Writing:
     only_if_changed: bool = False
 
 
-def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[str, int]:
+def reconcile_version(person: Principal, owner_id: str, file_id: str, how: VersionWrite) -> tuple[str, int]:
     """Fit a file's new version into its history. Return the file ID and version number; both may change.
 
     The caller must hold the drive lock, and should call `prune` next.
@@ -76,55 +76,59 @@ def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[s
     if owner_id != person.account_id:
         # See `webdav.shared_files` for the reason.
         vacated_names.forget(file_id)
-    if rules.is_plain_version(_sizes(file_id)):
-        return file_id, versions.newest_number(file_id)
+    if rules.is_ordinary_version(_list_newest_sizes(file_id)):
+        return file_id, versions.get_newest_number(file_id)
     file = Entry.get_by_id(file_id)
     filled_at = how.began_at or now()
-    newest, *older = _newest(file_id)
+    newest, *older = _list_newest_versions(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
-        changes.discard(owner_id, [older.pop(0).version_id])
+        changes.delete_versions(owner_id, [older.pop(0).version_id])
     if not older and person.key:
         scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
-        file_id = _continue_name(person, file, filled_at, may_revive=not how.is_placeholder)
-    kept_number = _drop_repeated(person, owner_id, file_id) if how.only_if_changed else None
-    return file_id, kept_number or versions.newest_number(file_id)
+        file_id = _merge_at_vacated_name(person, file, filled_at, may_revive=not how.is_placeholder)
+    kept_number = _drop_unchanged_version(person, owner_id, file_id) if how.only_if_changed else None
+    return file_id, kept_number or versions.get_newest_number(file_id)
 
 
-def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: Writing) -> None:
+def prune(
+    person: Principal, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: VersionWrite
+) -> None:
     """Delete the versions that the newest one has pushed over the limit or made redundant.
 
     `number` is the newest version's number, and `keep` is the maximum number of versions per file. A redundant version
     is an empty one that the user has just created, which happens because programs truncate a file before writing to it.
     """
     # Do this first, because the quota check relied on the storage it frees.
-    versions.prune(owner_id, file_id, path, number, versions.limit_for(person, owner_id, keep))
-    if how.only_if_changed and number > 1 and _sizes(file_id)[1:] == [0]:
-        earlier = _newest(file_id)[1]
+    versions.prune(owner_id, file_id, path, number, versions.get_limit(person, owner_id, keep))
+    if how.only_if_changed and number > 1 and _list_newest_sizes(file_id)[1:] == [0]:
+        earlier = _list_newest_versions(file_id)[1]
         if _is_truncation(person, earlier):
-            changes.discard(owner_id, [earlier.version_id])
+            changes.delete_versions(owner_id, [earlier.version_id])
 
 
-def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
+def move(
+    person: Principal, entry_id: str, to: changes.MoveTarget, limits: DriveLimits, *, only_if_changed: bool = False
+) -> str:
     """Move an entry to an unused name, and return its new path.
 
     If a newly written file (the carrier) is moved to a name that a document has just vacated, its content becomes that
     document's next version. With `only_if_changed`, identical content doesn't add a version. Any other move of a file
     with a non-temporary name is recorded, because it may be the first step of a save, which sets the document aside.
     """
-    moved = changes.reach_to_change(person, entry_id)
+    moved = changes.lock_entry(person, entry_id)
     path = changes.move(person, entry_id, to, limits)
     file = Entry.get_by_id(entry_id)
     if moved.is_folder or (file.parent_id, file.name_key) == (moved.parent_id, name_key(moved.name)):
         return path
     is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
-    is_carrier = _only_carries_content(person, moved, file.name)
-    carrier = rules.Carrier(moved.name, moved.modified_at)
-    file_id = _continue_name(person, file, now(), carrier) if is_carrier else entry_id
+    is_carrier = _is_carrier(person, moved, file.name)
+    carrier = rules.ReplacementFile(moved.name, moved.modified_at)
+    file_id = _merge_at_vacated_name(person, file, now(), carrier) if is_carrier else entry_id
     if file_id != entry_id:
         if is_written:
-            _finish(person, file_id, limits, Writing(only_if_changed=only_if_changed))
-    elif not is_temporary(moved.name) and not tree.keeps_no_past(person, moved.owner_id):
+            _finish_save(person, file_id, limits, VersionWrite(only_if_changed=only_if_changed))
+    elif not is_temporary(moved.name) and not tree.is_history_disabled(person, moved.owner_id):
         if is_written:
             # A renamed document must never be treated as a leftover, whatever its new name is.
             scratch_files.unmark(entry_id)
@@ -133,8 +137,8 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
 
 
 def copy(
-    person: Person, entry_id: str, to: copying.CopyTo, limits: Limits, *, only_if_changed: bool = False
-) -> copying.Copied:
+    person: Principal, entry_id: str, to: copying.CopyTarget, limits: DriveLimits, *, only_if_changed: bool = False
+) -> copying.EntryCopyResult:
     """Copy an entry. If the copy is the last step of a save, it becomes the document's next version.
 
     In that case, the result has the document's ID. With `only_if_changed`, identical content doesn't add a version.
@@ -143,11 +147,13 @@ def copy(
     if copied.folders:
         return copied
     is_placeholder = scratch_files.is_placeholder(entry_id, Entry.get_by_id(entry_id).version_id)
-    how = Writing(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
-    return replace(copied, entry_id=_finish(person, copied.entry_id, limits, how))
+    how = VersionWrite(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
+    return replace(copied, entry_id=_finish_save(person, copied.entry_id, limits, how))
 
 
-def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, *, is_move: bool) -> None:
+def overwrite(
+    person: Principal, source: AccessibleEntry, target: AccessibleEntry, limits: DriveLimits, *, is_move: bool
+) -> None:
     """Replace the content of `target` with that of `source`, unless the source is a placeholder.
 
     The caller must have locked and checked both files. The target keeps its ID, versions, links and shares.
@@ -156,23 +162,27 @@ def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, 
     version moves to the target, which needs no additional quota. Otherwise, the content is copied and the source is
     deleted.
     """
-    is_absorbed = is_move and source.owner_id == target.owner_id and _only_carries_content(person, source, target.name)
+    is_absorbed = is_move and source.owner_id == target.owner_id and _is_carrier(person, source, target.name)
     if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
         if is_absorbed:
             _absorb(person, target, source, now())
-            change = Change("changed", target.way)
-            moved = kinds.Moved(source=source.owner_path, path=target.owner_path, entry_id=target.entry_id)
+            change = FolderHistoryChange("changed", target.path_entries)
+            moved = kinds.EntryMoved(source=source.owner_path, path=target.owner_path, entry_id=target.entry_id)
             changes.record(moved, person, target.owner_id, target.seen_path, source.seen_path, change=change)
         else:
             copying.copy_onto(person, source, target, limits.keep_versions)
             properties.copy(source.entry_id, target.entry_id)
-        _finish(person, target.entry_id, limits, Writing(only_if_changed=True))
+        _finish_save(person, target.entry_id, limits, VersionWrite(only_if_changed=True))
     if is_move and not (is_absorbed and is_written):
-        delete(person, source.entry_id, changes.ANY, limits, [target.entry_id])
+        delete(person, source.entry_id, changes.NO_CONDITIONS, limits, [target.entry_id])
 
 
 def delete(
-    person: Person, entry_id: str, conditions: changes.Removal, limits: Limits, documents: Sequence[str] = ()
+    person: Principal,
+    entry_id: str,
+    conditions: changes.DeleteConditions,
+    limits: DriveLimits,
+    documents: Sequence[str] = (),
 ) -> bool:
     """Delete an entry, and return whether it ended up in the trash.
 
@@ -183,46 +193,53 @@ def delete(
     this deletion completes a save. The file then moves back to that name, with the successor's content as its newest
     version.
     """
-    entry = changes.reach_to_change(person, entry_id, conditions.what)
+    entry = changes.lock_entry(person, entry_id, conditions.kind_label)
     is_leftover = not entry.is_folder and person.key and scratch_files.is_leftover(person, entry, documents)
     if is_leftover:
         changes.check_removal(Entry.get_by_id(entry.check_movable("file_id").entry_id), conditions)
-        changes.take_out(entry.owner_id, [entry_id])
+        changes.drop_entries(entry.owner_id, [entry_id])
         purged = kinds.TemporaryFilePurged(path=entry.owner_path, entry_id=entry_id)
         changes.record(purged, person, entry.owner_id, entry.seen_path)
         return False
     is_trashed = changes.trash(person, entry_id, conditions)
     if entry.is_folder or not is_trashed:
         return is_trashed
-    successor = Entry.get_or_none(Entry.entry_id == vacated_names.successor(person, entry_id)) if person.key else None
+    successor = (
+        Entry.get_or_none(Entry.entry_id == vacated_names.find_successor(person, entry_id)) if person.key else None
+    )
     # A placeholder must look unchanged until it's written, or davfs2 detects a conflict. Its content then becomes the
     # old file's next version.
     is_written = successor and not scratch_files.is_placeholder(successor.entry_id, successor.version_id)
-    if successor and is_written and _continue(person, entry_id, successor):
-        _finish(person, entry_id, limits, Writing(only_if_changed=True))
+    if successor and is_written and _merge_into_old_file(person, entry_id, successor):
+        _finish_save(person, entry_id, limits, VersionWrite(only_if_changed=True))
         return False
     vacated_names.add(person, entry_id, entry.parent_id or "", entry.name)
     return True
 
 
-def _only_carries_content(person: Person, file: Reached, new_name: str) -> bool:
+def _is_carrier(person: Principal, file: AccessibleEntry, new_name: str) -> bool:
     """Return whether a file being moved was created only to deliver its content to the new name."""
     if person.key is None or not rules.may_carry_content(file.name, new_name, now() - file.created_at):
         return False
     is_own_work = Version.get_by_id(file.version_id).made_by == person.email
-    return is_own_work and scratch_files.is_bare(file.entry_id)
+    return is_own_work and scratch_files.has_only_content(file.entry_id)
 
 
-def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
-    file = tree.reach(person, file_id)
-    file_id, number = settle(person, file.owner_id, file_id, how)
+def _finish_save(person: Principal, file_id: str, limits: DriveLimits, how: VersionWrite) -> str:
+    file = tree.resolve_entry(person, file_id)
+    file_id, number = reconcile_version(person, file.owner_id, file_id, how)
     prune(person, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, how=how)
-    auto_free.repay(person, file.owner_id, file.owner_path)
+    auto_free.repay_overdraft(person, file.owner_id, file.owner_path)
     return file_id
 
 
-def _continue_name(
-    person: Person, new: Entry, filled_at: int, carrier: rules.Carrier | None = None, *, may_revive: bool = True
+def _merge_at_vacated_name(
+    person: Principal,
+    new: Entry,
+    filled_at: int,
+    carrier: rules.ReplacementFile | None = None,
+    *,
+    may_revive: bool = True,
 ) -> str:
     """Merge a new file into the file that just vacated its name. Return the ID of the file now at that name.
 
@@ -236,16 +253,16 @@ def _continue_name(
     if not old_id or old_id == new.entry_id:
         return str(new.entry_id)
     old = Entry.get_by_id(old_id)
-    if not rules.is_one_save(new.name, rules.Left(old.name, old.trashed_at, is_retry), carrier):
+    if not rules.is_same_save(new.name, rules.VacatingFile(old.name, old.trashed_at, is_retry), carrier):
         return str(new.entry_id)
-    if (may_revive or old.trashed_at is None) and _continue(person, old_id, new):
+    if (may_revive or old.trashed_at is None) and _merge_into_old_file(person, old_id, new):
         return old_id
     if may_revive:
         vacated_names.set_successor(new.parent_id or "", new.name, new.entry_id)
     return str(new.entry_id)
 
 
-def _continue(person: Person, old_id: str, new: Entry) -> bool:
+def _merge_into_old_file(person: Principal, old_id: str, new: Entry) -> bool:
     """Put an old file in place of a new one, with the new file's content. Return False if that's impossible.
 
     The old file keeps its ID, versions, links and shares, and the new file is deleted. The new file must therefore have
@@ -253,7 +270,7 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
     backup. If it was renamed, a copy is left under the backup's name.
     """
     old = Entry.get_by_id(old_id)
-    if old.purged_at is not None or not scratch_files.is_bare(new.entry_id):
+    if old.purged_at is not None or not scratch_files.has_only_content(new.entry_id):
         return False
     if old.trashed_at is None and not _has_storage_for_copy(old):
         return False
@@ -262,18 +279,20 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
     saved_at = now()
     try:
         with DATABASE.atomic():
-            successor = tree.reach(person, new.entry_id).check_movable("file_id")
-            live_old = tree.reach(person, old_id).check_movable("file_id") if old.trashed_at is None else None
+            successor = tree.resolve_entry(person, new.entry_id).check_movable("file_id")
+            live_old = tree.resolve_entry(person, old_id).check_movable("file_id") if old.trashed_at is None else None
             entry_updates.apply([TakePlace(person, old, live_old, successor)])
             if old.trashed_at is None:
-                backup = copying.copy(person, old_id, copying.CopyTo(old.parent_id or "", old.name), _UNLIMITED, 1)
+                backup = copying.copy(person, old_id, copying.CopyTarget(old.parent_id or "", old.name), _UNLIMITED, 1)
                 scratch_files.mark(person, backup.entry_id, old.name)
     except CloudError:
         return False
-    saved = tree.reach(person, old_id)
+    saved = tree.resolve_entry(person, old_id)
     _absorb(person, saved, successor, saved_at)
     vacated_names.forget(old_id)
-    changes.record(kinds.SavedAgain(path=saved.owner_path, entry_id=old_id), person, saved.owner_id, saved.seen_path)
+    changes.record(
+        kinds.FileSavedAgain(path=saved.owner_path, entry_id=old_id), person, saved.owner_id, saved.seen_path
+    )
     return True
 
 
@@ -282,17 +301,17 @@ def _has_storage_for_copy(file: Entry) -> bool:
 
     `auto_free` would delete trash to make space for a backup that only exists for a second.
     """
-    return quota.balance_of(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
+    return quota.get_balance(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
 
 
-def _absorb(person: Person, file: Reached, new: Reached, saved_at: int) -> None:
+def _absorb(person: Principal, file: AccessibleEntry, new: AccessibleEntry, saved_at: int) -> None:
     """Make the only version of `new` the newest version of `file`, then delete `new`.
 
     If that version is a placeholder (an empty version that only reserves a name), `new` is just deleted. Otherwise, the
     version's row is moved, so nothing is copied or charged to the quota. The WebDAV properties of `new` move with it.
     """
     if scratch_files.is_placeholder(new.entry_id, new.version_id):
-        changes.take_out(file.owner_id, [new.entry_id])
+        changes.drop_entries(file.owner_id, [new.entry_id])
         return
     earlier = Version.get_by_id(file.version_id)
     version = Version.get_by_id(new.version_id)
@@ -308,7 +327,7 @@ def _absorb(person: Person, file: Reached, new: Reached, saved_at: int) -> None:
     entry_updates.apply([AbsorbFile(person, file, new)])
 
 
-def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
+def _drop_unchanged_version(person: Principal, owner_id: str, file_id: str) -> int | None:
     """Revert to the previous version, or to the one before a truncation, if it has the same content.
 
     As a result, saving an unchanged document doesn't add a version. A truncation is the empty version that a program
@@ -316,18 +335,18 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
 
     Return the number of the version that was kept, or None if the content has changed.
     """
-    found = _newest(file_id)
-    for count, earlier in enumerate(found[1:], 1):
-        if _is_repeated(person, owner_id, found[0], earlier):
-            earlier.modified_ns = found[0].modified_ns
-            earlier.creation_s = found[0].creation_s or earlier.creation_s
-            if found[0].mode not in {None, earlier.mode}:
-                earlier.mode = found[0].mode
-                earlier.is_foreign = found[0].is_foreign
+    recent = _list_newest_versions(file_id)
+    for count, earlier in enumerate(recent[1:], 1):
+        if _is_unchanged(person, owner_id, recent[0], earlier):
+            earlier.modified_ns = recent[0].modified_ns
+            earlier.creation_s = recent[0].creation_s or earlier.creation_s
+            if recent[0].mode not in {None, earlier.mode}:
+                earlier.mode = recent[0].mode
+                earlier.is_foreign = recent[0].is_foreign
             if count > 1:
                 # The version number must not decrease, because other clients may have seen the truncation's number.
-                earlier.number = found[0].number
-            changes.discard(owner_id, [one.version_id for one in found[:count]])
+                earlier.number = recent[0].number
+            changes.delete_versions(owner_id, [version.version_id for version in recent[:count]])
             earlier.save(only=earlier.dirty_fields)
             entry_updates.apply([RevertVersion(file_id, earlier.version_id)])
             return int(earlier.number)
@@ -336,27 +355,27 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> int | None:
     return None
 
 
-def _is_truncation(person: Person, earlier: Version) -> bool:
+def _is_truncation(person: Principal, earlier: Version) -> bool:
     return rules.is_truncation(
         earlier.size_bytes, now() - earlier.created_at, is_own_work=earlier.made_by == person.email
     )
 
 
-def _is_repeated(person: Person, owner_id: str, newest: Version, earlier: Version) -> bool:
+def _is_unchanged(person: Principal, owner_id: str, newest: Version, earlier: Version) -> bool:
     if earlier.is_extra or (newest.size_bytes, newest.link_target) != (earlier.size_bytes, earlier.link_target):
         return False
     # Users re-upload a file to replace a damaged version, so that mustn't count as a repeat.
     good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
     is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
-    return not is_damaged and digests.have_same_bytes(newest, earlier, sealing.wrapped_of(owner_id), person)
+    return not is_damaged and digests.have_same_content(newest, earlier, sealing.get_wrapped_key(owner_id), person)
 
 
-def _newest(file_id: str) -> list[Version]:
+def _list_newest_versions(file_id: str) -> list[Version]:
     return list(
         Version.select().where(Version.entry == file_id, ~Version.is_extra).order_by(Version.number.desc()).limit(3)
     )
 
 
 @prepared.rows(int)
-def _sizes(entry_id: str) -> Any:
+def _list_newest_sizes(entry_id: str) -> Any:
     return Version.select(Version.size_bytes).where(Version.entry == entry_id).order_by(Version.number.desc()).limit(2)

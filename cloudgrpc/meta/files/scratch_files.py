@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.core.files.saves import MOMENT_US, Leftover, leftover
-from cloudgrpc.core.files.temporary_names import backed_up_name, is_temporary, locked_name
+from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, SaveLeftover, classify_leftover
+from cloudgrpc.core.files.temporary_names import is_temporary, parse_backup_name, parse_lock_name
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
@@ -18,17 +18,17 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 # The maximum number of versions to compare with one deleted file.
-MAX_COMPARED = 100
+MAX_COMPARED_VERSIONS = 100
 
 
-def mark(person: Person, file_id: str, name: str, placeholder_id: str = "") -> None:
+def mark(person: Principal, file_id: str, name: str, placeholder_id: str = "") -> None:
     """Record that the user's access key created a file, if it's a placeholder or has a temporary name."""
     if person.key and (placeholder_id or is_temporary(name)):
         unmark(file_id)
-        _mark(entry_id=file_id, key_id=person.key.key_id, placeholder_id=placeholder_id)
+        _insert(entry_id=file_id, key_id=person.key.key_id, placeholder_id=placeholder_id)
 
 
 @prepared.change
@@ -42,12 +42,12 @@ def is_placeholder(file_id: str, version_id: str | None) -> bool:
     return row is not None and row[1] == version_id
 
 
-def is_bare(file_id: str) -> bool:
+def has_only_content(file_id: str) -> bool:
     """Return whether a file has no previous versions, shares or links."""
     return Version.select().where(Version.entry == file_id).count() == 1 and not _is_shared(file_id)
 
 
-def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) -> bool:
+def is_leftover(person: Principal, file: AccessibleEntry, documents: Sequence[str] = ()) -> bool:
     """Return whether a file is an editor's leftover, which can be deleted without losing any user data.
 
     The name alone is never enough. The file must have been created by the same access key. It must also either be the
@@ -56,30 +56,36 @@ def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) ->
     """
     key_id, placeholder_id = _find(file.entry_id) or (None, None)
     if placeholder_id and placeholder_id == file.version_id:
-        return is_bare(file.entry_id)
-    if key_id != tree.key_id_of(person) or not is_temporary(file.name) or _is_shared(file.entry_id):
+        return has_only_content(file.entry_id)
+    if key_id != tree.get_key_id(person) or not is_temporary(file.name) or _is_shared(file.entry_id):
         return False
     version = Version.get_by_id(file.version_id)
-    verdict = leftover(file.name, version.size_bytes, now() - file.created_at, is_bare=is_bare(file.entry_id))
-    if verdict in {Leftover.YES, Leftover.NO}:
-        return verdict is Leftover.YES
-    is_beside = Entry.parent == file.parent_id
+    verdict = classify_leftover(
+        file.name, version.size_bytes, now() - file.created_at, is_bare=has_only_content(file.entry_id)
+    )
+    if verdict in {SaveLeftover.YES, SaveLeftover.NO}:
+        return verdict is SaveLeftover.YES
+    is_sibling = Entry.parent == file.parent_id
     if documents:
-        is_beside |= Entry.entry_id.in_(documents[: tree.IDS_PER_STATEMENT])
-    is_beside &= (Entry.kind == "file") & (Entry.entry_id != file.entry_id)
-    if verdict is Leftover.IF_DOCUMENT_IS_BESIDE:
-        end = name_key(locked_name(file.name, version.size_bytes))
-        return bool(Entry.select().where(is_beside & Entry.name_key.endswith(end)).exists())
+        is_sibling |= Entry.entry_id.in_(documents[: tree.IDS_PER_STATEMENT])
+    is_sibling &= (Entry.kind == "file") & (Entry.entry_id != file.entry_id)
+    if verdict is SaveLeftover.IF_DOCUMENT_IS_BESIDE:
+        suffix = name_key(parse_lock_name(file.name, version.size_bytes))
+        return bool(Entry.select().where(is_sibling & Entry.name_key.endswith(suffix)).exists())
     # Possible originals are files that have just changed, and the file that this one's name marks it as a backup of.
-    is_original = (Entry.modified_at > now() - MOMENT_US) | (Entry.name_key == name_key(backed_up_name(file.name)))
-    alike = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
-    others = alike.where(is_beside & is_original).limit(MAX_COMPARED)
-    return any(_is_copy(version, file.owner_id, one, person) for one in others)
+    is_original = (Entry.modified_at > now() - MAX_SAVE_DURATION_US) | (
+        Entry.name_key == name_key(parse_backup_name(file.name))
+    )
+    same_size = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
+    candidates = same_size.where(is_sibling & is_original).limit(MAX_COMPARED_VERSIONS)
+    return any(_is_copy(version, file.owner_id, candidate, person) for candidate in candidates)
 
 
-def _is_copy(version: Version, owner_id: str, other: Version, person: Person) -> bool:
-    first = digests.trusted_digest(version, sealing.wrapped_of(owner_id), person)
-    return first != "" and first == digests.trusted_digest(other, sealing.wrapped_of(other.entry.account_id), person)
+def _is_copy(version: Version, owner_id: str, other: Version, person: Principal) -> bool:
+    digest = digests.trusted_digest(version, sealing.get_wrapped_key(owner_id), person)
+    return digest != "" and digest == digests.trusted_digest(
+        other, sealing.get_wrapped_key(other.entry.account_id), person
+    )
 
 
 def _is_shared(file_id: str) -> bool:
@@ -92,5 +98,5 @@ def _find(entry_id: str) -> Any:
 
 
 @prepared.change
-def _mark(entry_id: str, key_id: str, placeholder_id: str) -> Any:
+def _insert(entry_id: str, key_id: str, placeholder_id: str) -> Any:
     return ScratchFile.insert(entry=entry_id, key_id=key_id, placeholder_id=placeholder_id)

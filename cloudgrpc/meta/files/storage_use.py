@@ -15,7 +15,7 @@ from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.transfers import reservations
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class StorageUsage:
 
 
 @dataclass(frozen=True)
-class Usage:
+class StorageBreakdown:
     """A breakdown of an account's storage usage. Live files and folders are those that aren't in the trash."""
 
     # Bytes used per MIME type.
@@ -53,10 +53,10 @@ class Usage:
     reserved_bytes: int
 
 
-def storage_usage(account_id: str) -> StorageUsage:
+def get_summary(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
-    freeable_bytes = account.used_bytes - _live_bytes(account.root_id) if account.auto_free else 0
+    freeable_bytes = account.used_bytes - _get_live_bytes(account.root_id) if account.auto_free else 0
     if account.reserved_bytes:
         freeable_bytes += sum(one.unsent_bytes for one in reservations.unsent_by_others(account_id))
     return StorageUsage(
@@ -64,7 +64,7 @@ def storage_usage(account_id: str) -> StorageUsage:
     )
 
 
-def usage(person: Person) -> Usage:
+def get_breakdown(person: Principal) -> StorageBreakdown:
     """Return the account's storage usage by MIME type, and by live files, previous versions and trash.
 
     The drive's running totals include the trash, so it's counted here and subtracted. An access key that is restricted
@@ -72,28 +72,28 @@ def usage(person: Person) -> Usage:
     """
     prefer_indexes()
     if tree.is_confined(person):
-        everything = totals.within([person.root_id])
-        trash = totals.Totals()
+        overall = totals.count_subtrees([person.root_id])
+        trash = totals.DriveSums()
         reserved_bytes = 0
     else:
-        everything = totals.kept(person.account_id)
-        trash = totals.of_trash(person.account_id)
+        overall = totals.kept(person.account_id)
+        trash = totals.count_trash(person.account_id)
         reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
-    live = everything.counts - trash.counts
-    live_bytes = _live_bytes(person.root_id)
-    return Usage(
-        by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
+    live = overall.counts - trash.counts
+    live_bytes = _get_live_bytes(person.root_id)
+    return StorageBreakdown(
+        by_type={name: overall.sizes[totals.TYPE, name] for name in overall.names(totals.TYPE)},
         total_files=live[totals.ENTRY, "file"],
         # Exclude the root folder.
         total_folders=max(0, live[totals.ENTRY, "folder"] - 1),
         live_bytes=live_bytes,
         trash_bytes=trash.size_bytes,
-        version_bytes=everything.size_bytes - trash.size_bytes - live_bytes,
+        version_bytes=overall.size_bytes - trash.size_bytes - live_bytes,
         reserved_bytes=reserved_bytes,
     )
 
 
 @prepared.number
-def _live_bytes(folder_id: str) -> Any:
+def _get_live_bytes(folder_id: str) -> Any:
     """Return the size of the newest versions under a folder, excluding the current transaction's changes."""
     return Entry.select(fn.MAX(Entry.total_bytes)).where(Entry.entry_id == folder_id)

@@ -36,7 +36,7 @@ DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
 
 
 @dataclass
-class Totals:
+class DriveSums:
     """Counts and sizes, keyed by the kind and name of a `DriveTotal`."""
 
     counts: Counter[tuple[str, str]] = field(default_factory=Counter)
@@ -51,11 +51,11 @@ class Totals:
         self.sizes[kind, name] += size_bytes
 
     def names(self, kind: str) -> list[str]:
-        return [name for its_kind, name in self.counts if its_kind == kind]
+        return [name for total_kind, name in self.counts if total_kind == kind]
 
 
 @dataclass(slots=True)
-class _Group:
+class _TotalsGroup:
     """An aggregated row: either entries without versions, or versions with the same properties."""
 
     kind: str
@@ -67,76 +67,80 @@ class _Group:
     size_bytes: int | None
 
 
-def month_of(day: int) -> str:
+def day_to_month(day: int) -> str:
     """Convert a `DAY` value to a month, such as "2024-03"."""
     return (_FIRST_DAY + timedelta(day)).isoformat()[:7]
 
 
-def kept(account_id: str) -> Totals:
+def kept(account_id: str) -> DriveSums:
     """Return the totals of a drive with its trash, but without the folders that `detached` describes."""
-    unreachable = _summed(_of_detached(account_id))
-    found = Totals()
-    for kind, name, count, size_bytes in _kept(account_id):
+    unreachable = _sum_groups(_of_detached(account_id))
+    totals = DriveSums()
+    for kind, name, count, size_bytes in _list_stored(account_id):
         if reachable_count := count - unreachable.counts[kind, name]:
-            found.add(kind, name, reachable_count, size_bytes - unreachable.sizes[kind, name])
-    return found
+            totals.add(kind, name, reachable_count, size_bytes - unreachable.sizes[kind, name])
+    return totals
 
 
-def of_trash(account_id: str) -> Totals:
+def count_trash(account_id: str) -> DriveSums:
     """Compute the totals for a drive's trash."""
-    return _summed(_of_trash(account_id))
+    return _sum_groups(_list_trash_groups(account_id))
 
 
-def within(entry_ids: Sequence[str]) -> Totals:
+def count_subtrees(entry_ids: Sequence[str]) -> DriveSums:
     """Compute the totals for entries and their descendants. The entries must not be nested in each other."""
-    return _summed(_within(entry_ids))
+    return _sum_groups(_list_subtree_groups(entry_ids))
 
 
-def subtract(account_id: str, deleted: Totals) -> None:
+def subtract(account_id: str, deleted: DriveSums) -> None:
     """Subtract what is permanently deleted. The caller must have locked the drive."""
-    _change(account_id, deleted, -1)
+    _apply_delta(account_id, deleted, -1)
 
 
 def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
     """Do as `subtract` for older versions."""
-    subtract(account_id, _summed(_of_versions(version_ids)))
+    subtract(account_id, _sum_groups(_list_version_groups(version_ids)))
 
 
 def recount() -> None:
     """Recompute the totals for all drives. Data from an earlier release or a backup doesn't include them."""
     DriveTotal.delete().execute()
     for account_id, root_id in rows(Account.select(Account.account_id, Account.root_id).where(Account.root_id != "")):
-        _change(account_id, _summed([*_within([root_id]), *_of_trash(account_id), *_of_detached(account_id)]), 1)
+        _apply_delta(
+            account_id,
+            _sum_groups([*_list_subtree_groups([root_id]), *_list_trash_groups(account_id), *_of_detached(account_id)]),
+            1,
+        )
 
 
-def _summed(groups: Iterable[_Group]) -> Totals:
+def _sum_groups(groups: Iterable[_TotalsGroup]) -> DriveSums:
     """Add up groups of rows in the same way as the triggers.
 
     A file is counted as an entry once, through its newest version. Extra versions don't count towards the quota, so
     they aren't counted under any MIME type. Every version of a picture or video is counted in the month it was taken.
     """
-    found = Totals()
+    totals = DriveSums()
     for group in groups:
         # Folders have no versions. Nor does an editor's temporary file once `saves` has moved its only version to the
         # document, but that file still has to be subtracted.
         has_no_versions = group.mime_type is None
         if has_no_versions or group.is_newest:
-            found.add(ENTRY, group.kind, group.count)
+            totals.add(ENTRY, group.kind, group.count)
         if group.mime_type is not None and not group.is_extra:
-            found.add(TYPE, group.mime_type, group.count, int(group.size_bytes or 0))
+            totals.add(TYPE, group.mime_type, group.count, int(group.size_bytes or 0))
         if group.day is not None:
-            found.add(MONTH, month_of(group.day), group.count)
-    return found
+            totals.add(MONTH, day_to_month(group.day), group.count)
+    return totals
 
 
-def _change(account_id: str, by: Totals, sign: int) -> None:
+def _apply_delta(account_id: str, by: DriveSums, sign: int) -> None:
     for (kind, name), count in by.counts.items():
-        _add(account_id, kind, name, count=sign * count, size=sign * by.sizes[kind, name])
+        _increment(account_id, kind, name, count=sign * count, size=sign * by.sizes[kind, name])
     _drop_empty(account_id)
 
 
-def _grouped(entries: Any, join: str) -> Any:
-    """Extend a query that selects entry kinds so that it returns `_Group` rows for the entries and versions."""
+def _group_entries(entries: Any, join: str) -> Any:
+    """Extend a query that selects entry kinds so that it returns `_TotalsGroup` rows for the entries and versions."""
     is_newest = (Version.version_id == Entry.version_id).alias("is_newest")
     day = DAY.alias("day")
     sums = fn.COUNT(Entry.entry_id).alias("count"), fn.SUM(Version.size_bytes).alias("size_bytes")
@@ -148,35 +152,35 @@ def _grouped(entries: Any, join: str) -> Any:
     )
 
 
-def _below(tops: Any) -> Any:
-    return _grouped(tree.entries_of(tree.below(tops), Entry.kind), JOIN.LEFT_OUTER)
+def _group_descendants(roots: Any) -> Any:
+    return _group_entries(tree.select_entries(tree.subtree_cte(roots), Entry.kind), JOIN.LEFT_OUTER)
 
 
-@prepared.rows(_Group)
-def _within(ids: Sequence[str]) -> Any:
-    return _below(Entry.entry_id.in_(ids))
+@prepared.rows(_TotalsGroup)
+def _list_subtree_groups(ids: Sequence[str]) -> Any:
+    return _group_descendants(Entry.entry_id.in_(ids))
 
 
-@prepared.rows(_Group)
-def _of_trash(account_id: str) -> Any:
-    return _below((Entry.account == account_id) & Entry.trashed_at.is_null(False))
+@prepared.rows(_TotalsGroup)
+def _list_trash_groups(account_id: str) -> Any:
+    return _group_descendants((Entry.account == account_id) & Entry.trashed_at.is_null(False))
 
 
-@prepared.rows(_Group)
+@prepared.rows(_TotalsGroup)
 def _of_detached(account_id: str) -> Any:
     # The concatenation stops the database from using the account index, which would read the whole drive.
-    return _below(
+    return _group_descendants(
         Entry.entry_id.in_(detached.entry_ids(jobs.COPY, jobs.DELETION)) & (Entry.account.concat("") == account_id)
     )
 
 
-@prepared.rows(_Group)
-def _of_versions(ids: Sequence[str]) -> Any:
-    return _grouped(Entry.select(Entry.kind), JOIN.INNER).where(Version.version_id.in_(ids))
+@prepared.rows(_TotalsGroup)
+def _list_version_groups(ids: Sequence[str]) -> Any:
+    return _group_entries(Entry.select(Entry.kind), JOIN.INNER).where(Version.version_id.in_(ids))
 
 
 @prepared.rows(tuple[str, str, int, int])
-def _kept(account_id: str) -> Any:
+def _list_stored(account_id: str) -> Any:
     query = DriveTotal.select(DriveTotal.kind, DriveTotal.name, DriveTotal.item_count, DriveTotal.size_bytes)
     return query.where(DriveTotal.account == account_id, DriveTotal.item_count > 0)
 
@@ -187,7 +191,7 @@ def _drop_empty(account_id: str) -> Any:
 
 
 @prepared.change
-def _add(account_id: str, kind: str, name: str, count: int, size: int) -> Any:
+def _increment(account_id: str, kind: str, name: str, count: int, size: int) -> Any:
     return DriveTotal.insert(account=account_id, kind=kind, name=name, item_count=count, size_bytes=size).on_conflict(
         conflict_target=[DriveTotal.account, DriveTotal.kind, DriveTotal.name],
         update={

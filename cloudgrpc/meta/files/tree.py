@@ -34,15 +34,15 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
-    from cloudgrpc.core.files.folder_history import Way
+    from cloudgrpc.core.files.folder_history import EntryPath
 
 IDS_PER_STATEMENT = 500
 
 # Greater than any `max_depth`. Stops the recursion if corrupt rows form a cycle.
-MAX_STEPS = 1000
+MAX_RECURSION_DEPTH = 1000
 
 
-class Person(Protocol):
+class Principal(Protocol):
     """The signed-in user, with the attributes needed to check access."""
 
     @property
@@ -55,12 +55,12 @@ class Person(Protocol):
     def key(self) -> KeyScope | None: ...
 
 
-def is_confined(person: Person) -> bool:
+def is_confined(person: Principal) -> bool:
     """Return whether the user's access key is restricted to one folder, with no access to trash or shares."""
     return person.key is not None and person.key.is_confined
 
 
-def keeps_no_past(person: Person, owner_id: str) -> bool:
+def is_history_disabled(person: Principal, owner_id: str) -> bool:
     """Return whether anything the user deletes or replaces in a drive is deleted permanently.
 
     This is true for a backup key, but only in its owner's drive.
@@ -68,23 +68,23 @@ def keeps_no_past(person: Person, owner_id: str) -> bool:
     return person.key is not None and person.key.is_for_backups and person.account_id == owner_id
 
 
-def key_id_of(person: Person) -> str:
+def get_key_id(person: Principal) -> str:
     return person.key.key_id if person.key else ""
 
 
-def shell_id_of(person: Person) -> str:
+def get_shell_id(person: Principal) -> str:
     """Return the user's session ID if the session was opened by the shell or the library, or "" otherwise."""
     # Only a `Caller` and an upload can have a session.
     return getattr(person, "shell_id", "")
 
 
-def device_id_of(person: Person) -> str:
+def get_device_id(person: Principal) -> str:
     """Return the ID of the access key or shell session that a program is using, or "" for the web app."""
-    return key_id_of(person) or shell_id_of(person)
+    return get_key_id(person) or get_shell_id(person)
 
 
 @dataclass(frozen=True)
-class Limits:
+class DriveLimits:
     """A drive's limits: the number of folders above an entry, and the length in bytes of a path from the root."""
 
     max_depth: int
@@ -94,7 +94,7 @@ class Limits:
 
 
 @dataclass(frozen=True)
-class Reached:
+class AccessibleEntry:
     """A live entry, and the user's permission for it. Times are microseconds since 1970."""
 
     entry_id: str
@@ -123,12 +123,12 @@ class Reached:
     path_ids: tuple[str, ...] = ()
 
     @property
-    def way(self) -> Way:
+    def path_entries(self) -> EntryPath:
         return tuple(zip(self.path_ids, self.owner_names, strict=True))
 
-    def way_to(self, entry_id: str, name: str) -> Way:
+    def path_entries_to(self, entry_id: str, name: str) -> EntryPath:
         """Return the (ID, name) pairs along the path to a child of this folder."""
-        return *self.way, (entry_id, name)
+        return *self.path_entries, (entry_id, name)
 
     @property
     def path(self) -> str:
@@ -164,7 +164,7 @@ class Reached:
     def is_own(self) -> bool:
         return self.permission == "own"
 
-    def check_writable(self) -> Reached:
+    def check_writable(self) -> AccessibleEntry:
         """Check that the user can write to the entry. Raises: AccessKeyReadOnly, ReadOnlyShare."""
         if self.is_key_read_only:
             raise AccessKeyReadOnly
@@ -172,7 +172,7 @@ class Reached:
             raise ReadOnlyShare(name=self.name)
         return self
 
-    def check_movable(self, field: str) -> Reached:
+    def check_movable(self, field: str) -> AccessibleEntry:
         """Check that the user can move, rename or delete the entry.
 
         Raises: ReadOnlyShare; InvalidField for a root folder; OwnerOnly for the shared entry itself, because only its
@@ -184,7 +184,7 @@ class Reached:
             raise OwnerOnly(name=self.name)
         return self
 
-    def check_own(self) -> Reached:
+    def check_own(self) -> AccessibleEntry:
         """Check that the entry is in the user's own drive. Raises: OwnerOnly."""
         if not self.is_own:
             raise OwnerOnly(name=self.name)
@@ -192,7 +192,7 @@ class Reached:
 
 
 @dataclass(frozen=True)
-class Child:
+class ChildEntry:
     entry_id: str
     kind: str
     name: str
@@ -205,7 +205,7 @@ CHILD_COLUMNS = Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.
 
 
 @dataclass(slots=True)
-class _Step:
+class _AncestorRow:
     """One entry in the chain up to the root folder, with its owner and any share that gives the user access."""
 
     entry_id: str
@@ -226,30 +226,30 @@ class _Step:
     share_name: str
 
 
-def entries_of(found: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
-    """Select `columns` from the entries whose `by` column matches an `entry_id` in the recursive CTE `found`."""
+def select_entries(cte: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
+    """Select `columns` from the entries whose `by` column matches an `entry_id` in the recursive CTE `cte`."""
     # CROSS JOIN makes SQLite start with the CTE. Without it, SQLite 3.54 would scan the whole entry table.
-    joined = Join(found, Entry, JOIN.CROSS)
-    return Entry.select(*columns).from_(joined).where(by == found.c.entry_id).with_cte(found)
+    joined = Join(cte, Entry, JOIN.CROSS)
+    return Entry.select(*columns).from_(joined).where(by == cte.c.entry_id).with_cte(cte)
 
 
-def _chain(entry_id: str) -> Any:
+def _ancestors_cte(entry_id: str) -> Any:
     """Return a recursive CTE of the entry and all its ancestors. `step` is 0 for the entry itself."""
     first = Entry.select(Entry.entry_id, Entry.parent, Value(0)).where(Entry.entry_id == entry_id)
     chain = first.cte("chain", recursive=True, columns=("entry_id", "parent_id", "step"))
-    above = Entry.alias()
-    following = (
-        above.select(above.entry_id, above.parent, chain.c.step + 1)
-        .join(chain, on=(above.entry_id == chain.c.parent_id))
-        .where(chain.c.step < MAX_STEPS)
+    parent = Entry.alias()
+    recursive_term = (
+        parent.select(parent.entry_id, parent.parent, chain.c.step + 1)
+        .join(chain, on=(parent.entry_id == chain.c.parent_id))
+        .where(chain.c.step < MAX_RECURSION_DEPTH)
     )
-    return chain.union_all(following)
+    return chain.union_all(recursive_term)
 
 
-@prepared.rows(_Step)
-def _reach(entry_id: str, email: str, moment: int) -> Any:
+@prepared.rows(_AncestorRow)
+def _list_ancestors(entry_id: str, email: str, moment: int) -> Any:
     """Return an entry followed by its ancestors, each joined to its active share with `email`, if any."""
-    chain = _chain(entry_id)
+    chain = _ancestors_cte(entry_id)
     shared = (
         (Share.entry == Entry.entry_id)
         & (Share.email == email)
@@ -257,7 +257,7 @@ def _reach(entry_id: str, email: str, moment: int) -> Any:
         & (Share.until_at.is_null() | (Share.until_at > moment))
     )
     return (
-        entries_of(
+        select_entries(
             chain,
             Entry.entry_id,
             Entry.kind,
@@ -283,10 +283,10 @@ def _reach(entry_id: str, email: str, moment: int) -> Any:
 
 
 @prepared.row(tuple[int | None])
-def _purged(entry_id: str) -> Any:
+def _get_top_purged_at(entry_id: str) -> Any:
     """Return when the topmost entry in this entry's ancestor chain was permanently deleted."""
-    chain = _chain(entry_id)
-    return entries_of(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
+    chain = _ancestors_cte(entry_id)
+    return select_entries(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
 
 @prepared.exists
@@ -294,15 +294,15 @@ def _lock(account_id: str) -> Any:
     return locked(Account.select(Account.account_id).where(Account.account_id == account_id))
 
 
-@prepared.row(Child)
-def _child(parent_id: str, name_key: str) -> Any:
+@prepared.row(ChildEntry)
+def _find_child(parent_id: str, name_key: str) -> Any:
     # The `trashed_at` condition is redundant, because it's only set on entries without a parent. However, it makes
     # SQLite use the index on live names instead of scanning the whole folder.
-    is_it = (Entry.parent == parent_id) & (Entry.name_key == name_key) & Entry.trashed_at.is_null()
-    return Entry.select(*CHILD_COLUMNS).where(is_it)
+    is_match = (Entry.parent == parent_id) & (Entry.name_key == name_key) & Entry.trashed_at.is_null()
+    return Entry.select(*CHILD_COLUMNS).where(is_match)
 
 
-def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
+def resolve_entry(person: Principal, entry_id: str, what: str = "File") -> AccessibleEntry:
     """Return a live entry that the user owns or that is shared with them. The ID "" means their root folder.
 
     `what` is the noun used for the entry in the error message.
@@ -310,19 +310,19 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
     Raises: Missing, including when the entry is in the trash, isn't shared with the user, or belongs to someone else's
     closed or disabled account.
     """
-    chain = _reach(entry_id=without_nul(entry_id or person.root_id), email=person.email, moment=now())
+    chain = _list_ancestors(entry_id=replace_nul(entry_id or person.root_id), email=person.email, moment=now())
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
     entry = chain[0]
     is_live = chain[-1].entry_id == entry.root_id
     # The chain runs from the entry upwards. `top` is the index in the chain of the user's root folder or the shared
     # entry. The names above that are `hidden` from the user.
-    permission, share, top = _best_permission(person, entry.account_id, chain)
+    permission, share, top = _find_best_permission(person, entry.account_id, chain)
     if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
     # Skip the root folder, which has no name.
     names = [row.name for row in chain[:-1]]
-    return Reached(
+    return AccessibleEntry(
         entry_id=entry.entry_id,
         kind=entry.kind,
         name=entry.name,
@@ -343,30 +343,30 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
     )
 
 
-def trashed_top(person: Person, entry_id: str) -> str | None:
+def find_trashed_root(person: Principal, entry_id: str) -> str | None:
     """Return the ID of the entry that was moved to the trash: either this entry or one of its ancestors.
 
     Return None if the entry isn't in the user's trash.
     """
-    chain = _reach(entry_id=without_nul(entry_id), email="", moment=0)
+    chain = _list_ancestors(entry_id=replace_nul(entry_id), email="", moment=0)
     if not chain or chain[0].account_id != person.account_id or is_confined(person):
         return None
     top = chain[-1]
     return None if top.trashed_at is None else top.entry_id
 
 
-def way_from_top(entry_id: str) -> Way:
+def get_path_entries(entry_id: str) -> EntryPath:
     """Return the (ID, name) pairs from an entry's topmost ancestor down to it, or () if it doesn't exist."""
-    return tuple((row.entry_id, row.name) for row in reversed(_reach(entry_id, email="", moment=0)))
+    return tuple((row.entry_id, row.name) for row in reversed(_list_ancestors(entry_id, email="", moment=0)))
 
 
-def visible_path(entry_id: str) -> str:
+def get_owner_path(entry_id: str) -> str:
     """Return an entry's path in its owner's drive. For a deleted entry, return the path it used to have.
 
     Only the owner may see this path. Components that are no longer known are omitted, but the entry's own name is
     always included.
     """
-    chain = _reach(entry_id, email="", moment=0)
+    chain = _list_ancestors(entry_id, email="", moment=0)
     top_id = chain[-1].entry_id
     names = [row.name for row in reversed(chain)]
     root_id = chain[0].root_id
@@ -376,20 +376,20 @@ def visible_path(entry_id: str) -> str:
     return "/".join([*([folder.rstrip("/")] if folder else []), *names])
 
 
-def reach_folder(person: Person, folder_id: str) -> Reached:
-    """Look up a folder in the same way as `reach`. Raises: Missing, including when the entry is a file."""
-    reached = reach(person, folder_id, "Folder")
-    if not reached.is_folder:
+def resolve_folder(person: Principal, folder_id: str) -> AccessibleEntry:
+    """Look up a folder in the same way as `resolve_entry`. Raises: Missing, including when the entry is a file."""
+    entry = resolve_entry(person, folder_id, "Folder")
+    if not entry.is_folder:
         raise Missing(what=f"Folder {folder_id}")
-    return reached
+    return entry
 
 
-def reach_file(person: Person, file_id: str) -> Reached:
-    """Look up a file in the same way as `reach`. Raises: Missing, including when the entry is a folder."""
-    reached = reach(person, file_id)
-    if reached.is_folder:
+def resolve_file(person: Principal, file_id: str) -> AccessibleEntry:
+    """Look up a file in the same way as `resolve_entry`. Raises: Missing, including when the entry is a folder."""
+    entry = resolve_entry(person, file_id)
+    if entry.is_folder:
         raise Missing(what=f"File {file_id}")
-    return reached
+    return entry
 
 
 def lock(account_ids: Iterable[str]) -> None:
@@ -402,17 +402,17 @@ def lock(account_ids: Iterable[str]) -> None:
             _lock(account_id)
 
 
-def live_child(parent_id: str, name: str) -> Child | None:
+def find_live_child(parent_id: str, name: str) -> ChildEntry | None:
     """Return the child of a live folder that has this name, or None."""
-    return _child(parent_id, name_key=paths.name_key(name))
+    return _find_child(parent_id, name_key=paths.name_key(name))
 
 
-def own_child(folder: Reached, name: str) -> Reached | None:
-    """Look up a child of one of the user's own folders like `reach`, without walking up the tree again."""
-    child = live_child(folder.entry_id, name)
+def resolve_own_child(folder: AccessibleEntry, name: str) -> AccessibleEntry | None:
+    """Look up a child of one of the user's own folders like `resolve_entry`, without walking up the tree again."""
+    child = find_live_child(folder.entry_id, name)
     if child is None:
         return None
-    return Reached(
+    return AccessibleEntry(
         entry_id=child.entry_id,
         kind=child.kind,
         name=child.name,
@@ -432,16 +432,18 @@ def own_child(folder: Reached, name: str) -> Reached | None:
     )
 
 
-def check_free(folder: Reached, name: str) -> None:
+def check_name_free(folder: AccessibleEntry, name: str) -> None:
     """Check that the name isn't already used in the folder. Raises: NameTaken."""
-    if live_child(folder.entry_id, name):
+    if find_live_child(folder.entry_id, name):
         raise NameTaken(name=name)
 
 
-def check_place(folder: Reached, name: str, limits: Limits, height: int = 0, longest: int = 0) -> None:
+def check_path_limits(
+    folder: AccessibleEntry, name: str, limits: DriveLimits, height: int = 0, longest: int = 0
+) -> None:
     """Check that an entry with this name in the folder wouldn't exceed the depth or path length limit.
 
-    `height` and `longest` describe the entry's contents; see `extent_below`.
+    `height` and `longest` describe the entry's contents; see `measure_subtree`.
 
     Raises: TooDeep, PathTooLong.
     """
@@ -459,89 +461,89 @@ def path_bytes(name: str) -> int:
     return len(name.encode()) + 1
 
 
-def below(tops: Any) -> Any:
-    """Return a recursive CTE of the entries that match the condition `tops`, and all their descendants.
+def subtree_cte(roots: Any) -> Any:
+    """Return a recursive CTE of the entries that match the condition `roots`, and all their descendants.
 
-    The columns are entry_id, top_id (the entry that matched `tops`), kind and step (the depth below that entry).
+    The columns are entry_id, top_id (the entry that matched `roots`), kind and step (the depth below that entry).
     """
-    first = Entry.select(Entry.entry_id, Entry.entry_id, Entry.kind, Value(0)).where(tops)
-    found = first.cte("below", recursive=True, columns=("entry_id", "top_id", "kind", "step"))
-    inner = Entry.alias()
-    following = (
-        inner.select(inner.entry_id, found.c.top_id, inner.kind, found.c.step + 1)
-        .join(found, on=(inner.parent == found.c.entry_id))
-        .where(found.c.kind == "folder")
+    first = Entry.select(Entry.entry_id, Entry.entry_id, Entry.kind, Value(0)).where(roots)
+    cte = first.cte("below", recursive=True, columns=("entry_id", "top_id", "kind", "step"))
+    child = Entry.alias()
+    recursive_term = (
+        child.select(child.entry_id, cte.c.top_id, child.kind, cte.c.step + 1)
+        .join(cte, on=(child.parent == cte.c.entry_id))
+        .where(cte.c.kind == "folder")
     )
-    return found.union_all(following)
+    return cte.union_all(recursive_term)
 
 
-def count_below(folder_ids: Sequence[str], limit: int) -> int:
+def count_descendants(folder_ids: Sequence[str], limit: int) -> int:
     """Count the descendants of these folders, stopping once the count exceeds `limit`."""
     return sum(_count_contents(folder_ids, limit + 1))
 
 
 def contain_more_than(entry_ids: Sequence[str], limit: int) -> bool:
     """Return whether more than `limit` entries are below these. It reads little more than that many."""
-    return count_below(entry_ids, limit) > limit
+    return count_descendants(entry_ids, limit) > limit
 
 
 @prepared.rows(int)
 def _count_contents(ids: Sequence[str], limit: int) -> Any:
-    found = below(Entry.parent.in_(ids))
+    found = subtree_cte(Entry.parent.in_(ids))
     first = found.select(found.c.entry_id).limit(limit).cte("first_entries", columns=("entry_id",))
     return Entry.select(fn.COUNT(first.c.entry_id)).from_(first).with_cte(found, first)
 
 
-def extent_below(entry_id: str) -> tuple[int, int]:
+def measure_subtree(entry_id: str) -> tuple[int, int]:
     """Return the number of levels under an entry, and the length in bytes of the longest path under it."""
-    folders = folders_below(Entry.entry_id == entry_id)
+    folders = subfolders_cte(Entry.entry_id == entry_id)
     length = folders.c.length + text_bytes(Entry.name) + 1
-    query = entries_of(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
+    query = select_entries(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
     ((height, longest),) = rows(query)
     return int(height or 0), int(longest or 0)
 
 
-def bytes_below(tops: Any) -> dict[str, int]:
-    """Return the quota used by the file versions in each entry that matches the condition `tops`.
+def sum_subtree_bytes(roots: Any) -> dict[str, int]:
+    """Return the quota used by the file versions in each entry that matches the condition `roots`.
 
     The result is keyed by entry ID. Entries that contain no files may be omitted. Data replicated on several nodes is
     counted once.
     """
     size = fn.SUM(Version.size_bytes)
-    themselves = Version.select(Version.entry, size).join(Entry).where(tops & ~Version.is_extra).group_by(Version.entry)
-    folders = folders_below(tops)
-    held = (
-        entries_of(folders, folders.c.top_id, size, by=Entry.parent)
+    own_bytes = Version.select(Version.entry, size).join(Entry).where(roots & ~Version.is_extra).group_by(Version.entry)
+    folders = subfolders_cte(roots)
+    descendant_bytes = (
+        select_entries(folders, folders.c.top_id, size, by=Entry.parent)
         .join(Version, on=(Version.entry == Entry.entry_id))
         .where((Entry.kind == "file") & ~Version.is_extra)
         .group_by(folders.c.top_id)
     )
-    return {top_id: int(total) for top_id, total in [*rows(themselves), *rows(held)]}
+    return {top_id: int(total) for top_id, total in [*rows(own_bytes), *rows(descendant_bytes)]}
 
 
-def folders_below(tops: Any) -> Any:
-    """Return a CTE like `below`, but with only folders. This is faster, because there are few folders.
+def subfolders_cte(roots: Any) -> Any:
+    """Return a CTE like `subtree_cte`, but with only folders. This is faster, because there are few folders.
 
     The columns are entry_id, top_id, step and length (the length in bytes of the path below the top entry).
     """
-    first = Entry.select(Entry.entry_id, Entry.entry_id, Value(0), Value(0)).where(tops & (Entry.kind == "folder"))
-    found = first.cte("folders", recursive=True, columns=("entry_id", "top_id", "step", "length"))
-    inner = Entry.alias()
-    length = found.c.length + text_bytes(inner.name) + 1
-    following = (
-        inner.select(inner.entry_id, found.c.top_id, found.c.step + 1, length)
-        .join(found, on=(inner.parent == found.c.entry_id))
-        .where(inner.kind == "folder")
+    first = Entry.select(Entry.entry_id, Entry.entry_id, Value(0), Value(0)).where(roots & (Entry.kind == "folder"))
+    cte = first.cte("folders", recursive=True, columns=("entry_id", "top_id", "step", "length"))
+    child = Entry.alias()
+    length = cte.c.length + text_bytes(child.name) + 1
+    recursive_term = (
+        child.select(child.entry_id, cte.c.top_id, cte.c.step + 1, length)
+        .join(cte, on=(child.parent == cte.c.entry_id))
+        .where(child.kind == "folder")
     )
-    return found.union_all(following)
+    return cte.union_all(recursive_term)
 
 
-def only_live(query: Any, owner_id: str, root_id: str) -> Any:
+def filter_live(query: Any, owner_id: str, root_id: str) -> Any:
     """Restrict a query on one drive's entries to live entries. This only has to read the deleted folders."""
     # Concatenating turns the column into an expression, which stops the database from using an index on it.
     parent = Entry.parent.concat("")
     is_deleted = (Entry.account == owner_id) & Entry.parent.is_null() & (Entry.entry_id != root_id)
-    folders = folders_below(is_deleted)
+    folders = subfolders_cte(is_deleted)
     return query.where(parent.is_null(False), parent.not_in(folders.select(folders.c.entry_id))).with_cte(folders)
 
 
@@ -552,29 +554,29 @@ def text_bytes(text: Any) -> Any:
 
 def is_within(entry_id: str, folder_id: str) -> bool:
     """Return whether `folder_id` is `entry_id` itself or one of its descendants."""
-    return any(row.entry_id == entry_id for row in _reach(entry_id=folder_id, email="", moment=0))
+    return any(row.entry_id == entry_id for row in _list_ancestors(entry_id=folder_id, email="", moment=0))
 
 
-def is_kept(entry_id: str) -> bool:
+def is_retained(entry_id: str) -> bool:
     """Return whether the entry still exists, either live or in the trash.
 
     Return False if the entry or one of its ancestors was permanently deleted.
     """
-    return _purged(entry_id) == (None,)
+    return _get_top_purged_at(entry_id) == (None,)
 
 
-def batches(ids: Sequence[str]) -> Iterator[list[str]]:
+def split_batches(ids: Sequence[str]) -> Iterator[list[str]]:
     """Split IDs into batches that fit into one statement on SQLite and PostgreSQL."""
     for start in range(0, len(ids), IDS_PER_STATEMENT):
         yield list(ids[start : start + IDS_PER_STATEMENT])
 
 
-def without_nul(entry_id: str) -> str:
+def replace_nul(entry_id: str) -> str:
     """Replace NUL characters in a client-supplied ID, as PostgreSQL rejects them. Stored IDs have none."""
     return entry_id.replace("\0", "?")
 
 
-def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> tuple[str, str, int]:
+def _find_best_permission(person: Principal, owner_id: str, chain: Sequence[_AncestorRow]) -> tuple[str, str, int]:
     """Return the user's best permission for an entry, the share that grants it, and the shared entry's level.
 
     `chain` contains the entry and its ancestors. The level is the number of steps from the entry up to the shared
@@ -584,13 +586,13 @@ def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> t
     if owner_id == person.account_id:
         # For a link visitor or a folder-restricted key, the linked entry or folder is the root, and nothing outside it
         # is accessible.
-        tops = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
+        roots = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
         # A visitor's root may be an album, in which case they can access the album's members.
-        if not tops and not person.email:
+        if not roots and not person.email:
             is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
             members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
-            tops = [step for step, row in enumerate(chain) if (row.entry_id,) in members]
-        return ("own", "", tops[-1]) if tops else ("", "", 0)
+            roots = [step for step, row in enumerate(chain) if (row.entry_id,) in members]
+        return ("own", "", roots[-1]) if roots else ("", "", 0)
     shares = [(row.permission == "write", step, row.share_id) for step, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(person):
         return "", "", 0

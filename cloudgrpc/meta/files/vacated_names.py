@@ -5,51 +5,53 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.paths import name_key
-from cloudgrpc.core.files.saves import MAX_WAIT_US, MOMENT_US, moment_before
+from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US, MAX_WAIT_US, vacated_time_range
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import VacatedName
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
-def add(person: Person, file_id: str, folder_id: str, name: str) -> None:
+def add(person: Principal, file_id: str, folder_id: str, name: str) -> None:
     """Record that a file has vacated a name.
 
     If a different key or a session moved or deleted the file, the names it vacated earlier are forgotten.
     """
-    place = folder_id, name_key(name), tree.key_id_of(person)
-    _clear(file_id, now() - MAX_WAIT_US, *place)
+    name_and_key = folder_id, name_key(name), tree.get_key_id(person)
+    _clear(file_id, now() - MAX_WAIT_US, *name_and_key)
     if person.key:
-        _add(file_id, now(), *place)
+        _add(file_id, now(), *name_and_key)
 
 
-def find(person: Person, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
+def find(person: Principal, folder_id: str, name: str, filled_at: int) -> tuple[str, bool] | None:
     """Return (file ID, `is_retry`) if the user's key vacated this name just before `filled_at`, or None."""
-    return _find(folder_id, name_key(name), tree.key_id_of(person), *moment_before(filled_at, now()))
+    return _find(folder_id, name_key(name), tree.get_key_id(person), *vacated_time_range(filled_at, now()))
 
 
 def has_any(key_id: str, filled_at: int) -> bool:
     """Return whether `find` could return a result for this key at `filled_at` or later."""
-    return _has_recent(key_id, *moment_before(filled_at, now()))
+    return _has_recent(key_id, *vacated_time_range(filled_at, now()))
 
 
 def set_successor(folder_id: str, name: str, file_id: str) -> None:
-    is_place = (VacatedName.folder_id == folder_id) & (VacatedName.name_key == name_key(name))
-    VacatedName.update(successor_id=file_id).where(is_place).execute()
+    is_match = (VacatedName.folder_id == folder_id) & (VacatedName.name_key == name_key(name))
+    VacatedName.update(successor_id=file_id).where(is_match).execute()
 
 
-def successor(person: Person, file_id: str) -> str:
+def find_successor(person: Principal, file_id: str) -> str:
     """Return the ID of the file that the user's key has just put at this file's previous name, or "".
 
     An editor renames a document to make a backup, writes the successor, and then deletes the backup. `saves.delete`
     uses this function to recognise that last step. The successor only counts as long as it still has that name.
     """
-    found = _succeeded(file_id, tree.key_id_of(person), *moment_before(now(), now(), MOMENT_US))
-    for folder_id, name, successor_id in found:
-        child = tree.live_child(folder_id, name)
+    candidates = _list_with_successor(
+        file_id, tree.get_key_id(person), *vacated_time_range(now(), now(), MAX_SAVE_DURATION_US)
+    )
+    for folder_id, name, successor_id in candidates:
+        child = tree.find_live_child(folder_id, name)
         if child and child.entry_id == successor_id:
             return child.entry_id
     return ""
@@ -96,7 +98,7 @@ def _has_recent(key_id: str, first_at: int, last_at: int) -> Any:
 
 
 @prepared.rows(tuple[str, str, str])
-def _succeeded(entry_id: str, key_id: str, first_at: int, last_at: int) -> Any:
+def _list_with_successor(entry_id: str, key_id: str, first_at: int, last_at: int) -> Any:
     return VacatedName.select(VacatedName.folder_id, VacatedName.name_key, VacatedName.successor_id).where(
         (VacatedName.entry == entry_id)
         & (VacatedName.key_id == key_id)

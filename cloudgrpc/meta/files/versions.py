@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.files import retention, saves
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
-from cloudgrpc.core.files.folder_history import Change
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
+from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.retention import StoredVersion
 from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown
 from cloudgrpc.meta import prepared
@@ -23,21 +23,21 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import audiences, authors, auto_free, digests, entry_updates, holds, preconditions, tree
-from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
+from cloudgrpc.meta.files.changes import check_version, delete_versions, lock_entry, record
 from cloudgrpc.meta.files.entry_updates import RewindVersion, SetVersion, VersionCause
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.new_versions import Twin, add_copies
+from cloudgrpc.meta.files.new_versions import EntryClone, add_copies
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.sharing import shared_versions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
 @dataclass(frozen=True)
-class Content:
+class ListedVersion:
     """A version of a file, as shown in the file's history. Times are microseconds since 1970."""
 
     version: int
@@ -45,10 +45,10 @@ class Content:
     mime_type: str
     digest: str
     created_at: int
-    # The author's email address, or "" if unknown. `authors.visible_address` decides what is shown here.
+    # The author's email address, or "" if unknown. `authors.visible_email` decides what is shown here.
     made_by: str
     is_newest: bool
-    attributes: Attributes = NO_ATTRIBUTES
+    attributes: FileAttributes = NO_ATTRIBUTES
     is_extra: bool = False
     # Whether restoring this version would reveal it to a link or share that has never shown it. Only set for the owner.
     is_unpublished: bool = False
@@ -65,19 +65,21 @@ class PreviousVersion:
 
 
 @dataclass(frozen=True)
-class Deleted:
+class VersionDeletionResult:
     versions: int
     freed_bytes: int
 
 
 @prepared.number
-def newest_number(file_id: str) -> Any:
+def get_newest_number(file_id: str) -> Any:
     """Return the number of the file's newest version."""
     query = Version.select(Version.number).join(Entry, on=(Entry.version_id == Version.version_id))
     return query.where(Entry.entry_id == file_id)
 
 
-def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[list[Content], int | None]:
+def list_page(
+    person: Principal, file_id: str, before: int | None, limit: int
+) -> tuple[list[ListedVersion], int | None]:
     """Return up to `limit` of a live file's versions that the user is allowed to see, newest first.
 
     If `before` isn't None, only versions with lower numbers are returned. The second return value is the `before` for
@@ -88,34 +90,34 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
 
     Raises: Missing.
     """
-    file = tree.reach_file(person, file_id)
-    owners_key = sealing.wrapped_of(file.owner_id)
-    first = shared_versions.first_number(person, file)
+    file = tree.resolve_file(person, file_id)
+    owner_key = sealing.get_wrapped_key(file.owner_id)
+    first = shared_versions.first_visible_number(person, file)
     query = Version.select().where(Version.entry == file.entry_id, Version.number >= first)
     if before is not None:
         query = query.where(Version.number < before)
-    found = list(query.order_by(Version.number.desc()).limit(limit + 1))
-    unpublished = _unpublished_numbers(file) if file.is_own else set()
+    versions = list(query.order_by(Version.number.desc()).limit(limit + 1))
+    unpublished = _find_unpublished_numbers(file) if file.is_own else set()
     contents = [
-        Content(
-            version=one.number,
-            size_bytes=one.size_bytes,
-            mime_type=one.mime_type,
-            digest=digests.trusted_digest(one, owners_key, person),
-            created_at=one.created_at,
-            made_by=authors.visible_address(one.made_by, person),
-            is_newest=one.version_id == file.version_id,
-            attributes=_attributes(one),
-            is_extra=one.is_extra,
-            is_unpublished=one.number in unpublished,
-            change_token=_version_token(one, file),
+        ListedVersion(
+            version=version.number,
+            size_bytes=version.size_bytes,
+            mime_type=version.mime_type,
+            digest=digests.trusted_digest(version, owner_key, person),
+            created_at=version.created_at,
+            made_by=authors.visible_email(version.made_by, person),
+            is_newest=version.version_id == file.version_id,
+            attributes=_attributes(version),
+            is_extra=version.is_extra,
+            is_unpublished=version.number in unpublished,
+            change_token=_version_token(version, file),
         )
-        for one in found[:limit]
+        for version in versions[:limit]
     ]
-    return contents, contents[-1].version if len(found) > limit else None
+    return contents, contents[-1].version if len(versions) > limit else None
 
 
-def restore(person: Person, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
+def restore(person: Principal, file_id: str, number: int, expected_version: int | None, keep: int) -> int:
     """Add a new version with the content of a previous version, and return the new version's number.
 
     If the newest version already has that content, return its number without changing anything. This lets a client
@@ -123,31 +125,31 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, VersionMoved, QuotaExceeded.
     """
-    file = _reach_to_change(person, file_id).check_writable()
+    file = _lock_file(person, file_id).check_writable()
     check_version(file.version_id, file.name, expected_version)
-    wanted = _version(person, file, number)
+    version = _get_visible_version(person, file, number)
     newest = Version.get_by_id(file.version_id)
-    if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
+    if _has_same_content(newest, version, sealing.get_wrapped_key(file.owner_id), person):
         return int(newest.number)
     # A file is limited to `keep` versions, so the new one may push out old ones. The quota check takes the freed bytes
     # into account.
-    freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
-    quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
-    is_overdrawn = quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed, file_id=file.entry_id)
-    added = add(person, file.owner_id, file.entry_id, wanted.version_id, wanted.wrapped_key)
-    restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=added)
-    record(restored, person, file.owner_id, file.seen_path, change=Change("changed", file.way))
-    prune(file.owner_id, file.entry_id, file.owner_path, added, limit_for(person, file.owner_id, keep))
+    freed = get_bytes_freed_by_next(file.owner_id, file.entry_id, person, keep)
+    quota.add_items(file.owner_id, item_limits.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
+    is_overdrawn = quota.charge(person, file.owner_id, file.name, version.size_bytes, freed, file_id=file.entry_id)
+    new_number = add(person, file.owner_id, file.entry_id, version.version_id, version.wrapped_key)
+    restored = kinds.VersionRestored(path=file.owner_path, file_id=file.entry_id, restored=number, version=new_number)
+    record(restored, person, file.owner_id, file.seen_path, change=FolderHistoryChange("changed", file.path_entries))
+    prune(file.owner_id, file.entry_id, file.owner_path, new_number, get_limit(person, file.owner_id, keep))
     # The owner may exceed the quota if the excess can be freed by deleting this file's previous versions or, with
     # `auto_free`, the drive's oldest trash and versions.
     if is_overdrawn:
-        auto_free.make_way(file.owner_id, file.entry_id)
-    auto_free.repay(person, file.owner_id, file.owner_path)
-    return added
+        auto_free.free_file_versions(file.owner_id, file.entry_id)
+    auto_free.repay_overdraft(person, file.owner_id, file.owner_path)
+    return new_number
 
 
 def prepare_rewind(
-    owner: Person, file_id: str, version_id: str, began_at: int, *, may_be_unseen: bool
+    owner: Principal, file_id: str, version_id: str, began_at: int, *, may_be_unseen: bool
 ) -> RewindVersion:
     """Return the update that makes a previous version the newest again, for a rewind begun at `began_at`.
 
@@ -155,11 +157,11 @@ def prepare_rewind(
 
     Raises: Missing, unless it's a previous version of a file that still exists.
     """
-    found = _older(file_id, version_id)
-    if found is None or not tree.is_kept(file_id):
+    row = _find_version(file_id, version_id)
+    if row is None or not tree.is_retained(file_id):
         raise Missing(what=f"Version {version_id}")
-    number, size_bytes, is_extra = found
-    newest = newest_number(file_id)
+    number, size_bytes, is_extra = row
+    newest = get_newest_number(file_id)
     if number >= newest:
         raise Missing(what=f"Version {version_id}")
     return RewindVersion(
@@ -180,45 +182,45 @@ def record_rewind(update: RewindVersion) -> None:
     owner = update.owner
     file_id = update.file_id
     try:
-        file = tree.reach_file(owner, file_id)
+        file = tree.resolve_file(owner, file_id)
     except Missing:
-        path = tree.visible_path(file_id)
+        path = tree.get_owner_path(file_id)
         change = None
     else:
         path = file.owner_path
-        change = Change("changed", file.way)
+        change = FolderHistoryChange("changed", file.path_entries)
     restored = kinds.VersionRestored(path=path, file_id=file_id, restored=update.old_number, version=update.new_number)
     record(restored, owner, owner.account_id, change=change)
 
 
-def delete(person: Person, file_id: str, number: int, if_match: str = "") -> None:
+def delete(person: Principal, file_id: str, number: int, if_match: str = "") -> None:
     """Permanently delete an older version of the person's own file.
 
     Raises: Missing, VersionUnknown, OwnerOnly, VersionNewest, PreconditionFailed.
     """
-    file = _reach_to_change(person, file_id).check_own()
-    version = _version(person, file, number)
+    file = _lock_file(person, file_id).check_own()
+    version = _get_visible_version(person, file, number)
     if version.version_id == file.version_id:
         raise VersionNewest(name=file.name, version=number)
     preconditions.check(if_match, lambda: _version_token(version, file), file.name)
-    size = discard(file.owner_id, [version.version_id])
+    size = delete_versions(file.owner_id, [version.version_id])
     deleted = kinds.VersionDeleted(path=file.owner_path, file_id=file.entry_id, version=number, bytes=size)
     record(deleted, person, file.owner_id)
 
 
-def list_previous(person: Person, entry_id: str) -> list[PreviousVersion]:
+def list_previous(person: Principal, entry_id: str) -> list[PreviousVersion]:
     """Return the previous versions of the files at or below an entry of the person. Raises: Missing, OwnerOnly."""
-    found = tree.below(Entry.entry_id == tree.reach(person, entry_id).check_own().entry_id)
+    found = tree.subtree_cte(Entry.entry_id == tree.resolve_entry(person, entry_id).check_own().entry_id)
     is_older = (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id)
     columns = Entry.entry_id, Entry.version_id, Version.version_id, Version.size_bytes, Version.is_extra
-    return [PreviousVersion(*row) for row in rows(tree.entries_of(found, *columns).join(Version, on=is_older))]
+    return [PreviousVersion(*row) for row in rows(tree.select_entries(found, *columns).join(Version, on=is_older))]
 
 
 def previous_token(previous: Sequence[PreviousVersion]) -> str:
     return preconditions.versions_token((version.version_id, version.newest_id) for version in previous)
 
 
-def files_with_older(person: Person, entry_id: str, if_match: str = "") -> list[tuple[str, str]]:
+def find_files_with_previous(person: Principal, entry_id: str, if_match: str = "") -> list[tuple[str, str]]:
     """Return the files that have previous versions at or below an entry, each with the ID of its newest version.
 
     Raises: Missing, OwnerOnly, PreconditionFailed.
@@ -228,56 +230,56 @@ def files_with_older(person: Person, entry_id: str, if_match: str = "") -> list[
     return list(dict.fromkeys((version.file_id, version.newest_id) for version in previous))
 
 
-def delete_older(person: Person, entry_id: str, files: Sequence[tuple[str, str]]) -> Deleted:
-    """Permanently delete the older versions of files that `files_with_older` found.
+def delete_previous(person: Principal, entry_id: str, files: Sequence[tuple[str, str]]) -> VersionDeletionResult:
+    """Permanently delete the older versions of files that `find_files_with_previous` found.
 
     A file is spared if it has left the entry or got a new version since then.
 
     Raises: Missing, OwnerOnly.
     """
-    top = reach_to_change(person, entry_id).check_own().check_writable()
+    top = lock_entry(person, entry_id).check_own().check_writable()
     count = 0
     size = 0
     for file_id, newest_id in files:
         if not tree.is_within(top.entry_id, file_id):
             continue
-        stored = _newest_first(top.owner_id, file_id)
-        older = stored[1:]
-        if older and stored[0].version_id == newest_id:
-            count += len(older)
-            size += discard(top.owner_id, [one.version_id for one in older])
+        stored = _list_newest_first(top.owner_id, file_id)
+        previous = stored[1:]
+        if previous and stored[0].version_id == newest_id:
+            count += len(previous)
+            size += delete_versions(top.owner_id, [version.version_id for version in previous])
     if count:
         deleted = kinds.VersionsDeleted(path=top.owner_path, entry_id=top.entry_id, versions=count, bytes=size)
         record(deleted, person, top.owner_id)
-    return Deleted(count, size)
+    return VersionDeletionResult(count, size)
 
 
 def add(
-    person: Person,
+    person: Principal,
     owner_id: str,
     file_id: str,
-    like_id: str,
+    source_version_id: str,
     wrapped_key: str,
     *,
-    source: Reached | None = None,
+    source: AccessibleEntry | None = None,
     is_foreign: bool = False,
 ) -> int:
-    """Add a version with the content of version `like_id`, which can be of any file. Return its number.
+    """Add a version with the content of version `source_version_id`, which can be of any file. Return its number.
 
     The caller must hold the locks on both files' drives, and must have charged the quota. `wrapped_key` is the
-    content's data key, wrapped with the file owner's key. `source` is the file being copied, or None if `like_id` is
-    one of this file's own versions.
+    content's data key, wrapped with the file owner's key. `source` is the file being copied, or None if
+    `source_version_id` is one of this file's own versions.
     """
     number = int(Version.select(fn.COALESCE(fn.MAX(Version.number), 0)).where(Version.entry == file_id).scalar()) + 1
     version_id = new_id()
-    moment = now()
-    twin = Twin(file_id, like_id, version_id, wrapped_key)
-    add_copies([twin], owner_id, person.email, moment, number=number, is_foreign=is_foreign)
+    timestamp = now()
+    copy = EntryClone(file_id, source_version_id, version_id, wrapped_key)
+    add_copies([copy], owner_id, person.email, timestamp, number=number, is_foreign=is_foreign)
     if source is None:
         cause = VersionCause.RESTORE
     else:
         cause = VersionCause.FIRST if number == 1 else VersionCause.OVERWRITE
-    entry_updates.apply([SetVersion(person, owner_id, file_id, version_id, cause, source)], moment)
+    entry_updates.apply([SetVersion(person, owner_id, file_id, version_id, cause, source)], timestamp)
     return number
 
 
@@ -301,36 +303,39 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     # Version numbers start at 1, so in this case the file has at most `keep` versions.
     if newest <= keep:
         return 0
-    extra, old = retention.thin(_newest_first(owner_id, file_id), keep, holds.held_moments(owner_id))
+    extra, old = retention.plan_pruning(_list_newest_first(owner_id, file_id), keep, holds.list_timestamps(owner_id))
     if extra:
-        quota.end_credits(owner_id, file_id)
-        Version.update(is_extra=True).where(Version.version_id.in_([one.version_id for one in extra])).execute()
-        quota.release(owner_id, sum(one.size_bytes for one in extra))
-        quota.count(owner_id, items.Items(versions=-len(extra)))
+        quota.cancel_credits(owner_id, file_id)
+        Version.update(is_extra=True).where(Version.version_id.in_([version.version_id for version in extra])).execute()
+        quota.release(owner_id, sum(version.size_bytes for version in extra))
+        quota.count(owner_id, item_limits.ItemCounts(versions=-len(extra)))
     if old:
-        size = discard(owner_id, [one.version_id for one in old])
+        size = delete_versions(owner_id, [version.version_id for version in old])
         pruned = kinds.VersionsPruned(path=path, file_id=file_id, versions=len(old), bytes=size)
         events.record(pruned, account_id=owner_id, by="")
     return len(old)
 
 
-def freed_by_next(owner_id: str, file_id: str, person: Person, keep: int) -> int:
+def get_bytes_freed_by_next(owner_id: str, file_id: str, person: Principal, keep: int) -> int:
     """Return the number of bytes that `prune` will free if the user adds a version now."""
-    found = _newest_first(owner_id, file_id)
-    keep = limit_for(person, owner_id, keep)
-    if len(found) < keep:
+    versions = _list_newest_first(owner_id, file_id)
+    keep = get_limit(person, owner_id, keep)
+    if len(versions) < keep:
         return 0
     added = StoredVersion("", 0, now(), person.account_id == owner_id, is_extra=False)
-    return sum(one.size_bytes for one in retention.beyond_limit([added, *found], keep, holds.held_moments(owner_id)))
+    return sum(
+        version.size_bytes
+        for version in retention.find_over_limit([added, *versions], keep, holds.list_timestamps(owner_id))
+    )
 
 
-def limit_for(person: Person, owner_id: str, keep: int) -> int:
+def get_limit(person: Principal, owner_id: str, keep: int) -> int:
     """Return the version limit that applies when the user adds a version to one of this owner's files."""
-    return 1 if tree.keeps_no_past(person, owner_id) else keep
+    return 1 if tree.is_history_disabled(person, owner_id) else keep
 
 
 @prepared.rows(StoredVersion)
-def _newest_first(owner_id: str, file_id: str) -> Any:
+def _list_newest_first(owner_id: str, file_id: str) -> Any:
     email = Account.select(Account.email).where(Account.account_id == owner_id)
     # `made_by` is "" for old versions, which date from when only owners could write.
     is_by_owner = ((Version.made_by == "") | Version.made_by.in_(email)).alias("is_by_owner")
@@ -338,33 +343,33 @@ def _newest_first(owner_id: str, file_id: str) -> Any:
     return query.where(Version.entry == file_id).order_by(Version.number.desc())
 
 
-def overfull(after: str, keep: int, limit: int) -> tuple[list[tuple[str, str]], str]:
+def find_over_limit(after: str, keep: int, limit: int) -> tuple[list[tuple[str, str]], str]:
     """Scan the next `limit` versions, starting after the file ID `after`, for files over the version limit.
 
     Return (file ID, owner ID) for each file with more than `keep` versions, and the next `after` ("" at the end).
     `prune` may not delete anything from some of these files, because it keeps extra versions and the owner's newest
     version.
     """
-    ids = _next_files(after, limit)
+    ids = _list_next_file_ids(after, limit)
     if not ids:
         return [], ""
-    found = _overfull(after, last=ids[-1], keep=keep)
-    return [(file_id, owner_id) for file_id, owner_id in found if owner_id], ids[-1] if len(ids) == limit else ""
+    files = _list_over_limit(after, last=ids[-1], keep=keep)
+    return [(file_id, owner_id) for file_id, owner_id in files if owner_id], ids[-1] if len(ids) == limit else ""
 
 
-def prune_overfull(found: Sequence[tuple[str, str]], keep: int) -> int:
-    """Call `prune` on the files returned by `overfull`. Return how many versions were deleted."""
-    tree.lock({owner_id for _, owner_id in found})
+def prune_over_limit(files: Sequence[tuple[str, str]], keep: int) -> int:
+    """Call `prune` on the files returned by `find_over_limit`. Return how many versions were deleted."""
+    tree.lock({owner_id for _, owner_id in files})
     pruned = 0
-    for file_id, owner_id in found:
-        if tree.is_kept(file_id):
+    for file_id, owner_id in files:
+        if tree.is_retained(file_id):
             # Pass `keep + 1` as the newest version number, so that `prune` doesn't return early.
-            pruned += prune(owner_id, file_id, tree.visible_path(file_id), keep + 1, keep)
+            pruned += prune(owner_id, file_id, tree.get_owner_path(file_id), keep + 1, keep)
     return pruned
 
 
 @prepared.rows(str)
-def short_of_storage() -> Any:
+def find_accounts_with_excess() -> Any:
     """Return the accounts whose extra versions don't fit in their unused quota."""
     return (
         Version.select(Account.account_id)
@@ -377,13 +382,13 @@ def short_of_storage() -> Any:
     )
 
 
-def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
+def sum_oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
     """Sum the sizes of the oldest extra versions across all drives, by owner.
 
     Stop after `limit` versions, or once the total reaches `needed_bytes`.
     """
     sizes = Counter[str]()
-    for owner_id, size in _all_extra(limit) if needed_bytes else ():
+    for owner_id, size in _list_all_extra(limit) if needed_bytes else ():
         if sizes.total() < needed_bytes:
             sizes[owner_id] += size
     return sizes
@@ -397,79 +402,79 @@ def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
     extra versions fit in the unused quota.
     """
     tree.lock([owner_id])
-    found = _extra(owner_id)
+    extra_versions = _list_extra(owner_id)
     account = Account.get_by_id(owner_id)
-    excess = max(min_bytes, account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes)
+    excess = max(min_bytes, account.used_bytes + sum(size for _, _, size in extra_versions) - account.quota_bytes)
     dropped = 0
-    for version_id, file_id, size in found:
+    for version_id, file_id, size in extra_versions:
         if excess <= 0 or dropped == limit:
             break
         excess -= size
         # Leave the rows of a permanently deleted file to the sweep.
-        if not tree.is_kept(file_id):
+        if not tree.is_retained(file_id):
             continue
-        discard(owner_id, [version_id])
+        delete_versions(owner_id, [version_id])
         dropped += 1
-        event = kinds.VersionsDropped(path=tree.visible_path(file_id), file_id=file_id, versions=1, bytes=0)
+        event = kinds.VersionsDropped(path=tree.get_owner_path(file_id), file_id=file_id, versions=1, bytes=0)
         events.record(event, account_id=owner_id, by="")
     return dropped
 
 
-def _reach_to_change(person: Person, file_id: str) -> Reached:
+def _lock_file(person: Principal, file_id: str) -> AccessibleEntry:
     """Lock a file's drive and return the file's current state. Raises: Missing, including for a folder."""
-    file = reach_to_change(person, file_id)
+    file = lock_entry(person, file_id)
     if file.is_folder:
         raise Missing(what=f"File {file_id}")
     return file
 
 
-def _version_token(version: Version, file: Reached) -> str:
+def _version_token(version: Version, file: AccessibleEntry) -> str:
     return preconditions.versions_token([(version.version_id, file.version_id or "")])
 
 
-def _unpublished_numbers(file: Reached) -> set[int]:
+def _find_unpublished_numbers(file: AccessibleEntry) -> set[int]:
     """Return the numbers of the versions that were replaced before one of the file's audiences had access.
 
     An audience is the set of people who have access through one share or link. Restoring such a version would reveal it
     to them for the first time, so it's flagged in the owner's version list.
     """
-    its_audiences = audiences.of_entries(file.path_ids)
-    if not its_audiences:
+    file_audiences = audiences.find_for_entries(file.path_ids)
+    if not file_audiences:
         return set()
     query = Version.select(Version.number, Version.created_at).where(Version.entry == file.entry_id)
     return {
         number
         for (number, _), (_, replaced_at) in pairwise(rows(query.order_by(Version.number)))
-        if audiences.is_any_newer(its_audiences, file.entry_id, replaced_at)
+        if audiences.is_any_newer(file_audiences, file.entry_id, replaced_at)
     }
 
 
-def _has_same_content(one: Version, other: Version, owners_key: str, person: Person) -> bool:
+def _has_same_content(version: Version, other: Version, owner_key: str, person: Principal) -> bool:
     """Return whether two versions with the same owner are known to have the same content and attributes."""
-    if one.mime_type != other.mime_type or _attributes(one) != _attributes(other):
+    if version.mime_type != other.mime_type or _attributes(version) != _attributes(other):
         return False
-    return digests.have_same_bytes(one, other, owners_key, person)
+    return digests.have_same_content(version, other, owner_key, person)
 
 
-def _attributes(version: Version) -> Attributes:
-    return Attributes(version.modified_ns, version.mode, version.link_target)
+def _attributes(version: Version) -> FileAttributes:
+    return FileAttributes(version.modified_ns, version.mode, version.link_target)
 
 
-def _version(person: Person, file: Reached, number: int) -> Version:
+def _get_visible_version(person: Principal, file: AccessibleEntry, number: int) -> Version:
     version: Version | None = Version.get_or_none((Version.entry == file.entry_id) & (Version.number == number))
-    if version is None or number < shared_versions.first_number(person, file):
+    if version is None or number < shared_versions.first_visible_number(person, file):
         raise VersionUnknown(version=number, name=file.name)
     return version
 
 
 @prepared.row(tuple[int, int, bool])
-def _older(file_id: str, version_id: str) -> Any:
+def _find_version(file_id: str, version_id: str) -> Any:
     query = Version.select(Version.number, Version.size_bytes, Version.is_extra)
     return query.where(Version.version_id == version_id, Version.entry == file_id)
 
 
 @prepared.rows(tuple[str, str | None])
-def _overfull(after: str, last: str, keep: int) -> Any:
+def _list_over_limit(after: str, last: str, keep: int) -> Any:
     """Return the files in an ID range with more than `keep` versions. The owner ID is None for purged files."""
     # Use a subquery, because with a join PostgreSQL might scan all entries.
     owner = Entry.select(Entry.account).where(Entry.entry_id == Version.entry, Entry.purged_at.is_null())
@@ -483,19 +488,19 @@ def _overfull(after: str, last: str, keep: int) -> Any:
 
 
 @prepared.rows(str)
-def _next_files(after: str, limit: int) -> Any:
+def _list_next_file_ids(after: str, limit: int) -> Any:
     return Version.select(Version.entry).where(Version.entry > after).order_by(Version.entry).limit(limit)
 
 
 @prepared.rows(tuple[str, str, int])
-def _extra(owner_id: str) -> Any:
+def _list_extra(owner_id: str) -> Any:
     query = Version.select(Version.version_id, Version.entry, Version.size_bytes).join(Entry, JOIN.CROSS)
     query = query.where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == owner_id)
     return query.order_by(Version.created_at, Version.number)
 
 
 @prepared.rows(tuple[str, int])
-def _all_extra(limit: int) -> Any:
+def _list_all_extra(limit: int) -> Any:
     query = Version.select(Entry.account, Version.size_bytes).join(Entry, JOIN.CROSS)
     query = query.where(Version.is_extra, Version.entry == Entry.entry_id, Version.size_bytes > 0)
     return query.order_by(Version.created_at).limit(limit)

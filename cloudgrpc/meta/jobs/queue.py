@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Due:
+class DueJob:
     """A job that is ready for its next attempt."""
 
     account_id: str
@@ -37,7 +37,7 @@ class Due:
 
 
 @dataclass(frozen=True)
-class Attempt:
+class JobAttempt:
     """A lease on a job, with the failure history of its earlier attempts. See `Job` for the fields."""
 
     kind: JobKind
@@ -64,7 +64,7 @@ class JobState:
 
     def blocks_adding(self, moment: int) -> bool:
         """Return whether the job was given up too recently to be added again."""
-        return self.given_up_at is not None and moment < self.given_up_at + jobs.GIVEN_UP_US
+        return self.given_up_at is not None and moment < self.given_up_at + jobs.GIVEN_UP_RETENTION_US
 
 
 @dataclass(frozen=True)
@@ -82,7 +82,7 @@ class FailureCount:
 def add(kind: JobKind, subject: str, *, account_id: str = "", priority: int = 0, version_id: str | None = None) -> None:
     """Add a job that is due immediately, unless it already exists or was given up within the last day."""
     moment = now()
-    _delete_given_up(kind.name, subject, moment - jobs.GIVEN_UP_US)
+    _delete_given_up(kind.name, subject, moment - jobs.GIVEN_UP_RETENTION_US)
     _insert_unless_present(
         kind.name, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
     )
@@ -95,11 +95,11 @@ def schedule(kind: JobKind, subject: str, due_at: int, *, account_id: str) -> No
 
 @prepared.change
 def insert(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
-    """Add a job that is known not to exist. Unlike `add`, this works with `prepared.inserted_together`."""
-    return _insertion(kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment)
+    """Add a job that is known not to exist. Unlike `add`, this works with `prepared.batch_inserts`."""
+    return _build_insert(kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment)
 
 
-def insertion_for_rows(
+def build_insert_for_rows(
     kind: JobKind, query: Any, moment: Any, *, subject: Any, priority: Any, account_id: Any = "", version_id: Any = None
 ) -> Any:
     """Return a statement that adds a job for each row of `query`, skipping jobs that already exist.
@@ -119,7 +119,7 @@ def insertion_for_rows(
 
 
 def set_priority(kind: JobKind, subject: str, priority: int) -> None:
-    Job.update(priority=priority).where(_is(kind.name, subject)).execute()
+    Job.update(priority=priority).where(_matches_job(kind.name, subject)).execute()
 
 
 def remove(kind: JobKind, subject: str) -> None:
@@ -127,7 +127,7 @@ def remove(kind: JobKind, subject: str) -> None:
     _delete(kind.name, subject)
 
 
-def remove_of_account(account_id: str) -> int:
+def remove_for_account(account_id: str) -> int:
     """Delete up to `ROWS_PER_STEP` of an account's jobs, and return their number."""
     is_of_account = Job.kind.in_(list(jobs.KINDS)) & (Job.account_id == account_id)
     return int(Job.delete().where(first_rows(Job, is_of_account)).execute())
@@ -136,9 +136,9 @@ def remove_of_account(account_id: str) -> int:
 # Finding jobs
 
 
-def state(kind: JobKind, subject: str) -> JobState | None:
+def get_state(kind: JobKind, subject: str) -> JobState | None:
     """Return the state of a job, or None if there is no such job."""
-    return _state(kind.name, subject)
+    return _get_state(kind.name, subject)
 
 
 def is_any_due(kind: JobKind) -> bool:
@@ -149,21 +149,21 @@ def is_any_due(kind: JobKind) -> bool:
     return _is_any_due(kind.name, now())
 
 
-def next_due(kind: JobKind, after_account_id: str = "") -> Due | None:
+def find_next_due(kind: JobKind, after_account_id: str = "") -> DueJob | None:
     """Return the first due job of the next account in round-robin order."""
     if not is_any_due(kind):
         return None
     moment = now()
-    return _first_after(kind.name, after_account_id, moment) or _first(kind.name, moment)
+    return _first_due_after_account(kind.name, after_account_id, moment) or _first_due(kind.name, moment)
 
 
-def next_due_of(kind: JobKind, account_id: str) -> Due | None:
+def find_next_due_for_account(kind: JobKind, account_id: str) -> DueJob | None:
     """Return the account's first due job."""
-    return _first_of(kind.name, account_id, now())
+    return _first_due_for_account(kind.name, account_id, now())
 
 
-def due_jobs(kind_name: str, moment: int) -> Any:
-    """Return a query for the first due job, with the columns of `Due`. Callers may add conditions."""
+def select_first_due(kind_name: str, moment: int) -> Any:
+    """Return a query for the first due job, with the columns of `DueJob`. Callers may add conditions."""
     # Adding 0 stops the database from using the `due_at` index, which would make it sort all due jobs.
     is_due = Job.due_at + SQL("0") <= moment
     query = Job.select(Job.account_id, Job.subject).where(Job.kind == kind_name, is_due)
@@ -173,16 +173,16 @@ def due_jobs(kind_name: str, moment: int) -> Any:
 # Attempts
 
 
-def take(
+def claim(
     kind: JobKind, subject: str, *, is_urgent: bool = False, on_give_up: Callable[[], None] | None = None
-) -> Attempt | None:
+) -> JobAttempt | None:
     """Claim a job and start an attempt.
 
     Return None if the job doesn't exist, is running, isn't due or has been given up. An urgent attempt doesn't wait for
     the job to be due. A job with too many faults is given up here, and `on_give_up` is then called in the same
     transaction.
     """
-    job = _locked_state(kind.name, subject)
+    job = _get_state_for_update(kind.name, subject)
     if job is None or job.due_at is None:
         return None
     moment = now()
@@ -204,7 +204,7 @@ def take(
             on_give_up()
         return None
 
-    attempt = Attempt(kind, subject, new_id(), job.created_at, failed_attempts, faults, reason)
+    attempt = JobAttempt(kind, subject, new_id(), job.created_at, failed_attempts, faults, reason)
     _lease(
         kind.name,
         subject,
@@ -217,19 +217,19 @@ def take(
     return attempt
 
 
-def renew(attempt: Attempt) -> None:
+def renew(attempt: JobAttempt) -> None:
     """Extend the lease of an attempt that is still running."""
     _renew(attempt.kind.name, attempt.subject, attempt.lease_id, now() + attempt.kind.lease_us)
 
 
-def postpone(attempt: Attempt, delay_us: int | None = None) -> None:
+def postpone(attempt: JobAttempt, delay_us: int | None = None) -> None:
     """End an attempt that cost nothing, without counting it. The default delay grows with the job's age."""
     if delay_us is None:
         delay_us = jobs.postponement_us(now() - attempt.created_at)
     _reschedule(attempt, delay_us, attempt.failed_attempts, attempt.faults, attempt.reason)
 
 
-def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None = None) -> None:
+def fail(attempt: JobAttempt, reason: str, *, is_fault: bool, delay_us: int | None = None) -> None:
     """Record a failed attempt. By default, the job is retried after the backoff for its kind.
 
     `is_fault` means that the job itself may be to blame, for example if the decoder crashed. Only faults count towards
@@ -238,40 +238,40 @@ def fail(attempt: Attempt, reason: str, *, is_fault: bool, delay_us: int | None 
     failed_attempts = attempt.failed_attempts + 1
     faults = attempt.faults + 1 if is_fault else attempt.faults
     if attempt.kind.is_exhausted(faults):
-        # The next `take` will give up on the job. Skip the backoff so that the admin's warning isn't delayed.
+        # The next `claim` will give up on the job. Skip the backoff so that the admin's warning isn't delayed.
         delay_us = 0
     elif delay_us is None:
         delay_us = attempt.kind.delay_us(failed_attempts)
     _reschedule(attempt, delay_us, failed_attempts, faults, reason)
 
 
-def postpone_alike(kind: JobKind, subject: str, delay_us: int) -> None:
+def postpone_similar(kind: JobKind, subject: str, delay_us: int) -> None:
     """Postpone this job and other due ones with its account and priority, because they wait for the same thing."""
-    model = Job.get_or_none(_is(kind.name, subject))
-    if model is None:
+    job = Job.get_or_none(_matches_job(kind.name, subject))
+    if job is None:
         return
-    is_alike = (Job.kind == kind.name) & (Job.account_id == model.account_id) & (Job.priority == model.priority)
+    is_similar = (Job.kind == kind.name) & (Job.account_id == job.account_id) & (Job.priority == job.priority)
     moment = now()
     due_at = moment + min(delay_us, jobs.MAX_DELAY_US)
     postponing = Job.update(due_at=due_at, lease_id=None).where(Job.due_at <= moment)
-    postponing.where(_is(kind.name, subject)).execute()
-    postponing.where(first_rows(Job, is_alike & (Job.due_at <= moment))).execute()
+    postponing.where(_matches_job(kind.name, subject)).execute()
+    postponing.where(first_rows(Job, is_similar & (Job.due_at <= moment))).execute()
 
 
-def follow(kind: JobKind, leader: str, subjects: Any) -> None:
+def copy_schedule(kind: JobKind, leader: str, subjects: Any) -> None:
     """Copy the leader's schedule to the other jobs that are handled in the same attempt.
 
     `subjects` is a query that selects the subjects of those jobs.
     """
-    leading = _state(kind.name, leader)
-    if leading is None or leading.due_at is None:
+    leader_state = _get_state(kind.name, leader)
+    if leader_state is None or leader_state.due_at is None:
         return
-    query = Job.update(due_at=leading.due_at, lease_id=None, failed_attempts=leading.failed_attempts)
+    query = Job.update(due_at=leader_state.due_at, lease_id=None, failed_attempts=leader_state.failed_attempts)
     query.where(Job.kind == kind.name, Job.subject.in_(subjects), Job.subject != leader).execute()
 
 
 @prepared.rows(FailureCount)
-def failing() -> Any:
+def count_failing() -> Any:
     """Count the jobs that download a file and are still being retried after days of failures.
 
     The most frequent reason comes first.
@@ -279,7 +279,7 @@ def failing() -> Any:
     # Use a literal, because SQLite only uses a partial index if the query repeats the index's condition.
     has_failed_often = Job.failed_attempts >= SQL(str(jobs.WARNING_ATTEMPTS))
     is_downloading = Job.kind.in_([kind.name for kind in jobs.DOWNLOADING_KINDS])
-    return _failure_counts(has_failed_often & is_downloading & Job.given_up_at.is_null())
+    return _select_failure_counts(has_failed_often & is_downloading & Job.given_up_at.is_null())
 
 
 # Jobs that were given up
@@ -287,12 +287,14 @@ def failing() -> Any:
 
 def give_up(kind: JobKind, subject: str, reason: str) -> None:
     """Stop retrying a job and warn the admin. If `reason` is "", there is no warning."""
-    Job.update(due_at=None, lease_id=None, reason=reason, given_up_at=now()).where(_is(kind.name, subject)).execute()
+    Job.update(due_at=None, lease_id=None, reason=reason, given_up_at=now()).where(
+        _matches_job(kind.name, subject)
+    ).execute()
 
 
-def given_up() -> list[FailureCount]:
+def count_given_up() -> list[FailureCount]:
     """Count the given-up jobs that the admin is warned about, most frequent reason first."""
-    return _count_given_up(now() - jobs.GIVEN_UP_US)
+    return _count_given_up(now() - jobs.GIVEN_UP_RETENTION_US)
 
 
 def restart_given_up(kind: JobKind) -> int:
@@ -301,19 +303,19 @@ def restart_given_up(kind: JobKind) -> int:
     return int(query.where(Job.kind == kind.name, Job.due_at.is_null(), Job.reason != "").execute())
 
 
-def forget_given_up(kind: JobKind, subjects: Any) -> None:
+def delete_given_up(kind: JobKind, subjects: Any) -> None:
     """Delete the given-up jobs among `subjects` (a query), so that they can be added again immediately."""
     Job.delete().where(Job.kind == kind.name, Job.due_at.is_null(), Job.subject.in_(subjects)).execute()
 
 
 def has_outdated() -> bool:
     """Return whether `delete_outdated` would delete anything."""
-    return _has_given_up_until(now() - jobs.GIVEN_UP_US)
+    return _has_given_up_until(now() - jobs.GIVEN_UP_RETENTION_US)
 
 
 def delete_outdated() -> None:
     """Delete up to `ROWS_PER_STEP` of the jobs that were given up more than a day ago."""
-    is_outdated = is_given_up() & (Job.given_up_at <= now() - jobs.GIVEN_UP_US)
+    is_outdated = is_given_up() & (Job.given_up_at <= now() - jobs.GIVEN_UP_RETENTION_US)
     Job.delete().where(first_rows(Job, is_outdated)).execute()
 
 
@@ -322,7 +324,7 @@ def is_given_up() -> Any:
     return Job.kind.in_(list(jobs.KINDS)) & Job.due_at.is_null()
 
 
-def _reschedule(attempt: Attempt, delay_us: int, failed_attempts: int, faults: int, reason: str) -> None:
+def _reschedule(attempt: JobAttempt, delay_us: int, failed_attempts: int, faults: int, reason: str) -> None:
     due_at = now() + min(delay_us, jobs.MAX_DELAY_US)
     _release(
         attempt.kind.name,
@@ -335,11 +337,13 @@ def _reschedule(attempt: Attempt, delay_us: int, failed_attempts: int, faults: i
     )
 
 
-def _is(kind: str, subject: str) -> Any:
+def _matches_job(kind: str, subject: str) -> Any:
     return (Job.kind == kind) & (Job.subject == subject)
 
 
-def _insertion(kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int) -> Any:
+def _build_insert(
+    kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
+) -> Any:
     return Job.insert(
         kind=kind,
         subject=subject,
@@ -362,14 +366,14 @@ def _select_state(kind: str, subject: str) -> Any:
         Job.reason,
         Job.given_up_at,
     )
-    return query.where(_is(kind, subject))
+    return query.where(_matches_job(kind, subject))
 
 
 @prepared.change
 def _insert_unless_present(
     kind: str, subject: str, *, account_id: str, version_id: str | None, priority: int, moment: int
 ) -> Any:
-    return _insertion(
+    return _build_insert(
         kind, subject, account_id=account_id, version_id=version_id, priority=priority, moment=moment
     ).on_conflict_ignore()
 
@@ -391,21 +395,21 @@ def _schedule(kind: str, subject: str, *, account_id: str, moment: int, due_at: 
 
 @prepared.change
 def _delete(kind: str, subject: str) -> Any:
-    return Job.delete().where(_is(kind, subject))
+    return Job.delete().where(_matches_job(kind, subject))
 
 
 @prepared.change
 def _delete_given_up(kind: str, subject: str, until_at: int) -> Any:
-    return Job.delete().where(_is(kind, subject), Job.given_up_at <= until_at)
+    return Job.delete().where(_matches_job(kind, subject), Job.given_up_at <= until_at)
 
 
 @prepared.row(JobState)
-def _state(kind: str, subject: str) -> Any:
+def _get_state(kind: str, subject: str) -> Any:
     return _select_state(kind, subject)
 
 
 @prepared.row(JobState)
-def _locked_state(kind: str, subject: str) -> Any:
+def _get_state_for_update(kind: str, subject: str) -> Any:
     return locked(_select_state(kind, subject))
 
 
@@ -414,19 +418,19 @@ def _is_any_due(kind: str, moment: int) -> Any:
     return Job.select(Job.due_at).where(Job.kind == kind, Job.due_at <= moment).order_by(Job.due_at).limit(1)
 
 
-@prepared.row(Due)
-def _first(kind: str, moment: int) -> Any:
-    return due_jobs(kind, moment)
+@prepared.row(DueJob)
+def _first_due(kind: str, moment: int) -> Any:
+    return select_first_due(kind, moment)
 
 
-@prepared.row(Due)
-def _first_after(kind: str, account_id: str, moment: int) -> Any:
-    return due_jobs(kind, moment).where(Job.account_id > account_id)
+@prepared.row(DueJob)
+def _first_due_after_account(kind: str, account_id: str, moment: int) -> Any:
+    return select_first_due(kind, moment).where(Job.account_id > account_id)
 
 
-@prepared.row(Due)
-def _first_of(kind: str, account_id: str, moment: int) -> Any:
-    return due_jobs(kind, moment).where(Job.account_id == account_id)
+@prepared.row(DueJob)
+def _first_due_for_account(kind: str, account_id: str, moment: int) -> Any:
+    return select_first_due(kind, moment).where(Job.account_id == account_id)
 
 
 @prepared.change
@@ -436,12 +440,12 @@ def _lease(
     query = Job.update(
         lease_id=lease_id, due_at=until_at, failed_attempts=failed_attempts, faults=faults, reason=reason
     )
-    return query.where(_is(kind, subject))
+    return query.where(_matches_job(kind, subject))
 
 
 @prepared.change
 def _renew(kind: str, subject: str, lease_id: str, until_at: int) -> Any:
-    return Job.update(due_at=until_at).where(_is(kind, subject), Job.lease_id == lease_id)
+    return Job.update(due_at=until_at).where(_matches_job(kind, subject), Job.lease_id == lease_id)
 
 
 @prepared.change
@@ -449,15 +453,15 @@ def _release(
     kind: str, subject: str, lease_id: str, *, due_at: int, failed_attempts: int, faults: int, reason: str
 ) -> Any:
     query = Job.update(lease_id=None, due_at=due_at, failed_attempts=failed_attempts, faults=faults, reason=reason)
-    return query.where(_is(kind, subject), Job.lease_id == lease_id)
+    return query.where(_matches_job(kind, subject), Job.lease_id == lease_id)
 
 
 @prepared.rows(FailureCount)
 def _count_given_up(since_at: int) -> Any:
-    return _failure_counts(is_given_up() & (Job.given_up_at > since_at) & (Job.reason != ""))
+    return _select_failure_counts(is_given_up() & (Job.given_up_at > since_at) & (Job.reason != ""))
 
 
-def _failure_counts(condition: Any) -> Any:
+def _select_failure_counts(condition: Any) -> Any:
     count = fn.COUNT(SQL("*"))
     query = Job.select(Job.kind, Job.reason, count.alias("count")).where(condition)
     return query.group_by(Job.kind, Job.reason).order_by(count.desc(), Job.reason)

@@ -12,29 +12,29 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, Case, fn
 
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.core.photos import search
 from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now, rows
-from cloudgrpc.meta.files import descriptions, stamps, tree
+from cloudgrpc.meta.files import change_tokens, descriptions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.file_search import SearchHit
 from cloudgrpc.meta.files.models import Entry, Version
-from cloudgrpc.meta.files.searching import Found
 from cloudgrpc.meta.links.models import Album, AlbumMember, Link
 from cloudgrpc.meta.models import new_id
-from cloudgrpc.meta.photos import hidden, timeline
+from cloudgrpc.meta.photos import hidden_filter, timeline
 from cloudgrpc.meta.photos.models import Media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
-NUMBER_DIGITS = 9
+MAX_NUMBER_DIGITS = 9
 
 # The limit per album. The album's link page computes totals over all members.
 MAX_MEMBERS = 10_000
@@ -63,27 +63,29 @@ class ListedAlbum:
     def change_token(self) -> str:
         """The token that guards the album's deletion. It covers what the owner is shown."""
         contents = self.file_count, self.folder_count, self.size_bytes
-        return stamps.digest(self.album_id, self.name, self.has_link, contents)
+        return change_tokens.hash_state(self.album_id, self.name, self.has_link, contents)
 
 
-def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
+def create(person: Principal, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
     """Create an album, or a selection if `name` is "". Raises: TooManyAlbums, and see `change`.
 
     A selection is the unlisted album behind a link to several entries. It is named after its first entry, as in "a.jpg
     + 2".
     """
     tree.lock([person.account_id])
-    limit = quota.limit_of(person.account_id, items.ALBUMS)
+    limit = quota.get_item_limit(person.account_id, item_limits.ALBUMS)
     if Album.select().where(Album.account == person.account_id).count() >= limit:
         raise TooManyAlbums(most=limit)
     album_id = new_id()
-    others = len(set(entry_ids)) - 1
-    shown = name or tree.reach(person, entry_ids[0]).name + (f" + {others}" if others else "")
-    Album.create(album_id=album_id, account=person.account_id, name=shown, is_selection=not name, created_at=now())
+    other_count = len(set(entry_ids)) - 1
+    display_name = name or tree.resolve_entry(person, entry_ids[0]).name + (f" + {other_count}" if other_count else "")
+    Album.create(
+        album_id=album_id, account=person.account_id, name=display_name, is_selection=not name, created_at=now()
+    )
     return change(person, album_id, "", entry_ids, [])
 
 
-def change(person: Person, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
+def change(person: Principal, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
     """Add and remove members, and rename the album unless `name` is "".
 
     Naming a selection turns it into a regular album.
@@ -91,33 +93,33 @@ def change(person: Person, album_id: str, name: str, added: Sequence[str], remov
     Raises: AlbumUnknown, Missing, OwnerOnly, InvalidField for the root folder, AlbumFull.
     """
     tree.lock([person.account_id])
-    album_id = own(person, album_id).album_id
+    album_id = get_owned(person, album_id).album_id
     if name:
         Album.update(name=name, is_selection=False).where(Album.album_id == album_id).execute()
-    for batch in tree.batches(removed):
+    for batch in tree.split_batches(removed):
         _remove(album_id, batch)
     if added:
         _add(person, album_id, added)
     return find(person, album_id)
 
 
-def own(person: Person, album_id: str) -> Album:
+def get_owned(person: Principal, album_id: str) -> Album:
     """Return one of the person's albums. Raises: AlbumUnknown."""
     album: Album | None = Album.get_or_none(
-        Album.album_id == tree.without_nul(album_id), Album.account == person.account_id
+        Album.album_id == tree.replace_nul(album_id), Album.account == person.account_id
     )
     if album is None:
         raise AlbumUnknown
     return album
 
 
-def find(person: Person, album_id: str) -> ListedAlbum:
+def find(person: Principal, album_id: str) -> ListedAlbum:
     """Return an album with its totals. Raises: AlbumUnknown."""
-    return _listed(person, [own(person, album_id)])[0]
+    return _summarise(person, [get_owned(person, album_id)])[0]
 
 
-def page(
-    person: Person, after: tuple[int, str] | None, limit: int, words: str = ""
+def list_page(
+    person: Principal, after: tuple[int, str] | None, limit: int, words: str = ""
 ) -> tuple[list[ListedAlbum], tuple[int, str] | None]:
     """Return up to `limit` albums, newest first, and the `after` cursor for the next page (or None).
 
@@ -127,14 +129,14 @@ def page(
     if after:
         query = query.where(Album.created_at <= after[0], (Album.created_at < after[0]) | (Album.album_id < after[1]))
     query = query.order_by(Album.created_at.desc(), Album.album_id.desc())
-    found = [album for album in query if search.matches(words, album.name)] if words else list(query.limit(limit + 1))
-    last = found[limit - 1] if len(found) > limit else None
-    return _listed(person, found[:limit]), (last.created_at, last.album_id) if last else None
+    albums = [album for album in query if search.matches(words, album.name)] if words else list(query.limit(limit + 1))
+    last = albums[limit - 1] if len(albums) > limit else None
+    return _summarise(person, albums[:limit]), (last.created_at, last.album_id) if last else None
 
 
-def members(
-    person: Person, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
-) -> tuple[dict[int, Found], int]:
+def list_members(
+    person: Principal, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
+) -> tuple[dict[int, SearchHit], int]:
     """Read the next `limit` members of an album. Return the live ones by number, and the next cursor.
 
     The cursor `after` is a member number, and the returned cursor is 0 after the last page. `backwards` reads in
@@ -142,43 +144,47 @@ def members(
 
     Raises: AlbumUnknown.
     """
-    album = own(person, album_id)
-    query = _members(AlbumMember.number, Entry.entry_id, Entry.parent, Entry.name).where(
+    album = get_owned(person, album_id)
+    query = _select_members(AlbumMember.number, Entry.entry_id, Entry.parent, Entry.name).where(
         AlbumMember.album == album.album_id, AlbumMember.number < after if backwards else AlbumMember.number > after
     )
     query = query.where(HAS_TILE) if only_tiles else query
-    read = rows(query.order_by(AlbumMember.number.desc() if backwards else AlbumMember.number).limit(limit + 1))
-    folders = _live_folders(album, [parent_id for _, _, parent_id, _ in read])
+    member_rows = rows(query.order_by(AlbumMember.number.desc() if backwards else AlbumMember.number).limit(limit + 1))
+    folders = _live_folder_paths(album, [parent_id for _, _, parent_id, _ in member_rows])
     live = [
-        (number, one, f"{folders[parent]}/{name}") for number, one, parent, name in read[:limit] if parent in folders
+        (number, child_id, f"{folders[parent]}/{name}")
+        for number, child_id, parent, name in member_rows[:limit]
+        if parent in folders
     ]
-    entries = _entries(person, [entry_id for _, entry_id, _ in live])
-    found = {number: Found(entries[entry_id], path) for number, entry_id, path in live}
-    return found, read[limit - 1][0] if len(read) > limit else 0
+    entries = _load_entries(person, [entry_id for _, entry_id, _ in live])
+    by_number = {number: SearchHit(entries[entry_id], path) for number, entry_id, path in live}
+    return by_number, member_rows[limit - 1][0] if len(member_rows) > limit else 0
 
 
-def members_with_motions(person: Person, album_id: str, after: int, limit: int) -> tuple[dict[int, Found], int]:
-    """Return `members` for the owner, adding each Live Photo's video even if it isn't in the album."""
-    found, last = members(person, album_id, after, limit)
-    files = {number: one for number, one in found.items() if isinstance(one.entry, descriptions.File)}
-    joined = timeline.with_motions(person, tree.reach_folder(person, ""), list(files.values()))
-    return found | dict(zip(files, joined, strict=True)), last
+def list_members_with_motions(
+    person: Principal, album_id: str, after: int, limit: int
+) -> tuple[dict[int, SearchHit], int]:
+    """Return `list_members` for the owner, adding each Live Photo's video even if it isn't in the album."""
+    by_number, last = list_members(person, album_id, after, limit)
+    files = {number: member for number, member in by_number.items() if isinstance(member.entry, descriptions.File)}
+    joined = timeline.attach_live_videos(person, tree.resolve_folder(person, ""), list(files.values()))
+    return by_number | dict(zip(files, joined, strict=True)), last
 
 
-def member_at(album_id: str, step: str) -> str | None:
-    """Look up `member_id` for a segment of a visitor's URL, which may be arbitrary text."""
-    is_number = step.isascii() and step.isdigit() and len(step) <= NUMBER_DIGITS
-    return member_id(album_id, int(step)) if is_number else None
+def resolve_member(album_id: str, step: str) -> str | None:
+    """Look up `find_member_entry_id` for a segment of a visitor's URL, which may be arbitrary text."""
+    is_number = step.isascii() and step.isdigit() and len(step) <= MAX_NUMBER_DIGITS
+    return find_member_entry_id(album_id, int(step)) if is_number else None
 
 
-def member_id(album_id: str, number: int) -> str | None:
+def find_member_entry_id(album_id: str, number: int) -> str | None:
     """Return the entry ID of the album member with this number, whether or not the entry is live."""
-    is_it = (AlbumMember.album == album_id) & (AlbumMember.number == number)
-    found: str | None = AlbumMember.select(AlbumMember.entry).where(is_it).scalar()
-    return found
+    is_match = (AlbumMember.album == album_id) & (AlbumMember.number == number)
+    entry_id: str | None = AlbumMember.select(AlbumMember.entry).where(is_match).scalar()
+    return entry_id
 
 
-def drop_unlinked(account_id: str) -> None:
+def delete_unlinked_selections(account_id: str) -> None:
     """Delete the account's selections that no longer have a link."""
     has_link = fn.EXISTS(Link.select(Link.link_id).where(Link.album == Album.album_id))
     Album.delete().where(Album.account == account_id, Album.is_selection, ~has_link).execute()
@@ -187,9 +193,11 @@ def drop_unlinked(account_id: str) -> None:
 def check_fits(account_id: str, album_id: str, count: int) -> None:
     """Check that the album has space for `count` more members. Raises: AlbumFull."""
     members = AlbumMember.select().join(Album)
-    limit = quota.limit_of(account_id, items.ALBUM_MEMBERS)
-    here, in_all = (members.where(one).count() for one in (Album.album_id == album_id, Album.account == account_id))
-    if here + count > MAX_MEMBERS or in_all + count > limit:
+    limit = quota.get_item_limit(account_id, item_limits.ALBUM_MEMBERS)
+    in_album, in_account = (
+        members.where(scope).count() for scope in (Album.album_id == album_id, Album.account == account_id)
+    )
+    if in_album + count > MAX_MEMBERS or in_account + count > limit:
         raise AlbumFull(most=MAX_MEMBERS, in_all=limit)
 
 
@@ -199,15 +207,15 @@ def append(album_id: str, entry_id: str) -> None:
     AlbumMember.create(member_id=new_id(), album=album_id, entry=entry_id, number=(last or 0) + 1, added_at=now())
 
 
-def pass_on(file: Reached, kept: Reached) -> None:
+def transfer_memberships(file: AccessibleEntry, kept: AccessibleEntry) -> None:
     """Add `kept` to every album that shows `file`. Raises: AlbumFull.
 
     If `file` is a direct member of the album, `kept` takes its place.
     """
-    of_albums = AlbumMember.select(AlbumMember.album, AlbumMember.entry, AlbumMember.number).join(Album)
-    of_albums = of_albums.where(~Album.is_selection)
-    done_ids = {album_id for album_id, _, _ in rows(of_albums.where(AlbumMember.entry.in_(kept.path_ids)))}
-    showing = of_albums.where(AlbumMember.entry.in_(file.path_ids)).order_by(AlbumMember.entry != file.entry_id)
+    memberships = AlbumMember.select(AlbumMember.album, AlbumMember.entry, AlbumMember.number).join(Album)
+    memberships = memberships.where(~Album.is_selection)
+    done_ids = {album_id for album_id, _, _ in rows(memberships.where(AlbumMember.entry.in_(kept.path_ids)))}
+    showing = memberships.where(AlbumMember.entry.in_(file.path_ids)).order_by(AlbumMember.entry != file.entry_id)
     for album_id, entry_id, number in rows(showing):
         if album_id in done_ids:
             continue
@@ -220,7 +228,7 @@ def pass_on(file: Reached, kept: Reached) -> None:
             append(album_id, kept.entry_id)
 
 
-def withdraw(album_id: str, entry: Entry) -> None:
+def remove_subtree(album_id: str, entry: Entry) -> None:
     """Remove an entry and everything under it from an album. The drive must be locked.
 
     Restoring from the trash calls this for albums that were given a link after the deletion, so that their visitors
@@ -231,11 +239,11 @@ def withdraw(album_id: str, entry: Entry) -> None:
         query = AlbumMember.select(Entry.entry_id, Entry.parent).join(Entry).where(AlbumMember.album == album_id)
         parent_ids = {member: parent_id for member, parent_id in rows(query) if parent_id}
         ancestry = Ancestry()
-        ancestry.learn(parent_ids.values())
+        ancestry.load(parent_ids.values())
         for member, parent_id in parent_ids.items():
-            if ancestry.names_below(parent_id, entry.entry_id) is not None:
+            if ancestry.relative_names(parent_id, entry.entry_id) is not None:
                 entry_ids.append(member)
-    for batch in tree.batches(entry_ids):
+    for batch in tree.split_batches(entry_ids):
         _remove(album_id, batch)
 
 
@@ -247,29 +255,29 @@ def _remove(album_id: str, entry_ids: Sequence[str]) -> None:
     is_removed = (AlbumMember.album == album_id) & AlbumMember.entry.in_(entry_ids)
     if Link.select().where(Link.album == album_id).exists():
         for member in list(AlbumMember.select().where(is_removed)):
-            revocations.note(Kind.ALBUM_MEMBER, member.member_id)
+            revocations.record(RevocationKind.ALBUM_MEMBER, member.member_id)
     AlbumMember.delete().where(is_removed).execute()
 
 
-def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
+def _add(person: Principal, album_id: str, entry_ids: Sequence[str]) -> None:
     """Append the entries that aren't members yet: folders first, pictures by date and others by name."""
     numbers = dict(rows(AlbumMember.select(AlbumMember.entry, AlbumMember.number).where(AlbumMember.album == album_id)))
     new_ids = [entry_id for entry_id in dict.fromkeys(entry_ids) if entry_id not in numbers]
     if new_ids:
         check_fits(person.account_id, album_id, len(new_ids))
-    found = []
-    for batch in tree.batches(new_ids):
+    entry_rows = []
+    for batch in tree.split_batches(new_ids):
         query = Entry.select(Entry.kind != "folder", fn.COALESCE(Media.taken_at, 0), Entry.sort_key, Entry.entry_id)
         query = query.select_extend(Entry.parent).join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
-        found += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
-    folders = _live_folders(own(person, album_id), [parent_id for *_, parent_id in found])
-    for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in found if parent_id in folders}:
+        entry_rows += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
+    folders = _live_folder_paths(get_owned(person, album_id), [parent_id for *_, parent_id in entry_rows])
+    for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in entry_rows if parent_id in folders}:
         # Raise the specific error that explains why the entry can't be added.
-        tree.reach(person, entry_id).check_own()
+        tree.resolve_entry(person, entry_id).check_own()
         raise InvalidField(
             field="file_ids", reason="can't include the root folder; select files or folders inside it instead"
         )
-    numbered = enumerate(sorted(found), max(numbers.values(), default=0) + 1)
+    numbered = enumerate(sorted(entry_rows), max(numbers.values(), default=0) + 1)
     moment = now()
     added = [(new_id(), album_id, entry_id, number, moment) for number, (*_, entry_id, _) in numbered]
     columns = [AlbumMember.member_id, AlbumMember.album, AlbumMember.entry, AlbumMember.number, AlbumMember.added_at]
@@ -277,31 +285,33 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
         AlbumMember.insert_many(added[start : start + tree.IDS_PER_STATEMENT], columns).execute()
 
 
-def _members(*columns: Any) -> Any:
+def _select_members(*columns: Any) -> Any:
     query = AlbumMember.select(*columns).join(Entry)
     return query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
 
 
-def _live_folders(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
+def _live_folder_paths(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
     """Return the paths of the given folders, skipping trashed and deleted ones. The root's path is ""."""
     ancestry = Ancestry()
-    wanted = set(filter(None, folder_ids))
-    ancestry.learn(wanted)
-    found = {folder_id: ancestry.names_below(folder_id, album.account.root_id) for folder_id in wanted}
-    return {one: "".join(f"/{name}" for name in names) for one, names in found.items() if names is not None}
+    unique_ids = set(filter(None, folder_ids))
+    ancestry.load(unique_ids)
+    names_by_id = {folder_id: ancestry.relative_names(folder_id, album.account.root_id) for folder_id in unique_ids}
+    return {
+        live_id: "".join(f"/{name}" for name in names) for live_id, names in names_by_id.items() if names is not None
+    }
 
 
-def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | descriptions.Folder]:
-    found: dict[str, File | descriptions.Folder] = {}
-    for batch in tree.batches(entry_ids):
-        query = descriptions.listed(with_digests=False).where(Entry.entry_id.in_(batch))
-        folders, its_files = descriptions.views(list(query), person, is_own=bool(person.email))
-        found |= {one.folder_id: one for one in folders}
-        found |= {one.file_id: one for one in its_files}
-    return found
+def _load_entries(person: Principal, entry_ids: Sequence[str]) -> dict[str, File | descriptions.Folder]:
+    entries: dict[str, File | descriptions.Folder] = {}
+    for batch in tree.split_batches(entry_ids):
+        query = descriptions.entries_query(with_digests=False).where(Entry.entry_id.in_(batch))
+        folders, batch_files = descriptions.convert_rows(list(query), person, is_own=bool(person.email))
+        entries |= {entry.folder_id: entry for entry in folders}
+        entries |= {entry.file_id: entry for entry in batch_files}
+    return entries
 
 
-def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
+def _summarise(person: Principal, albums: Sequence[Album]) -> list[ListedAlbum]:
     """Return one owner's albums with the counts, size, dates and cover of their live members.
 
     The query groups members by parent folder, because the folder determines whether the entries in it are live. The
@@ -311,32 +321,34 @@ def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
         return []
     album_ids = [album.album_id for album in albums]
     linked = {album_id for (album_id,) in rows(Link.select(Link.album).where(Link.album.in_(album_ids)))}
-    found = {
-        one.album_id: ListedAlbum(one.album_id, one.name, one.is_selection, one.created_at, one.album_id in linked)
-        for one in albums
+    by_id = {
+        row.album_id: ListedAlbum(row.album_id, row.name, row.is_selection, row.created_at, row.album_id in linked)
+        for row in albums
     }
-    may_cover = HAS_TILE & hidden.is_shown(person.account_id)
+    may_cover = HAS_TILE & hidden_filter.is_shown(person.account_id)
     sums = fn.COUNT(Entry.entry_id), fn.COUNT(Version.version_id), fn.SUM(Entry.total_bytes), fn.SUM(Version.size_bytes)
-    query = _members(AlbumMember.album, Entry.parent, *sums, fn.MIN(Case(None, [(may_cover, AlbumMember.number)])))
+    query = _select_members(
+        AlbumMember.album, Entry.parent, *sums, fn.MIN(Case(None, [(may_cover, AlbumMember.number)]))
+    )
     taken_at = Case(None, [(Media.kind != "pdf", Media.taken_at)])
     query = query.select_extend(fn.MIN(taken_at), fn.MAX(taken_at))
     query = query.join_from(Entry, Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
     groups = rows(query.where(AlbumMember.album.in_(album_ids)).group_by(AlbumMember.album, Entry.parent))
-    folders = _live_folders(albums[0], [group[1] for group in groups])
-    firsts = dict[str, int]()
+    folders = _live_folder_paths(albums[0], [group[1] for group in groups])
+    cover_numbers = dict[str, int]()
     for album_id, parent_id, count, file_count, folder_bytes, file_bytes, first, oldest_at, newest_at in groups:
         if parent_id in folders:
-            found[album_id].file_count += file_count
-            found[album_id].folder_count += count - file_count
-            found[album_id].size_bytes += int(folder_bytes) + int(file_bytes or 0)
+            by_id[album_id].file_count += file_count
+            by_id[album_id].folder_count += count - file_count
+            by_id[album_id].size_bytes += int(folder_bytes) + int(file_bytes or 0)
             if oldest_at is not None:
-                moments = [oldest_at, newest_at, *(found[album_id].taken_between or ())]
-                found[album_id].taken_between = (min(moments), max(moments))
+                moments = [oldest_at, newest_at, *(by_id[album_id].taken_between or ())]
+                by_id[album_id].taken_between = (min(moments), max(moments))
             if first:
-                firsts[album_id] = min(first, firsts.get(album_id, first))
-    covers = {album_id: member_id(album_id, number) or "" for album_id, number in firsts.items()}
-    entries = _entries(person, list(covers.values()))
+                cover_numbers[album_id] = min(first, cover_numbers.get(album_id, first))
+    covers = {album_id: find_member_entry_id(album_id, number) or "" for album_id, number in cover_numbers.items()}
+    entries = _load_entries(person, list(covers.values()))
     for album_id, entry_id in covers.items():
         if isinstance(cover := entries.get(entry_id), descriptions.File):
-            found[album_id].cover = cover
-    return list(found.values())
+            by_id[album_id].cover = cover
+    return list(by_id.values())

@@ -10,63 +10,63 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import descriptions, files
 from cloudgrpc.meta.files.descriptions import File, Folder
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import albums, gate
-from cloudgrpc.meta.photos import hidden, side_files
+from cloudgrpc.meta.links import access_check, albums
+from cloudgrpc.meta.photos import hidden_filter, sidecar_files
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.links.visits import Guest
+    from cloudgrpc.meta.links.visits import VisitorPrincipal
 
 # Read several members at a time, because some may be in the trash.
 LOOK_AHEAD = 8
 
 
 @dataclass(frozen=True)
-class Item:
+class LinkItem:
     """An entry and the last segment of its URL."""
 
     step: str
     entry: File | Folder
 
 
-def resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
+def resolve(guest: VisitorPrincipal, names: Sequence[str]) -> File | Folder:
     """Return the entry at a path within the link. Raises: Missing, ContentTakenDown.
 
     An album is returned as a folder.
     """
     entry = _resolve(guest, names)
     if isinstance(entry, File):
-        gate.admit(guest, entry)
+        access_check.authorise(guest, entry)
         # A direct link to a sidecar file still shows its page, which explains why the file can't be downloaded.
-        if names and guest.hide_position and side_files.among([entry]):
+        if names and guest.hide_position and sidecar_files.find_ids([entry]):
             raise Missing(what=entry.name)
     return entry
 
 
-def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
+def find_withheld(guest: VisitorPrincipal, entries: Sequence[File | Folder]) -> list[File]:
     """Return the files that the link won't serve: taken-down files, and sidecars if it hides locations."""
-    found = [one for one in entries if isinstance(one, File)]
-    given_ids = set(gate.admit_all(guest, found))
+    file_entries = [entry for entry in entries if isinstance(entry, File)]
+    allowed_ids = set(access_check.authorise_all(guest, file_entries))
     if guest.hide_position:
-        given_ids -= side_files.among(found)
-    return [one for one in found if one.file_id not in given_ids]
+        allowed_ids -= sidecar_files.find_ids(file_entries)
+    return [entry for entry in file_entries if entry.file_id not in allowed_ids]
 
 
-def cover(guest: Guest, tiles: Sequence[Item]) -> Item | None:
+def choose_cover(guest: VisitorPrincipal, tiles: Sequence[LinkItem]) -> LinkItem | None:
     """Return the first picture that isn't hidden. Messaging apps automatically show it to a whole chat."""
     by_id = {tile.entry.file_id: tile for tile in tiles if isinstance(tile.entry, File)}
-    shown_ids = set(_shown_among(guest.account_id, list(by_id)))
+    shown_ids = set(_filter_visible(guest.account_id, list(by_id)))
     return next((tile for file_id, tile in by_id.items() if file_id in shown_ids), None)
 
 
 @prepared.rows(str)
-def _shown_among(owner_id: str, ids: Sequence[str]) -> Any:
-    return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), hidden.is_shown(owner_id))
+def _filter_visible(owner_id: str, ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), hidden_filter.is_shown(owner_id))
 
 
-def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
+def _resolve(guest: VisitorPrincipal, names: Sequence[str]) -> File | Folder:
     """Return the entry at a path within the link. Raises: Missing.
 
     In an album, the first path segment is a member number.
@@ -75,24 +75,24 @@ def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
         return files.resolve(guest, "", names).entry
     if not names:
         album = albums.find(guest, guest.root_id)
-        at = album.created_at
+        created_at = album.created_at
         counts = (album.file_count, album.folder_count)
-        return Folder(album.album_id, "", album.name, at, at, *counts, size_bytes=album.size_bytes)
+        return Folder(album.album_id, "", album.name, created_at, created_at, *counts, size_bytes=album.size_bytes)
     number = names[0]
-    if entry_id := albums.member_at(guest.root_id, number):
+    if entry_id := albums.resolve_member(guest.root_id, number):
         return files.resolve(guest, entry_id, names[1:]).entry
     raise Missing(what=number)
 
 
-def album_page(guest: Guest, after: int, limit: int) -> tuple[list[Item], int]:
+def list_album_page(guest: VisitorPrincipal, after: int, limit: int) -> tuple[list[LinkItem], int]:
     """Return the next live members (at least one, if any are left) and the next cursor (0 at the end)."""
     while True:
-        found, after = albums.members(guest, guest.root_id, after, limit)
-        if found or not after:
-            return [Item(str(number), one.entry) for number, one in found.items()], after
+        members, after = albums.list_members(guest, guest.root_id, after, limit)
+        if members or not after:
+            return [LinkItem(str(number), member.entry) for number, member in members.items()], after
 
 
-def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool) -> str:
+def find_neighbour(guest: VisitorPrincipal, names: Sequence[str], file: File, *, backwards: bool) -> str:
     """Return the last URL segment of the next picture or video (the previous one if `backwards`), or "".
 
     The segment is a member number if `file` is a direct member of an album, and otherwise a name in the same folder.
@@ -101,13 +101,15 @@ def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool
     if guest.is_of_album and len(names) == 1:
         after = int(names[0])
         while True:
-            found, after = albums.members(guest, guest.root_id, after, LOOK_AHEAD, backwards=backwards, only_tiles=True)
-            if found or not after:
-                return str(next(iter(found), ""))
+            members, after = albums.list_members(
+                guest, guest.root_id, after, LOOK_AHEAD, backwards=backwards, only_tiles=True
+            )
+            if members or not after:
+                return str(next(iter(members), ""))
     if not file.parent_id:
         return ""
     key = sort_key(file.name)
-    query = descriptions.listed(with_digests=False).where(
+    query = descriptions.entries_query(with_digests=False).where(
         Entry.parent == file.parent_id,
         Entry.kind == "file",
         Entry.sort_key < key if backwards else Entry.sort_key > key,

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.database.revocations import Kind
-from cloudgrpc.core.files.link_terms import LinkTerms
-from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.files.link_policy import LinkOptions
+from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
 from cloudgrpc.meta.accounts import quota, users
@@ -21,7 +21,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import preconditions, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.changes import reach_to_change
+from cloudgrpc.meta.files.changes import lock_entry
 from cloudgrpc.meta.files.models import Entry
 from cloudgrpc.meta.jobs import continuations
 from cloudgrpc.meta.jobs.continuations import ITEMS_PER_STEP, Step
@@ -33,13 +33,13 @@ from cloudgrpc.meta.photos import video_copies
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from cloudgrpc.core.files.link_terms import LinkPolicy
-    from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.sharing.sharing import Place
+    from cloudgrpc.core.files.link_policy import LinkPolicy
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.sharing.sharing import Cursor
 
-    # A subset of the `LinkTerms` fields.
-    Chosen = Mapping[str, Any]
+    # A subset of the `LinkOptions` fields.
+    TermOverrides = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
@@ -60,7 +60,7 @@ class ListedLink:
     path: str
     is_folder: bool
     owner_email: str
-    terms: LinkTerms
+    terms: LinkOptions
     state: str
     created_at: int
     last_used_at: int | None
@@ -73,7 +73,7 @@ class ListedLink:
 
 
 @dataclass(frozen=True)
-class Subject:
+class LinkTarget:
     """What a link points to: one entry, an album or several entries. Only one field is set."""
 
     entry_id: str = ""
@@ -91,29 +91,35 @@ class LinkFilter:
 
 
 def create(
-    person: Person, subject: Subject, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
+    person: Principal,
+    subject: LinkTarget,
+    overrides: TermOverrides,
+    policy: LinkPolicy,
+    *,
+    digest: str,
+    sealed_token: str,
 ) -> ListedLink:
     """Create a link to an entry, an album or several entries (which get their own unlisted album).
 
-    `chosen` contains the terms that differ from the defaults in `policy`. The token isn't stored in plain text: visits
-    look the link up by `digest`, and `sealed_token` is the encrypted token, which lets the owner copy the link again. A
-    link with "drop" access only receives files, so it can't expose content that was taken down.
+    `overrides` contains the terms that differ from the defaults in `policy`. The token isn't stored in plain text:
+    visits look the link up by `digest`, and `sealed_token` is the encrypted token, which lets the owner copy the link
+    again. A link with "drop" access only receives files, so it can't expose content that was taken down.
 
     Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and see
     `albums.create`.
     """
-    entry = reach_to_change(person, subject.entry_id).check_own()
+    entry = lock_entry(person, subject.entry_id).check_own()
     album_id = None
     if subject.entry_ids:
         album_id = albums.create(person, "", subject.entry_ids).album_id
     elif subject.album_id:
-        album_id = albums.own(person, subject.album_id).album_id
+        album_id = albums.get_owned(person, subject.album_id).album_id
     elif entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
-    terms = _checked(
-        policy.defaults(now()), chosen, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id)
+    terms = _merge_and_check_terms(
+        policy.defaults(now()), overrides, policy, is_folder=entry.is_folder and not album_id, is_album=bool(album_id)
     )
-    limit = quota.limit_of(person.account_id, items.LINKS)
+    limit = quota.get_item_limit(person.account_id, item_limits.LINKS)
     if Link.select().where(Link.account == person.account_id).count() >= limit:
         raise TooManyLinks(most=limit)
     link = Link.create(
@@ -123,7 +129,7 @@ def create(
         account=person.account_id,
         digest=digest,
         sealed_token=sealed_token,
-        key_id=tree.key_id_of(person),
+        key_id=tree.get_key_id(person),
         created_at=now(),
         **asdict(terms),
     )
@@ -135,17 +141,19 @@ def create(
     # get one when someone plays them.
     if terms.may_read and not terms.max_downloads and entry.version_id and not album_id:
         video_copies.request(entry.version_id, video_copies.LINKED)
-    return _recorded(kinds.LinkMade, person, link.link_id)
+    return _record_event(kinds.LinkCreated, person, link.link_id)
 
 
-def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> ListedLink:
-    """Update the terms in `chosen`, keep the others, and resume the link if it's suspended.
+def change(person: Principal, link_id: str, overrides: TermOverrides, policy: LinkPolicy) -> ListedLink:
+    """Update the terms in `overrides`, keep the others, and resume the link if it's suspended.
 
     Raises: LinkUnknown, InvalidField, LinkTooLong.
     """
     tree.lock([person.account_id])
-    link = _own(person, link_id)
-    terms = _checked(link.terms, chosen, policy, is_folder=link.is_folder, is_album=bool(link.album_id))
+    link = _get_owned(person, link_id)
+    terms = _merge_and_check_terms(
+        link.terms, overrides, policy, is_folder=link.is_folder, is_album=bool(link.album_id)
+    )
     if terms.is_invitation != link.terms.is_invitation:
         raise InvalidField(
             field="access", reason="can't change a public link to an invitation link, or the other way round"
@@ -154,22 +162,22 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
     # Record a revocation so that restoring a backup doesn't bring back the old terms.
-    revocations.note(Kind.LINK, link.link_id)
+    revocations.record(RevocationKind.LINK, link.link_id)
     # An expired or upload-only link wasn't showing anything. `reopened_at` lets rewinds and restores treat its visitors
     # as a new audience, who must not see anything that was deleted or replaced earlier.
     has_expired = link.terms.until_at is not None and link.terms.until_at <= now()
     if has_expired or link.terms.access == "drop":
         Link.update(reopened_at=now()).where(Link.link_id == link.link_id).execute()
-    return _recorded(kinds.LinkChanged, person, link.link_id)
+    return _record_event(kinds.LinkChanged, person, link.link_id)
 
 
-def end(person: Person, link_id: str) -> None:
+def disable(person: Principal, link_id: str) -> None:
     """Disable a link permanently. Raises: LinkUnknown."""
     tree.lock([person.account_id])
-    _end(Link.get_by_id(_own(person, link_id).link_id))
+    _disable(Link.get_by_id(_get_owned(person, link_id).link_id))
 
 
-def end_of_key(account_id: str, key_id: str, **cause: Any) -> None:
+def disable_for_key(account_id: str, key_id: str, **cause: Any) -> None:
     """Disable the links that were created with an access key. The drive must be locked."""
     if _end_some((Link.account == account_id) & (Link.key_id == key_id), **cause) == ITEMS_PER_STEP:
         continuations.add(Step.DISABLE_KEY_LINKS, account_id, key_id, cause.get("operator", ""))
@@ -177,16 +185,16 @@ def end_of_key(account_id: str, key_id: str, **cause: Any) -> None:
 
 def continue_ending_key_links(account_id: str, key_id: str, operator: str) -> None:
     tree.lock([account_id])
-    end_of_key(account_id, key_id, operator=operator)
+    disable_for_key(account_id, key_id, operator=operator)
 
 
-def delete_album(person: Person, album_id: str, if_match: str = "") -> bool:
+def delete_album(person: Principal, album_id: str, if_match: str = "") -> bool:
     """Take one step towards deleting an album with its links, and return whether it's gone.
 
     The album's files stay. Raises: AlbumUnknown, PreconditionFailed.
     """
     tree.lock([person.account_id])
-    album = albums.own(person, album_id)
+    album = albums.get_owned(person, album_id)
     preconditions.check(if_match, lambda: albums.find(person, album_id).change_token, album.name)
     _end_some(Link.album == album.album_id)
     if Link.select().where(Link.album == album.album_id).exists():
@@ -195,51 +203,51 @@ def delete_album(person: Person, album_id: str, if_match: str = "") -> bool:
     return True
 
 
-def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
+def disable_matching(link_filter: LinkFilter, operator: str, visitor: PeerInfo) -> int:
     """End up to `ITEMS_PER_STEP` links as an operator, and return their number. Raises: UserUnknown."""
-    wanted = _condition(selected)
-    tree.lock(link.account_id for link in Link.select(Link.account).where(wanted).distinct())
-    return _end_some(wanted, visitor=visitor, operator=operator)
+    condition = _build_condition(link_filter)
+    tree.lock(link.account_id for link in Link.select(Link.account).where(condition).distinct())
+    return _end_some(condition, visitor=visitor, operator=operator)
 
 
-def mine(
-    person: Person, entry_id: str, after: Place | None, limit: int, album_id: str = ""
-) -> tuple[list[ListedLink], Place | None]:
+def list_own(
+    person: Principal, entry_id: str, after: Cursor | None, limit: int, album_id: str = ""
+) -> tuple[list[ListedLink], Cursor | None]:
     """Return a page of the person's links, newest first, and the cursor for the next page (or None).
 
     `entry_id` or `album_id` limits the result to links to that entry or album. Raises: Missing, OwnerOnly.
     """
-    wanted = Link.account == person.account_id
+    condition = Link.account == person.account_id
     if entry_id:
-        if tree.trashed_top(person, entry_id) is None:
-            tree.reach(person, entry_id).check_own()
-        wanted &= (Link.entry == entry_id) & Link.album.is_null()
+        if tree.find_trashed_root(person, entry_id) is None:
+            tree.resolve_entry(person, entry_id).check_own()
+        condition &= (Link.entry == entry_id) & Link.album.is_null()
     if album_id:
-        wanted &= Link.album == albums.own(person, album_id).album_id
-    return _page(wanted, after, limit)
+        condition &= Link.album == albums.get_owned(person, album_id).album_id
+    return _list_page(condition, after, limit)
 
 
-def everybodys(selected: LinkFilter, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
-    """Return a page of links from any account for an admin, paginated like `mine`. Raises: UserUnknown."""
-    return _page(_condition(selected), after, limit)
+def list_all(link_filter: LinkFilter, after: Cursor | None, limit: int) -> tuple[list[ListedLink], Cursor | None]:
+    """Return a page of links from any account for an admin, paginated like `list_own`. Raises: UserUnknown."""
+    return _list_page(_build_condition(link_filter), after, limit)
 
 
-def with_owners() -> Any:
+def select_with_owners() -> Any:
     """Return a query for links with their `entry`, `account` and `album`."""
     query = Link.select(Link, Entry, Account, Album).join(Entry).switch(Link).join(Account)
     return query.switch(Link).join(Album, JOIN.LEFT_OUTER)
 
 
-def described(link: Link) -> str:
+def describe_target(link: Link) -> str:
     """Return the name that the owner knows a link's target by: its path, or the album's name."""
-    return str(link.album.name) if link.album else tree.visible_path(link.entry_id)
+    return str(link.album.name) if link.album else tree.get_owner_path(link.entry_id)
 
 
-def terms_of(link: Link | LinkTerms) -> LinkTerms:
-    return LinkTerms(*(getattr(link, field.name) for field in fields(LinkTerms)))
+def get_terms(link: Link | LinkOptions) -> LinkOptions:
+    return LinkOptions(*(getattr(link, field.name) for field in fields(LinkOptions)))
 
 
-def state_of(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
+def get_state(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
     """Return a link's state, based on its row and its owner's account row.
 
     If there are several reasons why the link doesn't work, the first one wins. "blocked" means that the owner's account
@@ -259,57 +267,63 @@ def state_of(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
     return "used_up" if link.access != "drop" and 0 < link.max_downloads <= link.downloads else "active"
 
 
-def _checked(before: LinkTerms, chosen: Chosen, policy: LinkPolicy, *, is_folder: bool, is_album: bool) -> LinkTerms:
-    terms = replace(before, **chosen)
+def _merge_and_check_terms(
+    before: LinkOptions, overrides: TermOverrides, policy: LinkPolicy, *, is_folder: bool, is_album: bool
+) -> LinkOptions:
+    terms = replace(before, **overrides)
     terms.check(is_folder=is_folder, is_album=is_album)
     if terms.until_at != before.until_at:
-        policy.check_end(terms.until_at, now())
+        policy.check_expiry(terms.until_at, now())
     return terms
 
 
-def _own(person: Person, link_id: str) -> ListedLink:
-    found = _listed(
-        with_owners().where((Link.link_id == tree.without_nul(link_id)) & (Link.account == person.account_id))
+def _get_owned(person: Principal, link_id: str) -> ListedLink:
+    links = _to_listed_links(
+        select_with_owners().where((Link.link_id == tree.replace_nul(link_id)) & (Link.account == person.account_id))
     )
-    if not found:
+    if not links:
         raise LinkUnknown
-    return found[0]
+    return links[0]
 
 
-def _condition(selected: LinkFilter) -> Any:
-    wanted = Link.account == users.find(selected.user).account_id if selected.user else Link.link_id.is_null(False)
-    if selected.link_id:
-        wanted &= Link.link_id == tree.without_nul(selected.link_id)
-    return wanted & (Link.digest == selected.digest) if selected.digest else wanted
+def _build_condition(link_filter: LinkFilter) -> Any:
+    condition = (
+        Link.account == users.find(link_filter.user).account_id if link_filter.user else Link.link_id.is_null(False)
+    )
+    if link_filter.link_id:
+        condition &= Link.link_id == tree.replace_nul(link_filter.link_id)
+    return condition & (Link.digest == link_filter.digest) if link_filter.digest else condition
 
 
-def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+def _list_page(wanted: Any, after: Cursor | None, limit: int) -> tuple[list[ListedLink], Cursor | None]:
     """Return a page of matching links, newest first, and the next cursor (None at the end).
 
     A page may be short, because long paths can fill the response and links to permanently deleted entries are omitted.
     """
     if after is not None:
         wanted &= (Link.created_at <= after[0]) & ((Link.created_at < after[0]) | (Link.link_id < after[1]))
-    found = list(with_owners().where(wanted).order_by(Link.created_at.desc(), Link.link_id.desc()).limit(limit + 1))
-    listed = _listed(found[:limit])
-    count = how_many_fit(len((link.path + link.name + link.terms.label).encode()) for link in listed)
-    last_found = found[limit - 1] if len(found) > limit else None
-    last = listed[count - 1] if count < len(listed) else last_found
+    link_rows = list(
+        select_with_owners().where(wanted).order_by(Link.created_at.desc(), Link.link_id.desc()).limit(limit + 1)
+    )
+    listed = _to_listed_links(link_rows[:limit])
+    count = count_fitting(len((link.path + link.name + link.terms.label).encode()) for link in listed)
+    last_row = link_rows[limit - 1] if len(link_rows) > limit else None
+    last = listed[count - 1] if count < len(listed) else last_row
     return listed[:count], (last.created_at, last.link_id) if last else None
 
 
-def _listed(found: Sequence[Link]) -> list[ListedLink]:
+def _to_listed_links(link_rows: Sequence[Link]) -> list[ListedLink]:
     ancestry = Ancestry()
     moment = now()
-    ancestry.learn(link.entry_id for link in found)
+    ancestry.load(link.entry_id for link in link_rows)
     return [
-        _view(link, ancestry.names_below(link.entry_id, link.account.root_id), moment)
-        for link in found
+        _to_listed_link(link, ancestry.relative_names(link.entry_id, link.account.root_id), moment)
+        for link in link_rows
         if not ancestry.is_purged(link.entry_id)
     ]
 
 
-def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
+def _to_listed_link(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
     """Convert a row to a `ListedLink`. `names` is the entry's path, or None if the entry is in the trash."""
     return ListedLink(
         link_id=link.link_id,
@@ -320,8 +334,8 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
         path="" if names is None or link.album_id else f"/{'/'.join(names)}",
         is_folder=link.entry.kind == "folder" and not link.album_id,
         owner_email=link.account.email,
-        terms=terms_of(link),
-        state=state_of(link, link.account, moment, is_live=names is not None),
+        terms=get_terms(link),
+        state=get_state(link, link.account, moment, is_live=names is not None),
         created_at=link.created_at,
         last_used_at=link.last_used_at,
         visits=link.visits,
@@ -332,9 +346,9 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
     )
 
 
-def _recorded(kind: type[kinds.LinkMade], person: Person, link_id: str) -> ListedLink:
+def _record_event(kind: type[kinds.LinkCreated], person: Principal, link_id: str) -> ListedLink:
     """Record a `kind` event for a link that was just created or changed, and return the updated link."""
-    link = _own(person, link_id)
+    link = _get_owned(person, link_id)
     terms = link.terms
     event = kind(
         path=link.path or link.name,
@@ -353,20 +367,22 @@ def _end_some(condition: Any, **cause: Any) -> int:
     """End up to `ITEMS_PER_STEP` of the matching links, and return their number."""
     found = list(Link.select().where(condition).limit(ITEMS_PER_STEP))
     for link in found:
-        _end(link, **cause)
+        _disable(link, **cause)
     return len(found)
 
 
-def _end(link: Link, visitor: Visitor | None = None, operator: str = "") -> None:
+def _disable(link: Link, visitor: PeerInfo | None = None, operator: str = "") -> None:
     """Delete a link, and record an event and a revocation so that restoring a backup won't bring it back.
 
     If an admin disabled the link, `operator` and `visitor` say who it was and where the request came from.
     """
     entry_id = "" if link.album_id else link.entry_id
-    is_invitation = terms_of(link).is_invitation
-    ended = kinds.LinkEnded(path=described(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation)
-    events.record(ended, account_id=link.account_id, visitor=visitor, operator=operator)
+    is_invitation = get_terms(link).is_invitation
+    event = kinds.LinkDisabled(
+        path=describe_target(link), link_id=link.link_id, entry_id=entry_id, is_invitation=is_invitation
+    )
+    events.record(event, account_id=link.account_id, visitor=visitor, operator=operator)
     link.delete_instance()
-    revocations.note(Kind.LINK, link.link_id)
+    revocations.record(RevocationKind.LINK, link.link_id)
     if link.album_id:
-        albums.drop_unlinked(link.account_id)
+        albums.delete_unlinked_selections(link.account_id)

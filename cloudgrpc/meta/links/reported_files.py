@@ -19,7 +19,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.meta.links.models import Link, ReportedFile
-from cloudgrpc.meta.links.takedowns import Content
+from cloudgrpc.meta.links.takedowns import TakedownContent
 from cloudgrpc.meta.models import new_id
 
 if TYPE_CHECKING:
@@ -49,15 +49,15 @@ def remember(link: Link, path: str) -> None:
     """
     if link.access == "drop":
         return
-    target = _find(link, path) or _whole_link(link)
-    earlier = _snapshot(link.link_id)
-    known = {(row.entry_id, _content_in(row)) for row in earlier if row.path == target.path}
+    target = _resolve_path(link, path) or _whole_link(link)
+    earlier = _load_snapshot(link.link_id)
+    known = {(row.entry_id, _to_content(row)) for row in earlier if row.path == target.path}
 
     # Even over the limit, each report adds one file, so that reporting a single file always works.
     limit = max(1, MAX_SNAPSHOT_FILES - len(earlier))
-    newest_ids = tree.entries_of(tree.below(Entry.entry_id.in_(target.entry_ids)), Entry.version_id)
+    newest_ids = tree.select_entries(tree.subtree_cte(Entry.entry_id.in_(target.entry_ids)), Entry.version_id)
     for version in list(Version.select().where(Version.version_id.in_(newest_ids)).limit(limit)):
-        content = takedowns.content_of(link.account_id, version)
+        content = takedowns.identify_content(link.account_id, version)
         if (version.entry_id, content) not in known:
             ReportedFile.create(
                 reported_id=new_id(),
@@ -70,25 +70,25 @@ def remember(link: Link, path: str) -> None:
             )
 
 
-def forget(link_id: str) -> None:
+def delete_snapshot(link_id: str) -> None:
     ReportedFile.delete().where(ReportedFile.link_id == link_id).execute()
 
 
 def paths_by_link(link_ids: Sequence[str]) -> dict[str, list[str]]:
     """Return the sorted reported paths by link ID. Any other link maps to an empty list."""
     query = ReportedFile.select(ReportedFile.link_id, ReportedFile.path).where(ReportedFile.link_id.in_(link_ids))
-    found = defaultdict(list)
+    paths = defaultdict(list)
     for link_id, path in sorted(rows(query.distinct())):
-        found[link_id].append(path)
-    return found
+        paths[link_id].append(path)
+    return paths
 
 
-def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[str]) -> set[Content]:
+def find_contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[str]) -> set[TakedownContent]:
     """Return the content at the paths the admin chose, falling back to the reported paths, then to all files.
 
     `link` is None if the owner has disabled it. Raises: InvalidField for an unknown path, or if no content is known.
     """
-    snapshot = _snapshot(link_id)
+    snapshot = _load_snapshot(link_id)
     if link is None and not snapshot:
         raise InvalidField(
             field="link",
@@ -101,74 +101,74 @@ def contents_to_block(link_id: str, link: Link | None, chosen_paths: Sequence[st
     paths = {"/" + path.strip("/") for path in chosen_paths} or reported_paths or {WHOLE_LINK}
     file_ids = {row.entry_id for row in snapshot if row.path in paths or WHOLE_LINK in paths}
     for path in paths:
-        target = _find(link, path) if link else None
+        target = _resolve_path(link, path) if link else None
         if target:
-            file_ids |= _files_below(target.entry_ids)
+            file_ids |= _find_file_ids_below(target.entry_ids)
         elif path not in {*reported_paths, WHOLE_LINK}:
             raise InvalidField(field="paths", reason=f"the link doesn't contain a file or folder at {path}")
 
-    contents = {_content_in(row) for row in snapshot if row.entry_id in file_ids}
+    contents = {_to_content(row) for row in snapshot if row.entry_id in file_ids}
     if link:
         contents |= _contents_since_creation(link, file_ids)
     return contents
 
 
-def _snapshot(link_id: str) -> list[ReportedFile]:
+def _load_snapshot(link_id: str) -> list[ReportedFile]:
     return list(ReportedFile.select().where(ReportedFile.link_id == link_id))
 
 
-def _content_in(row: ReportedFile) -> Content:
-    return Content(row.size_bytes, row.digest)
+def _to_content(row: ReportedFile) -> TakedownContent:
+    return TakedownContent(row.size_bytes, row.digest)
 
 
 def _whole_link(link: Link) -> _Target:
-    return _Target(WHOLE_LINK, takedowns.linked_entries(link))
+    return _Target(WHOLE_LINK, takedowns.get_linked_entry_ids(link))
 
 
-def _find(link: Link, path: str) -> _Target | None:
+def _resolve_path(link: Link, path: str) -> _Target | None:
     """Return what is at a path within the link, even if the link's folder is in the trash.
 
     Return None if nothing is there. The returned path is normalised, so that reports of the same file match.
     """
-    names = [name for name in tree.without_nul(path).split("/") if name]
+    names = [name for name in tree.replace_nul(path).split("/") if name]
     if not names:
         return _whole_link(link)
 
     entry_id: str | None = link.entry_id
-    spelled = []
+    segments = []
     if link.album_id:
         number = names.pop(0)
-        entry_id = albums.member_at(link.album_id, number)
-        spelled.append(number.lstrip("0"))
+        entry_id = albums.resolve_member(link.album_id, number)
+        segments.append(number.lstrip("0"))
     if entry_id is None:
         return None
 
     for name in names:
-        child = tree.live_child(entry_id, name)
+        child = tree.find_live_child(entry_id, name)
         if child is None:
             return None
         entry_id = child.entry_id
-        spelled.append(child.name)
-    return _Target("/" + "/".join(spelled), [entry_id])
+        segments.append(child.name)
+    return _Target("/" + "/".join(segments), [entry_id])
 
 
-def _files_below(entry_ids: Sequence[str]) -> set[str]:
-    found = set()
-    for batch in tree.batches(entry_ids):
-        below = tree.below(Entry.entry_id.in_(batch))
-        files = tree.entries_of(below, Entry.entry_id).where(Entry.kind == "file")
-        found |= {file_id for (file_id,) in rows(files)}
-    return found
+def _find_file_ids_below(entry_ids: Sequence[str]) -> set[str]:
+    file_ids = set()
+    for batch in tree.split_batches(entry_ids):
+        below = tree.subtree_cte(Entry.entry_id.in_(batch))
+        files = tree.select_entries(below, Entry.entry_id).where(Entry.kind == "file")
+        file_ids |= {file_id for (file_id,) in rows(files)}
+    return file_ids
 
 
-def _contents_since_creation(link: Link, file_ids: Collection[str]) -> set[Content]:
+def _contents_since_creation(link: Link, file_ids: Collection[str]) -> set[TakedownContent]:
     """Return everything these files have contained since the link was created, including at its creation."""
     at_creation: dict[str, Version] = {}
     later = []
-    for batch in tree.batches(list(file_ids)):
+    for batch in tree.split_batches(list(file_ids)):
         for version in Version.select().where(Version.entry.in_(batch)).order_by(Version.number):
             if version.created_at < link.created_at:
                 at_creation[version.entry_id] = version
             else:
                 later.append(version)
-    return {takedowns.content_of(link.account_id, version) for version in [*at_creation.values(), *later]}
+    return {takedowns.identify_content(link.account_id, version) for version in [*at_creation.values(), *later]}

@@ -12,11 +12,11 @@ from typing import TYPE_CHECKING
 from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts import notices as words
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.accounts import notifications as words
+from cloudgrpc.core.accounts.rate_limit import RateLimit, ceil_seconds
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.errors import InvalidField, LinkEnded, LinkUnknown, TooManyCalls
-from cloudgrpc.meta.accounts import notices, rate_limits, users
+from cloudgrpc.meta.accounts import notifications, rate_limits, users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
@@ -44,7 +44,7 @@ class ListedReport:
 
 
 @dataclass(frozen=True)
-class Decision:
+class ModerationDecision:
     """An admin's decision about a link. The fields match those of HandleReportRequest."""
 
     action: str
@@ -53,7 +53,7 @@ class Decision:
 
 
 @dataclass(frozen=True)
-class Handled:
+class ModerationResult:
     """The link that a decision applied to, and how many content items its takedown now blocks."""
 
     link_id: str
@@ -66,13 +66,13 @@ def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
     `digest` is the digest of the link's token, and `limits` are the rate limits that the report counts against. This
     also takes a snapshot of the content at `path`, so that a takedown blocks it even if the owner changes the files.
     """
-    found, _ = links.everybodys(links.LinkFilter(digest=digest), after=None, limit=1)
-    if not found or found[0].state not in {"active", "used_up"}:
+    matches, _ = links.list_all(links.LinkFilter(digest=digest), after=None, limit=1)
+    if not matches or matches[0].state not in {"active", "used_up"}:
         raise LinkEnded
-    report = _lock_report(found[0].link_id)
+    report = _lock_report(matches[0].link_id)
     wait_us = rate_limits.take(limits)
     if wait_us:
-        raise TooManyCalls(seconds=in_seconds(wait_us))
+        raise TooManyCalls(seconds=ceil_seconds(wait_us))
 
     notes = report.notes.splitlines() if report.is_open else []
     if note not in notes:
@@ -82,12 +82,12 @@ def add(digest: str, path: str, note: str, limits: list[RateLimit]) -> None:
     change.where(Report.link_id == report.link_id).execute()
 
     # The owner may have disabled the link while this transaction was waiting for the lock.
-    link = _link_of(report)
+    link = _find_link(report)
     if link:
         reported_files.remember(link, path)
 
 
-def listed(user: str) -> list[ListedReport]:
+def list_reports(user: str) -> list[ListedReport]:
     """Return the open reports, then the latest closed ones, for one account or all ("").
 
     Accounts are interleaved round robin. Otherwise an owner could bury all other reports by reporting their own links.
@@ -95,25 +95,26 @@ def listed(user: str) -> list[ListedReport]:
     Raises: UserUnknown.
     """
     turn = fn.ROW_NUMBER().over(partition_by=[Report.account, Report.is_open], order_by=[Report.reported_at.desc()])
-    wanted = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
-    query = Report.select(Report, Account).join(Account).where(wanted)
-    found = list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(MAX_LISTED))
-    paths = reported_files.paths_by_link([report.link_id for report in found])
-    return [ListedReport(report, paths[report.link_id]) for report in found]
+    condition = Account.account_id == users.find(user).account_id if user else users.IS_NOT_REMOVED
+    query = Report.select(Report, Account).join(Account).where(condition)
+    reports = list(query.order_by(Report.is_open.desc(), turn, Report.reported_at.desc()).limit(MAX_LISTED))
+    paths = reported_files.paths_by_link([report.link_id for report in reports])
+    return [ListedReport(report, paths[report.link_id]) for report in reports]
 
 
 def count_open() -> int:
     return int(Report.select().join(Account).where(Report.is_open, users.IS_NOT_REMOVED).count())
 
 
-def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Handled:
+def handle(link_filter: links.LinkFilter, decision: ModerationDecision, operator: str) -> ModerationResult:
     """Apply and record an admin's decision about a link. Raises: LinkUnknown, InvalidField.
 
     "take_down" stops the link and blocks its content, and "restore" undoes that. "suspend" and "resume" apply to all of
     the owner's links. "dismiss" closes the report. "review" only checks that the admin may open the link.
     """
     link_id = (
-        tree.without_nul(selected.link_id) or Link.select(Link.link_id).where(Link.digest == selected.digest).scalar()
+        tree.replace_nul(link_filter.link_id)
+        or Link.select(Link.link_id).where(Link.digest == link_filter.digest).scalar()
     )
     report = _lock_report(link_id)
     if decision.paths and decision.action != "take_down":
@@ -136,19 +137,19 @@ def handle(selected: links.LinkFilter, decision: Decision, operator: str) -> Han
             raise InvalidField(field="action", reason="must be review, dismiss, take_down, restore, suspend or resume")
 
     email = report.account.email
-    handled = kinds.LinkHandled(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
+    handled = kinds.LinkModerated(link_id=link_id, email=email, action=decision.action, reason=decision.reason)
     events.record(handled, operator=operator)
-    return Handled(link_id, takedowns.count(report.account_id, link_id))
+    return ModerationResult(link_id, takedowns.count(report.account_id, link_id))
 
 
-def follow_links() -> None:
+def sync_with_links() -> None:
     """Sync reports and blocked content with each link's `is_taken_down` after a backup is restored.
 
     A link may have been taken down or reinstated since the backup was made.
     """
     taken_down_ids = Report.select(Report.link_id).where(Report.is_taken_down)
-    disagreeing = Link.select().where(Link.is_taken_down != Link.link_id.in_(taken_down_ids))
-    for link in list(disagreeing):
+    out_of_sync = Link.select().where(Link.is_taken_down != Link.link_id.in_(taken_down_ids))
+    for link in list(out_of_sync):
         report = _lock_report(link.link_id)
         if link.is_taken_down:
             _block(report, paths=())
@@ -159,72 +160,72 @@ def follow_links() -> None:
 def _check_reviewable(report: Report) -> None:
     """Check that an admin may open the link, which requires a visitor's report. Raises: InvalidField."""
     is_pending = report.is_open or report.is_taken_down or report.account.are_links_suspended
-    if not (_link_of(report) and report.count and is_pending):
+    if not (_find_link(report) and report.count and is_pending):
         raise InvalidField(field="link", reason="must exist and have a report that hasn't been dismissed")
 
 
 def _dismiss(report: Report) -> None:
     _close(report)
     if not report.is_taken_down:
-        reported_files.forget(report.link_id)
+        reported_files.delete_snapshot(report.link_id)
 
 
-def _take_down(report: Report, decision: Decision) -> None:
+def _take_down(report: Report, decision: ModerationDecision) -> None:
     """Take a link down. If it's already down, just update its blocked content when paths are given."""
     if not report.is_taken_down or decision.paths:
         _block(report, decision.paths)
     if not report.is_taken_down:
-        notices.add(report.account.email, words.TakenDown(name=report.name, reason=decision.reason))
+        notifications.add(report.account.email, words.LinkTakenDown(name=report.name, reason=decision.reason))
     _close(report)
 
 
 def _restore(report: Report) -> None:
     if report.is_taken_down:
         _unblock(report)
-        notices.add(report.account.email, words.LinksBack(name=report.name))
+        notifications.add(report.account.email, words.LinksUnblocked(name=report.name))
 
 
 def _suspend(owner: Account, reason: str) -> None:
     if not owner.are_links_suspended:
         _set_suspended(owner, is_suspended=True)
-        notices.add(owner.email, words.LinksSuspended(reason=reason))
+        notifications.add(owner.email, words.LinksSuspendedNotification(reason=reason))
     Report.update(is_open=False).where(Report.account == owner.account_id).execute()
 
 
 def _resume(owner: Account) -> None:
     if owner.are_links_suspended:
         _set_suspended(owner, is_suspended=False)
-        notices.add(owner.email, words.LinksBack(name=""))
+        notifications.add(owner.email, words.LinksUnblocked(name=""))
 
 
 def _set_suspended(owner: Account, *, is_suspended: bool) -> None:
     Account.update(are_links_suspended=is_suspended).where(Account.account_id == owner.account_id).execute()
-    revocations.note(Kind.ACCOUNT, owner.account_id)
+    revocations.record(RevocationKind.ACCOUNT, owner.account_id)
 
 
 def _block(report: Report, paths: Sequence[str]) -> None:
-    contents = reported_files.contents_to_block(report.link_id, _link_of(report), paths)
-    takedowns.replace(report.account_id, report.link_id, contents)
+    contents = reported_files.find_contents_to_block(report.link_id, _find_link(report), paths)
+    takedowns.set_blocked(report.account_id, report.link_id, contents)
     _set_taken_down(report, is_taken_down=True)
 
 
 def _unblock(report: Report) -> None:
-    takedowns.replace(report.account_id, report.link_id, contents=())
-    reported_files.forget(report.link_id)
+    takedowns.set_blocked(report.account_id, report.link_id, contents=())
+    reported_files.delete_snapshot(report.link_id)
     _set_taken_down(report, is_taken_down=False)
 
 
 def _set_taken_down(report: Report, *, is_taken_down: bool) -> None:
     Report.update(is_taken_down=is_taken_down).where(Report.link_id == report.link_id).execute()
     Link.update(is_taken_down=is_taken_down).where(Link.link_id == report.link_id).execute()
-    revocations.note(Kind.TAKEDOWN, report.link_id)
+    revocations.record(RevocationKind.TAKEDOWN, report.link_id)
 
 
 def _close(report: Report) -> None:
     Report.update(is_open=False).where(Report.link_id == report.link_id).execute()
 
 
-def _link_of(report: Report) -> Link | None:
+def _find_link(report: Report) -> Link | None:
     link: Link | None = Link.get_or_none(Link.link_id == report.link_id)
     return link
 
@@ -238,7 +239,7 @@ def _lock_report(link_id: str) -> Report:
     if isinstance(report_or_link, Link):
         link = report_or_link
         creation = Report.insert(
-            link_id=link_id, account=link.account_id, name=links.described(link), reported_at=now()
+            link_id=link_id, account=link.account_id, name=links.describe_target(link), reported_at=now()
         )
         # Another transaction may have created the report while this one waited for the lock.
         creation.on_conflict_ignore().execute()

@@ -27,18 +27,18 @@ UNKNOWN_DIGEST = ""
 
 
 @dataclass(frozen=True)
-class Content:
+class TakedownContent:
     size_bytes: int
     digest: str
 
 
-def content_of(account_id: str, version: Version) -> Content:
+def identify_content(account_id: str, version: Version) -> TakedownContent:
     """Return the size and digest of an account's version. A merely claimed digest becomes `UNKNOWN_DIGEST`."""
-    digest = digests.trusted_digest(version, sealing.wrapped_of(account_id), person=None)
-    return Content(version.size_bytes, digest)
+    digest = digests.trusted_digest(version, sealing.get_wrapped_key(account_id), person=None)
+    return TakedownContent(version.size_bytes, digest)
 
 
-def replace(account_id: str, link_id: str, contents: Iterable[Content]) -> None:
+def set_blocked(account_id: str, link_id: str, contents: Iterable[TakedownContent]) -> None:
     """Set the content that a link's takedown blocks. Empty files are never blocked."""
     TakenDown.delete().where(TakenDown.account == account_id, TakenDown.link_id == link_id).execute()
     for content in contents:
@@ -51,7 +51,7 @@ def count(account_id: str, link_id: str) -> int:
     return int(TakenDown.select().where(TakenDown.account == account_id, TakenDown.link_id == link_id).count())
 
 
-def linked_entries(link: Link) -> list[str]:
+def get_linked_entry_ids(link: Link) -> list[str]:
     """Return the ID of the linked file or folder, or the IDs of the album's members, even if trashed."""
     if not link.album_id:
         return [link.entry_id]
@@ -62,7 +62,7 @@ def linked_entries(link: Link) -> list[str]:
 def check(link: Link) -> None:
     """Check that a link doesn't expose anything that was taken down. Raises: ContentTakenDown."""
     if _has_blocklist(link.account_id):
-        check_below(link.account_id, linked_entries(link))
+        check_below(link.account_id, get_linked_entry_ids(link))
 
 
 def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
@@ -73,34 +73,34 @@ def check_below(account_id: str, entry_ids: Sequence[str]) -> None:
     if not _has_blocklist(account_id):
         return
     blocked_sizes = TakenDown.select(TakenDown.size_bytes).where(TakenDown.account == account_id)
-    for batch in tree.batches(entry_ids):
+    for batch in tree.split_batches(entry_ids):
         # An entry without a parent is in the trash, so it isn't served.
-        below = tree.below(Entry.entry_id.in_(batch) & Entry.parent.is_null(False))
-        newest_ids = tree.entries_of(below, Entry.version_id)
-        suspects = Version.select().where(Version.version_id.in_(newest_ids), Version.size_bytes.in_(blocked_sizes))
-        for version in list(suspects):
+        below = tree.subtree_cte(Entry.entry_id.in_(batch) & Entry.parent.is_null(False))
+        newest_ids = tree.select_entries(below, Entry.version_id)
+        candidates = Version.select().where(Version.version_id.in_(newest_ids), Version.size_bytes.in_(blocked_sizes))
+        for version in list(candidates):
             if _is_blocked(account_id, version):
                 raise ContentTakenDown(name=version.entry.name)
 
 
-def among(files: Sequence[File]) -> list[File]:
+def find_blocked(files: Sequence[File]) -> list[File]:
     """Return the files whose content is on their owner's blocklist."""
     owners = {file.owner_id for file in files}
     owners_with_blocklist = {owner_id for owner_id in owners if _has_blocklist(owner_id)}
-    found = []
+    blocked_files = []
     for file in files:
         if file.owner_id in owners_with_blocklist:
             version = Version.get_or_none(Version.version_id == file.version_id)
             if version and _is_blocked(file.owner_id, version):
-                found.append(file)
-    return found
+                blocked_files.append(file)
+    return blocked_files
 
 
 def _is_blocked(account_id: str, version: Version) -> bool:
     blocked_digests = _digests_of_size(account_id, version.size_bytes)
     if not blocked_digests:
         return False
-    digest = content_of(account_id, version).digest
+    digest = identify_content(account_id, version).digest
     if digest == UNKNOWN_DIGEST or UNKNOWN_DIGEST in blocked_digests:
         return True
     return digest in blocked_digests

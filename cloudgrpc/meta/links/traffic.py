@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import Case
 
-from cloudgrpc.core.accounts.notices import LinksPaused
+from cloudgrpc.core.accounts.notifications import LinksPaused
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices, users
+from cloudgrpc.meta.accounts import notifications, users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.links.models import Link
@@ -26,7 +26,7 @@ MAX_BUSIEST = 10
 
 
 @dataclass(frozen=True)
-class Payer:
+class TrafficPayer:
     """The account whose daily allowance a response counts against, as of `read_at`.
 
     `link_id` is the link that the bytes are also counted for, or "" for a streaming URL.
@@ -46,18 +46,18 @@ class AccountTraffic:
     sent_bytes: int
 
 
-def payer(account_id: str, link_id: str) -> Payer:
+def get_payer(account_id: str, link_id: str) -> TrafficPayer:
     moment = now()
     quota_bytes, counted_day, counted_bytes = _counters(account_id) or (0, 0, 0)
     today_bytes = counted_bytes if counted_day == moment // DAY_US else 0
-    return Payer(account_id, link_id, quota_bytes=quota_bytes, today_bytes=today_bytes, read_at=moment)
+    return TrafficPayer(account_id, link_id, quota_bytes=quota_bytes, today_bytes=today_bytes, read_at=moment)
 
 
-def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Callable[[int], int]) -> bool:
+def count(account_id: str, bytes_by_link: Mapping[str, int], get_allowance: Callable[[int], int]) -> bool:
     """Add sent bytes to an account and its links. Return whether today's total is at least twice the allowance.
 
-    The owner gets an email when the allowance is reached. `allowance_of(quota_bytes)` returns the daily allowance, or 0
-    for no limit.
+    The owner gets an email when the allowance is reached. `get_allowance(quota_bytes)` returns the daily allowance, or
+    0 for no limit.
     """
     today = now() // DAY_US
     added_bytes = sum(bytes_by_link.values())
@@ -70,20 +70,20 @@ def count(account_id: str, bytes_by_link: Mapping[str, int], allowance_of: Calla
         Link.update(sent_bytes=Link.sent_bytes + sent_bytes).where(Link.link_id == link_id).execute()
 
     owner = Account.get_by_id(account_id)
-    allowance_bytes = allowance_of(owner.quota_bytes)
+    allowance_bytes = get_allowance(owner.quota_bytes)
     if not allowance_bytes:
         return False
     earlier_bytes = owner.link_day_bytes - added_bytes
     if earlier_bytes < allowance_bytes <= owner.link_day_bytes:
-        notices.add(owner.email, LinksPaused(bytes=allowance_bytes, until_at=(today + 1) * DAY_US))
+        notifications.add(owner.email, LinksPaused(bytes=allowance_bytes, until_at=(today + 1) * DAY_US))
     return bool(owner.link_day_bytes >= 2 * allowance_bytes)
 
 
-def busiest(user: str) -> list[AccountTraffic]:
+def list_busiest(user: str) -> list[AccountTraffic]:
     """Return one account's traffic, or today's busiest accounts if `user` is "". Raises: UserUnknown."""
     today_bytes = _bytes_on(now() // DAY_US)
-    wanted = Account.account_id == users.find(user).account_id if user else Account.link_bytes > 0
-    query = Account.select(Account.email, today_bytes, Account.link_bytes).where(wanted, users.IS_NOT_REMOVED)
+    condition = Account.account_id == users.find(user).account_id if user else Account.link_bytes > 0
+    query = Account.select(Account.email, today_bytes, Account.link_bytes).where(condition, users.IS_NOT_REMOVED)
     query = query.order_by(today_bytes.desc(), Account.link_bytes.desc()).limit(MAX_BUSIEST)
     return [AccountTraffic(*row) for row in rows(query)]
 

@@ -10,38 +10,38 @@ from peewee import fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.database.revocations import Kind
-from cloudgrpc.core.files.link_downloads import Sent, is_continued
-from cloudgrpc.core.files.link_terms import JOINS, LinkTerms
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.files.link_downloads import VisitorDownloadCount, is_continuation
+from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS, LinkOptions
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links.links import described, state_of, terms_of, with_owners
+from cloudgrpc.meta.links.links import describe_target, get_state, get_terms, select_with_owners
 from cloudgrpc.meta.links.models import Album, Link, LinkDownload
-from cloudgrpc.meta.links.traffic import Payer
+from cloudgrpc.meta.links.traffic import TrafficPayer
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.files.link_downloads import Portion
+    from cloudgrpc.core.files.link_downloads import DownloadPortion
 
 # All files that a browser fetches within this window count as one download.
-SAME_US = DAY_US
+SAME_DOWNLOAD_WINDOW_US = DAY_US
 
 # How long a counted download can be resumed without being counted again.
-RESUME_US = 7 * DAY_US
+RESUME_WINDOW_US = 7 * DAY_US
 
 # The cap on counted visits, and downloads from unlimited links, per IP address, so that no one can fill the database.
-COUNTED_PER_HOUR = 1000
+MAX_COUNTED_PER_HOUR = 1000
 
 
 @dataclass(frozen=True)
-class Guest:
+class VisitorPrincipal:
     """A visitor as a `Person`. They can access the owner's entry `root_id` and its contents, but no shares.
 
     If `root_id` is an album, they can access its members instead.
@@ -66,21 +66,21 @@ class OpenLink:
     """A working link. If it's used up, it only works for visitors who had already started a download."""
 
     link_id: str
-    guest: Guest
+    guest: VisitorPrincipal
     name: str
     owner_name: str
-    terms: LinkTerms
+    terms: LinkOptions
     is_used_up: bool
     uploads: int
     upload_left_bytes: int
     asked_at: int
-    payer: Payer
+    payer: TrafficPayer
     # Whether the link points to several entries, in which case it has no name.
     is_selection: bool = False
 
 
 @dataclass(frozen=True)
-class Downloader:
+class VisitorFingerprint:
     """The keyed digests that identify a downloading visitor."""
 
     # The digest of the visitor's cookie, or "" if they have none.
@@ -94,7 +94,7 @@ class Downloader:
 
 
 @dataclass(frozen=True, kw_only=True)
-class _Row(LinkTerms):
+class _LinkRow(LinkOptions):
     link_id: str
     account_id: str
     entry_id: str
@@ -128,20 +128,20 @@ def find_by_id(link_id: str) -> OpenLink:
     return _open(_by_id(link_id))
 
 
-def find_to_review(link_id: str) -> OpenLink:
+def find_for_review(link_id: str) -> OpenLink:
     """Return a link for review, ignoring its state, password and download limit. Raises: LinkEnded."""
     link = _by_id(link_id)
     access = "drop" if link and link.access == "drop" else "read"
     return _open(link and replace(link, access=access, password_hash="", max_downloads=0), is_operator=True)
 
 
-def check_still_open(guest: Guest, *, is_upload: bool) -> None:
+def check_still_open(guest: VisitorPrincipal, *, is_upload: bool) -> None:
     """Check that the link still allows a running transfer and has no new password. Raises: LinkEnded.
 
     A download is also aborted if the owner has since chosen to hide locations, because it started with the location
     included.
     """
-    link = (find_to_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
+    link = (find_for_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
     if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
         raise LinkEnded
@@ -151,21 +151,21 @@ def check_still_open(guest: Guest, *, is_upload: bool) -> None:
 
 def count_visit(link_id: str, host: str) -> None:
     _lock(link_id)
-    if _is_worth_counting(link_id, "visits", host):
+    if _should_count(link_id, "visits", host):
         _count_visit(link_id, now())
 
 
-def has_begun(link_id: str, who: Downloader) -> bool:
+def has_recent_download(link_id: str, who: VisitorFingerprint) -> bool:
     """Return whether a download was counted for this browser within the last day."""
-    return bool(who.browser and _download(link_id, who.browser, now() - SAME_US))
+    return bool(who.browser and _find_download(link_id, who.browser, now() - SAME_DOWNLOAD_WINDOW_US))
 
 
-def may_continue(link_id: str, who: Downloader) -> bool:
+def can_resume(link_id: str, who: VisitorFingerprint) -> bool:
     """Return whether a counted download may belong to this visitor, however much of it is left."""
-    return has_begun(link_id, who) or bool(_earlier(link_id, who))
+    return has_recent_download(link_id, who) or bool(_find_resumable(link_id, who))
 
 
-def count_download(link_id: str, who: Downloader, portion: Portion, host: str, first_bytes: int) -> str:
+def count_download(link_id: str, who: VisitorFingerprint, portion: DownloadPortion, host: str, first_bytes: int) -> str:
     """Count a download against the link's limit, unless the request continues an earlier one.
 
     `first_bytes` is counted as sent. `portion` is the byte range that the response will send. All files that one
@@ -176,32 +176,32 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
     """
     _lock(link_id)
     link = find_by_id(link_id)
-    is_same_day = has_begun(link_id, who)
+    is_same_day = has_recent_download(link_id, who)
     limit = link.terms.max_downloads
-    earlier = _earlier(link_id, who)
-    if not limit and (is_same_day or portion.start or not _is_worth_counting(link_id, "downloads", host)):
+    resumable = _find_resumable(link_id, who)
+    if not limit and (is_same_day or portion.start or not _should_count(link_id, "downloads", host)):
         return who.resumer
-    for name, sent in earlier.items():
-        if limit and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
-            count_sent(link_id, name, first_bytes, portion.size_bytes)
-            return name
+    for row_key, sent in resumable.items():
+        if limit and is_continuation(sent, portion, may_restart=is_same_day and row_key == who.resumer):
+            count_sent(link_id, row_key, first_bytes, portion.size_bytes)
+            return row_key
     # If this condition is false, the request is for another file in a download that this browser already started.
-    if not is_same_day or who.resumer in earlier:
-        _count_new(link, who)
-    _remember(link_id, who.resumer, who.content, first_bytes, now())
+    if not is_same_day or who.resumer in resumable:
+        _count_new_download(link, who)
+    _record_download(link_id, who.resumer, who.content, first_bytes, now())
     return who.resumer
 
 
 def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> None:
     """Count bytes that a download is about to send. Raises: LinkUsedUp if it has sent too much, LinkEnded."""
-    is_theirs = (LinkDownload.link == link_id) & (LinkDownload.visitor == name)
-    row = locked(LinkDownload.select().where(is_theirs)).first()
-    if row is None or not Sent(row.downloads, row.sent_bytes).has_left(more_bytes, size_bytes):
+    is_visitor_row = (LinkDownload.link == link_id) & (LinkDownload.visitor == name)
+    row = locked(LinkDownload.select().where(is_visitor_row)).first()
+    if row is None or not VisitorDownloadCount(row.downloads, row.sent_bytes).has_allowance(more_bytes, size_bytes):
         raise LinkUsedUp(most=find_by_id(link_id).terms.max_downloads)
-    LinkDownload.update(sent_bytes=LinkDownload.sent_bytes + more_bytes).where(is_theirs).execute()
+    LinkDownload.update(sent_bytes=LinkDownload.sent_bytes + more_bytes).where(is_visitor_row).execute()
 
 
-def _count_new(link: OpenLink, who: Downloader) -> None:
+def _count_new_download(link: OpenLink, who: VisitorFingerprint) -> None:
     """Count a new download and remember the browser. Raises: LinkUsedUp if there are no downloads left.
 
     If this was the last allowed download, record an event for the owner, and a revocation so that restoring a backup
@@ -211,30 +211,30 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
     limit = link.terms.max_downloads
     if link.is_used_up:
         raise LinkUsedUp(most=limit)
-    _forget_downloads(link_id, confirmed_now() - RESUME_US)
+    _delete_old_downloads(link_id, confirmed_now() - RESUME_WINDOW_US)
     if who.browser:
-        _remember(link_id, who.browser, "", 0, now())
+        _record_download(link_id, who.browser, "", 0, now())
     _count_download(link_id, now())
     if limit and find_by_id(link_id).is_used_up:
-        used_up = kinds.LinkUsedUp(path=described(Link.get_by_id(link_id)), link_id=link_id)
+        used_up = kinds.LinkDownloadLimitReached(path=describe_target(Link.get_by_id(link_id)), link_id=link_id)
         events.record(used_up, account_id=link.guest.account_id, by="")
-        revocations.note(Kind.LINK, link_id)
+        revocations.record(RevocationKind.LINK, link_id)
 
 
-def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
-    """Check that a link works, and return it with the `Guest` that its visitor acts as. Raises: LinkEnded.
+def _open(link: _LinkRow | None, *, is_operator: bool = False) -> OpenLink:
+    """Check that a link works, and return it with the `VisitorPrincipal` that its visitor acts as. Raises: LinkEnded.
 
-    A used-up link still opens, so that downloads can be resumed. Visitors can't open an invitation link (`JOINS`). With
-    `is_operator`, the link opens in any state, so that an admin can review a report.
+    A used-up link still opens, so that downloads can be resumed. Visitors can't open an invitation link
+    (`INVITATION_PERMISSIONS`). With `is_operator`, the link opens in any state, so that an admin can review a report.
     """
     moment = now()
-    state = link and state_of(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
-    if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in JOINS:
+    state = link and get_state(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
+    if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in INVITATION_PERMISSIONS:
         raise LinkEnded
     today_bytes = link.link_day_bytes if link.link_day == moment // DAY_US else 0
     return OpenLink(
         link_id=link.link_id,
-        guest=Guest(
+        guest=VisitorPrincipal(
             link.account_id,
             link.album_id or link.entry_id,
             link.link_id,
@@ -246,18 +246,18 @@ def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
         name="" if link.is_selection else link.name,
         is_selection=link.is_selection,
         owner_name=link.full_name,
-        terms=terms_of(link),
+        terms=get_terms(link),
         is_used_up=state == "used_up",
         uploads=link.uploads,
         upload_left_bytes=max(0, link.max_upload_bytes - link.uploaded_bytes),
         asked_at=moment,
-        payer=Payer(link.account_id, link.link_id, link.quota_bytes, today_bytes=today_bytes, read_at=moment),
+        payer=TrafficPayer(link.account_id, link.link_id, link.quota_bytes, today_bytes=today_bytes, read_at=moment),
     )
 
 
-def _rows() -> Any:
-    return with_owners().select(
-        *(getattr(Link, term.name) for term in fields(LinkTerms)),
+def _select_rows() -> Any:
+    return select_with_owners().select(
+        *(getattr(Link, term.name) for term in fields(LinkOptions)),
         *(Link.link_id, Link.account, Link.entry, Link.album),
         *(Link.is_suspended, Link.is_taken_down, Link.downloads, Link.uploads, Link.uploaded_bytes),
         *(fn.COALESCE(Album.name, Entry.name).alias("name"), Album.is_selection),
@@ -266,18 +266,18 @@ def _rows() -> Any:
     )
 
 
-@prepared.row(_Row)
+@prepared.row(_LinkRow)
 def _by_digest(digest: str) -> Any:
-    return _rows().where(Link.digest == digest)
+    return _select_rows().where(Link.digest == digest)
 
 
-@prepared.row(_Row)
+@prepared.row(_LinkRow)
 def _by_id(link_id: str) -> Any:
-    return _rows().where(Link.link_id == link_id)
+    return _select_rows().where(Link.link_id == link_id)
 
 
-@prepared.row(Sent)
-def _download(link_id: str, visitor: str, since: int) -> Any:
+@prepared.row(VisitorDownloadCount)
+def _find_download(link_id: str, visitor: str, since: int) -> Any:
     query = LinkDownload.select(LinkDownload.downloads, LinkDownload.sent_bytes)
     return query.where(LinkDownload.link == link_id, LinkDownload.visitor == visitor, LinkDownload.began_at > since)
 
@@ -293,7 +293,7 @@ def _count_download(link_id: str, moment: int) -> Any:
 
 
 @prepared.change
-def _forget_downloads(link_id: str, before: int) -> Any:
+def _delete_old_downloads(link_id: str, before: int) -> Any:
     return LinkDownload.delete().where(LinkDownload.link == link_id, LinkDownload.began_at < before)
 
 
@@ -302,37 +302,37 @@ def _lock(link_id: str) -> Any:
     return locked(Link.select(Link.link_id).where(Link.link_id == link_id))
 
 
-def _is_worth_counting(link_id: str, what: str, host: str) -> bool:
-    return not rate_limits.take([per_hour(f"link {link_id} {what} by {host}", COUNTED_PER_HOUR)])
+def _should_count(link_id: str, what: str, host: str) -> bool:
+    return not rate_limits.take([per_hour(f"link {link_id} {what} by {host}", MAX_COUNTED_PER_HOUR)])
 
 
-def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
+def _find_resumable(link_id: str, who: VisitorFingerprint) -> dict[str, VisitorDownloadCount]:
     """Return the counted download of this content that the visitor may be resuming, keyed by its row key.
 
     The visitor's own download is preferred. An unrecognised visitor who knows the content's ETag must have started a
     download, so they get the one that has sent the fewest bytes. The result has at most one item.
     """
-    since = now() - RESUME_US
-    if own := _download(link_id, who.resumer, since):
+    since = now() - RESUME_WINDOW_US
+    if own := _find_download(link_id, who.resumer, since):
         return {who.resumer: own}
     if not who.has_tag:
         return {}
     # Download managers have no cookie, and phones change their IP address.
     recent = LinkDownload.select().where(LinkDownload.link == link_id, LinkDownload.began_at > since)
-    advance = LinkDownload.sent_bytes / LinkDownload.downloads
-    row = recent.where(LinkDownload.content == who.content).order_by(advance).first()
-    return {row.visitor: Sent(row.downloads, row.sent_bytes)} if row else {}
+    progress = LinkDownload.sent_bytes / LinkDownload.downloads
+    row = recent.where(LinkDownload.content == who.content).order_by(progress).first()
+    return {row.visitor: VisitorDownloadCount(row.downloads, row.sent_bytes)} if row else {}
 
 
 @prepared.change
-def _remember(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> Any:
+def _record_download(link_id: str, visitor: str, content: str, sent_bytes: int, moment: int) -> Any:
     """Create a visitor's row, or add a download and its bytes to the existing row and update its timestamp."""
-    more = {
+    increments = {
         LinkDownload.downloads: LinkDownload.downloads + 1,
         LinkDownload.sent_bytes: LinkDownload.sent_bytes + sent_bytes,
     }
     return LinkDownload.insert(
         link=link_id, visitor=visitor, began_at=moment, content=content, sent_bytes=sent_bytes
     ).on_conflict(
-        conflict_target=[LinkDownload.link, LinkDownload.visitor], preserve=[LinkDownload.began_at], update=more
+        conflict_target=[LinkDownload.link, LinkDownload.visitor], preserve=[LinkDownload.began_at], update=increments
     )

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.database.revocations import Kind
+from cloudgrpc.core.database.revocations import RevocationKind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.files import tree
@@ -27,27 +27,27 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence, Set
 
-    from cloudgrpc.meta.files.tree import Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry
 
 # The wildcard for a non-empty folder. Its contents may be in the link or share in a backup that lacks the folder.
 ANY_ENTRY = "*"
 
 
-def note_deletion(entry: Reached) -> None:
+def record_deletion(entry: AccessibleEntry) -> None:
     """Record that a live entry is about to be deleted from all its links and shares. The drive must be locked."""
     if _has_links(entry.owner_id):
         link_ids = _links_showing(entry.entry_id)
         if entry.is_folder:
             link_ids |= set(_links_inside(entry.entry_id))
-        _note(Kind.LINKED_FILE, link_ids, entry)
+        _record_revocations(RevocationKind.LINKED_FILE, link_ids, entry)
     if _has_shares(entry.owner_id):
-        shared_ids = set(_shared_among(entry.path_ids))
+        shared_ids = set(_filter_shared(entry.path_ids))
         if entry.is_folder:
             shared_ids |= set(_shared_inside(entry.entry_id))
-        _note(Kind.SHARED_FILE, shared_ids, entry)
+        _record_revocations(RevocationKind.SHARED_FILE, shared_ids, entry)
 
 
-def note_move(entry: Reached, target: Reached) -> None:
+def record_move(entry: AccessibleEntry, target: AccessibleEntry) -> None:
     """Record which links and shares an entry is about to leave by moving into a folder or onto a file.
 
     The drive must be locked.
@@ -56,15 +56,15 @@ def note_move(entry: Reached, target: Reached) -> None:
         return
     if _has_links(entry.owner_id):
         remaining_ids = _links_showing(target.entry_id) | set(_links_at([entry.entry_id]))
-        _note(Kind.LINKED_FILE, _links_showing(entry.entry_id) - remaining_ids, entry)
+        _record_revocations(RevocationKind.LINKED_FILE, _links_showing(entry.entry_id) - remaining_ids, entry)
 
     # `path_ids` runs from the drive's root down to the entry. The entry's own shares move with it.
     left_folder_ids = sorted(set(entry.path_ids) - {entry.entry_id, *target.path_ids})
     if left_folder_ids:
-        _note(Kind.SHARED_FILE, set(_shared_among(left_folder_ids)), entry)
+        _record_revocations(RevocationKind.SHARED_FILE, set(_filter_shared(left_folder_ids)), entry)
 
 
-def link_to_suspend(subject: str) -> Link | None:
+def find_link_to_suspend(subject: str) -> Link | None:
     """Return a revocation's restored link, if it may expose the withdrawn entry and isn't suspended yet."""
     link_id, _, entry_id = subject.partition(" ")
     if entry_id != ANY_ENTRY and link_id not in _links_showing(entry_id):
@@ -73,7 +73,7 @@ def link_to_suspend(subject: str) -> Link | None:
     return link
 
 
-def entry_shared_again(subject: str) -> Entry | None:
+def find_reshared_entry(subject: str) -> Entry | None:
     """Return a revocation's withdrawn entry, if a restored share exposes it again.
 
     For `ANY_ENTRY`, return the shared entry itself.
@@ -81,28 +81,28 @@ def entry_shared_again(subject: str) -> Entry | None:
     shared_id, _, entry_id = subject.partition(" ")
     if entry_id == ANY_ENTRY:
         entry_id = shared_id
-    if not _shared_among([shared_id]) or not tree.is_within(shared_id, entry_id):
+    if not _filter_shared([shared_id]) or not tree.is_within(shared_id, entry_id):
         return None
     entry: Entry = Entry.get_by_id(entry_id)
     return entry if tree.is_within(entry.account.root_id, entry_id) else None
 
 
-def _note(kind: Kind, audience_ids: Set[str], entry: Reached) -> None:
+def _record_revocations(kind: RevocationKind, audience_ids: Set[str], entry: AccessibleEntry) -> None:
     """Record a revocation for each audience (a link or a shared entry) that the entry leaves."""
     if not audience_ids:
         return
     has_contents = entry.is_folder and _has_children(entry.entry_id)
     entry_id = ANY_ENTRY if has_contents else entry.entry_id
     for audience_id in sorted(audience_ids):
-        revocations.note(kind, f"{audience_id} {entry_id}")
+        revocations.record(kind, f"{audience_id} {entry_id}")
 
 
 def _links_showing(entry_id: str) -> set[str]:
-    way_ids = [step_id for step_id, _ in tree.way_from_top(entry_id)]
-    return set(_links_at(way_ids)) if way_ids else set()
+    path_ids = [path_id for path_id, _ in tree.get_path_entries(entry_id)]
+    return set(_links_at(path_ids)) if path_ids else set()
 
 
-def _links_to(entry_ids: Any) -> Any:
+def _select_links_to(entry_ids: Any) -> Any:
     """Return a query for the links that show these entries, directly or as members of an album."""
     shows_files = Link.access != "drop"
     direct = Link.select(Link.link_id).where(Link.entry.in_(entry_ids), Link.album.is_null(), shows_files)
@@ -112,24 +112,26 @@ def _links_to(entry_ids: Any) -> Any:
 
 @prepared.rows(str)
 def _links_at(entry_ids: Sequence[str]) -> Any:
-    return _links_to(entry_ids)
+    return _select_links_to(entry_ids)
 
 
 @prepared.rows(str)
 def _links_inside(folder_id: str) -> Any:
-    folders = tree.folders_below(Entry.entry_id == folder_id)
-    return _links_to(tree.entries_of(folders, Entry.entry_id, by=Entry.parent))
+    folders = tree.subfolders_cte(Entry.entry_id == folder_id)
+    return _select_links_to(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))
 
 
 @prepared.rows(str)
-def _shared_among(entry_ids: Sequence[str]) -> Any:
+def _filter_shared(entry_ids: Sequence[str]) -> Any:
     return Share.select(Share.entry).where(Share.entry.in_(entry_ids))
 
 
 @prepared.rows(str)
 def _shared_inside(folder_id: str) -> Any:
-    folders = tree.folders_below(Entry.entry_id == folder_id)
-    return Share.select(Share.entry).where(Share.entry.in_(tree.entries_of(folders, Entry.entry_id, by=Entry.parent)))
+    folders = tree.subfolders_cte(Entry.entry_id == folder_id)
+    return Share.select(Share.entry).where(
+        Share.entry.in_(tree.select_entries(folders, Entry.entry_id, by=Entry.parent))
+    )
 
 
 @prepared.exists

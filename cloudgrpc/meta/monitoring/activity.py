@@ -19,22 +19,22 @@ from cloudgrpc.meta.replication.models import AuditNote
 
 
 @dataclass(frozen=True)
-class Sample:
+class ActivitySample:
     # Changes with every event, change log segment or damaged copy, and whenever a node gains or loses a chunk.
     fingerprint: tuple[object, ...] = ()
     due_kinds: frozenset[str] = frozenset()
     read_at: int = 0
 
 
-def sample() -> Sample:
-    moment = now()
-    (row,) = _sample()
-    due_kinds = [kind for kind, due_at in zip(KINDS, row, strict=False) if due_at is not None and due_at <= moment]
-    return Sample(tuple(row[len(KINDS) :]), frozenset(due_kinds), moment)
+def sample() -> ActivitySample:
+    now_us = now()
+    (row,) = _select_activity()
+    due_kinds = [kind for kind, due_at in zip(KINDS, row, strict=False) if due_at is not None and due_at <= now_us]
+    return ActivitySample(tuple(row[len(KINDS) :]), frozenset(due_kinds), now_us)
 
 
 @prepared.rows(tuple[Any, *tuple[Any, ...]])
-def _sample() -> Any:
+def _select_activity() -> Any:
     first_due_times = [Job.select(fn.MIN(Job.due_at)).where(Job.kind == kind) for kind in KINDS]
     fingerprint = [
         Event.select(fn.MAX(Event.event_id)),

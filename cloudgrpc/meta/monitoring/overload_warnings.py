@@ -9,7 +9,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.monitoring.models import OverloadWarning
 
 # All gateways share one row, because the alert doesn't say which gateway is overloaded.
-ONLY_ROW = 1
+SINGLETON_ID = 1
 
 
 def renew(duration_us: int) -> None:
@@ -24,7 +24,7 @@ def is_active() -> bool:
 
 @prepared.change
 def _warn_until(until_at: int) -> Any:
-    return OverloadWarning.insert(warning_id=ONLY_ROW, until_at=until_at).on_conflict(
+    return OverloadWarning.insert(warning_id=SINGLETON_ID, until_at=until_at).on_conflict(
         conflict_target=[OverloadWarning.warning_id], update={OverloadWarning.until_at: until_at}
     )
 

@@ -7,17 +7,17 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, Case, fn
 
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
-from cloudgrpc.meta.clock import confirmed, uptime
+from cloudgrpc.meta.clock import confirmed_time, uptime
 from cloudgrpc.meta.database import node_backups
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.nodes.node_admin import about_copies_left, copies_stuck
+from cloudgrpc.meta.nodes.node_admin import count_stuck_copies, estimate_copies
 from cloudgrpc.meta.payments.models import Payment, Voucher
 from cloudgrpc.meta.transfers.models import Upload
 from cloudgrpc.text.collation import sort_key
@@ -30,7 +30,7 @@ DAY_US = 86_400_000_000
 
 
 @dataclass(frozen=True)
-class Overview:
+class ClusterOverview:
     """Cluster totals. Times are in microseconds since the Unix epoch."""
 
     asked_at: int
@@ -55,7 +55,7 @@ class Overview:
     clock: ClockState
     # When the last downtime ended, or 0 if there hasn't been any.
     resumed_at: int
-    backups: node_backups.Series
+    backups: node_backups.BackupSeries
     awaits_backup: bool
     is_stopped: bool
     is_replaced: bool
@@ -76,35 +76,35 @@ class NodeRecord:
     unproven_us: int
 
 
-def overview() -> Overview:
+def overview() -> ClusterOverview:
     """Read the top-level totals and states shown to admins. "Today" starts at midnight UTC.
 
     `allocated_bytes` is the sum of all quotas. `promised_bytes` also includes pending payments and anything that
     accounts store beyond their quotas. `awaits_backup` means that the database was lost and an empty one is being used
     until a backup is restored.
     """
-    moment = now()
-    today = moment // DAY_US * DAY_US
-    users, allocated, used, disabled = rows(_accounts())[0]
+    now_us = now()
+    today = now_us // DAY_US * DAY_US
+    users, allocated, used, disabled = rows(_select_account_totals())[0]
     cluster = Cluster.select().get()
-    return Overview(
-        asked_at=moment,
+    return ClusterOverview(
+        asked_at=now_us,
         capacity_bytes=nodes.pool_capacity(),
         allocated_bytes=int(allocated),
         used_bytes=int(used),
         promised_bytes=overcommit.promised_bytes(),
         users=users,
         disabled_users=disabled,
-        sessions=Session.select().where(Session.expires_at > moment).count(),
-        uploads=Upload.select().where((Upload.state == "open") & (Upload.lease_until_at > moment)).count(),
-        payments_today=_begun_since(today),
-        revenue_today=_completed_since(today),
+        sessions=Session.select().where(Session.expires_at > now_us).count(),
+        uploads=Upload.select().where((Upload.state == "open") & (Upload.lease_until_at > now_us)).count(),
+        payments_today=_count_payments_since(today),
+        revenue_today=_revenue_since(today),
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
         restored_at=cluster.restored_at,
         last_event_id=cluster.last_event_number,
-        clock=confirmed.state(),
+        clock=confirmed_time.get_state(),
         resumed_at=uptime.resumed_at(),
-        backups=node_backups.series(),
+        backups=node_backups.get_series(),
         is_stopped=cluster.is_stopped,
         is_replaced=bool(cluster.replaced_by),
         awaits_backup=cluster.restored_at is not None and cluster.backup_made_at is None,
@@ -118,16 +118,16 @@ def node_records() -> list[NodeRecord]:
         NodeRecord(
             row,
             states[row.node_id],
-            about_copies_left(row.node_id) if row.draining_at else 0,
-            copies_stuck(row.node_id) if row.draining_at else 0,
-            silent_us=uptime.since(states[row.node_id].last_heartbeat_at),
-            unproven_us=uptime.since(row.proved_at),
+            estimate_copies(row.node_id) if row.draining_at else 0,
+            count_stuck_copies(row.node_id) if row.draining_at else 0,
+            silent_us=uptime.elapsed_since(states[row.node_id].last_heartbeat_at),
+            unproven_us=uptime.elapsed_since(row.proved_at),
         )
         for row in sorted(Node.select(), key=lambda node: sort_key(node.node_id))
     ]
 
 
-def _accounts() -> Any:
+def _select_account_totals() -> Any:
     disabled = fn.COALESCE(fn.SUM(Case(None, [(Account.disabled_at.is_null(False), 1)], 0)), 0)
     return Account.select(
         fn.COUNT(Account.account_id),
@@ -137,17 +137,17 @@ def _accounts() -> Any:
     ).where(IS_NOT_REMOVED)
 
 
-def has_sold() -> bool:
+def has_sales_history() -> bool:
     """Return whether the server has ever had a payment or a voucher."""
     return Payment.select().exists() or Voucher.select().exists()
 
 
-def _begun_since(moment: int) -> dict[str, int]:
+def _count_payments_since(moment: int) -> dict[str, int]:
     query = Payment.select(Payment.state, fn.COUNT(Payment.payment_id)).where(Payment.created_at >= moment)
     return dict(rows(query.group_by(Payment.state)))
 
 
-def _completed_since(moment: int) -> dict[str, int]:
-    completed = (Payment.state == State.COMPLETED) & (Payment.completed_at >= moment)
+def _revenue_since(moment: int) -> dict[str, int]:
+    completed = (Payment.state == PaymentState.COMPLETED) & (Payment.completed_at >= moment)
     query = Payment.select(Payment.currency, fn.SUM(Payment.amount_xaf)).where(completed).group_by(Payment.currency)
     return {currency: int(amount) for currency, amount in rows(query)}

@@ -9,9 +9,14 @@ from peewee import fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.clock import TOLERANCE_US
-from cloudgrpc.core.database.revocations import Kind
-from cloudgrpc.core.monitoring.concerns import of_ending
-from cloudgrpc.core.nodes.certificate_expiry import REJOIN_US, Ending, Whose, is_ending
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.monitoring.admin_warnings import from_certificate_expiry
+from cloudgrpc.core.nodes.certificate_expiry import (
+    REJOIN_GRACE_US,
+    CertificateOwner,
+    ExpiringCertificate,
+    is_expiring_soon,
+)
 from cloudgrpc.errors import (
     CertificateRevoked,
     CertificateUnknown,
@@ -23,7 +28,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.clock import uptime
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -32,13 +37,13 @@ from cloudgrpc.meta.nodes.models import Certificate, Invite, Node, RemovedNode
 from cloudgrpc.text.collation import sort_key
 
 # How long revoked certificates and join codes are kept for listings after they expire.
-KEPT_US = 30 * 86400 * 1_000_000
+RETENTION_US = 30 * 86400 * 1_000_000
 
 # A machine whose clock is up to a day behind may still accept expired certificates.
-LATE_US = 86400 * 1_000_000
+MAX_CLOCK_LAG_US = 86400 * 1_000_000
 
 # The grace period for nodes to renew their certificates after server downtime.
-RENEWING_US = 600 * 1_000_000
+RENEWAL_GRACE_US = 600 * 1_000_000
 
 
 @dataclass(frozen=True)
@@ -55,31 +60,31 @@ class NewCertificate:
 # Joining
 
 
-def invite(digest: str, node_id: str, life_us: int, operator: str, limit_bytes: int = 0) -> int:
+def create_join_code(digest: str, node_id: str, lifetime_us: int, operator: str, limit_bytes: int = 0) -> int:
     """Store a node's join code under the digest of its secret, and return its expiry time.
 
-    The code is valid for `life_us`. `limit_bytes` becomes the node's capacity limit when it registers (0 means no
+    The code is valid for `lifetime_us`. `limit_bytes` becomes the node's capacity limit when it registers (0 means no
     limit).
     """
-    moment = now()
+    now_us = now()
     Invite.insert(
         digest=digest,
         node_id=node_id,
         created_by=operator,
-        created_at=moment,
-        expires_at=moment + life_us,
+        created_at=now_us,
+        expires_at=now_us + lifetime_us,
         limit_bytes=limit_bytes,
     ).execute()
     events.record(kinds.NodeInvited(node_id=node_id), operator=operator)
-    return moment + life_us
+    return now_us + lifetime_us
 
 
-def use(digest: str, node_id: str, key_digest: str) -> None:
+def redeem_join_code(digest: str, node_id: str, key_digest: str) -> None:
     """Mark a join code as used by the machine with this key, which can retry if the response is lost.
 
     Raises: JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed.
     """
-    taken = (
+    updated = (
         Invite.update(used_by=key_digest)
         .where(
             (Invite.digest == digest)
@@ -89,16 +94,16 @@ def use(digest: str, node_id: str, key_digest: str) -> None:
         )
         .execute()
     )
-    if not taken:
-        _refuse(digest, node_id, key_digest)
+    if not updated:
+        _raise_join_code_error(digest, node_id, key_digest)
 
 
 def record_joined(digest: str, key_digest: str, certificate: NewCertificate) -> None:
     """Record a new node's certificate. Call this before sending the certificate to the node.
 
-    Raises: the same errors as `use`, if the join code was revoked or has expired in the meantime.
+    Raises: the same errors as `redeem_join_code`, if the join code was revoked or has expired in the meantime.
     """
-    use(digest, certificate.node_id, key_digest)
+    redeem_join_code(digest, certificate.node_id, key_digest)
     _record(certificate, kinds.CertificateIssued)
 
 
@@ -137,7 +142,7 @@ def _has_successor() -> Any:
     )
 
 
-def record_found(certificate: NewCertificate) -> None:
+def record_if_unknown(certificate: NewCertificate) -> None:
     """Record a certificate that a node presented but that isn't in the database."""
     if is_known(certificate.serial):
         return
@@ -151,10 +156,10 @@ def check(serial: str, node_id: str) -> None:
 
     Raises: CertificateRevoked, CertificateUnknown.
     """
-    found = Certificate.get_or_none(Certificate.serial == serial)
-    if found is None or found.node_id != node_id:
+    row = Certificate.get_or_none(Certificate.serial == serial)
+    if row is None or row.node_id != node_id:
         raise CertificateUnknown(node_id=node_id)
-    if found.revoked_at is not None:
+    if row.revoked_at is not None:
         raise CertificateRevoked(name=node_id, serial=serial)
 
 
@@ -175,15 +180,15 @@ def _record(certificate: NewCertificate, kind: type[kinds.CertificateIssued]) ->
     events.record(kind(node_id=certificate.node_id, serial=certificate.serial, authority=certificate.authority))
 
 
-def _refuse(digest: str, node_id: str, key_digest: str) -> None:
+def _raise_join_code_error(digest: str, node_id: str, key_digest: str) -> None:
     """Raise the error that explains why a join code can't be used."""
-    found = Invite.get_or_none(Invite.digest == digest)
-    if found is None:
+    row = Invite.get_or_none(Invite.digest == digest)
+    if row is None:
         raise JoinCodeUnknown
-    if found.node_id != node_id:
+    if row.node_id != node_id:
         raise JoinCodeForOther(node_id=node_id)
     # Check this before reporting expiry, because use by another machine is more serious.
-    if found.used_by not in {"", key_digest}:
+    if row.used_by not in {"", key_digest}:
         raise JoinCodeUsed(node_id=node_id)
     raise JoinCodeExpired(node_id=node_id)
 
@@ -197,45 +202,47 @@ def revoke(node_id: str, operator: str) -> tuple[list[str], int]:
     Return the serial numbers of the certificates that were valid until now, and the number of unused join codes.
     Raises: CertificateUnknown if there is nothing to revoke.
     """
-    moment = now()
+    now_us = now()
     # Lock the node first, to match the lock order in `node_admin.remove`.
     list(locked(Node.select().where(Node.node_id == node_id)))
-    good, codes = shut_out(node_id, moment)
-    if not good and not codes:
+    serials, codes = revoke_credentials(node_id, now_us)
+    if not serials and not codes:
         raise CertificateUnknown(node_id=node_id)
-    events.record(kinds.CertificatesRevoked(node_id=node_id, serials=good), operator=operator)
-    if good:
-        _mark_offline(node_id, moment)
+    events.record(kinds.CertificatesRevoked(node_id=node_id, serials=serials), operator=operator)
+    if serials:
+        _mark_offline(node_id, now_us)
     # `codes` contains the digest of the key that used each join code, or "" if the code is unused.
-    return good, codes.count("")
+    return serials, codes.count("")
 
 
-def shut_out(node_id: str, moment: int) -> tuple[list[str], list[str]]:
+def revoke_credentials(node_id: str, moment: int) -> tuple[list[str], list[str]]:
     """Revoke the node's certificates and join codes as of the given time.
 
     Return two lists: the serial numbers of the certificates that were valid until now, and for each valid join code,
     the digest of the key that used it ("" if unused).
     """
-    live = Invite.select().where((Invite.node_id == node_id) & (Invite.expires_at > moment))
-    codes = [each.used_by for each in live]
+    valid_invites = Invite.select().where((Invite.node_id == node_id) & (Invite.expires_at > moment))
+    codes = [row.used_by for row in valid_invites]
     # Delete used codes too, so that a concurrent join either fails or completes before this function continues.
     Invite.delete().where(Invite.node_id == node_id).execute()
-    of_node = Certificate.node_id == node_id
+    belongs_to_node = Certificate.node_id == node_id
     # Taking this lock waits for any concurrent renewal to finish.
-    list(locked(Certificate.select().where(of_node)))
+    list(locked(Certificate.select().where(belongs_to_node)))
     # Reset the rate limit, so that the owner isn't delayed if a thief has used it up.
-    rate_limits.give_back(turns_of(node_id))
-    Certificate.update(revoked_at=moment).where(of_node & Certificate.revoked_at.is_null()).execute()
-    revoked = Certificate.select().where(of_node & (Certificate.revoked_at == moment)).order_by(Certificate.issued_at)
-    serials = [each.serial for each in revoked]
+    rate_limits.reset(rate_limit_key(node_id))
+    Certificate.update(revoked_at=moment).where(belongs_to_node & Certificate.revoked_at.is_null()).execute()
+    revoked = (
+        Certificate.select().where(belongs_to_node & (Certificate.revoked_at == moment)).order_by(Certificate.issued_at)
+    )
+    serials = [row.serial for row in revoked]
     for serial in serials:
-        revocations.note(Kind.CERTIFICATE, serial)
-    unexpired = [each.serial for each in revoked if each.expires_at > moment]
+        revocations.record(RevocationKind.CERTIFICATE, serial)
+    unexpired = [row.serial for row in revoked if row.expires_at > moment]
     # Even if all its certificates have expired, the node could still have rejoined with the last one.
     return unexpired or serials[-1:], codes
 
 
-def turns_of(node_id: str) -> str:
+def rate_limit_key(node_id: str) -> str:
     """Return the name of the rate limit on issuing certificates to a node."""
     return f"certificates of {node_id}"
 
@@ -253,14 +260,14 @@ def _mark_offline(node_id: str, moment: int) -> None:
     """Mark a node offline without waiting for missed heartbeats, so that it gets no more chunks."""
     # If the node stayed marked as unreachable, a probe response would bring it back online.
     Node.update(is_unreachable=False).where(Node.node_id == node_id).execute()
-    gone = Node.update(is_online=False, offline_since_at=moment).where((Node.node_id == node_id) & Node.is_online)
-    if gone.execute():
-        events.record(kinds.NodeShutOut(node_id=node_id))
+    query = Node.update(is_online=False, offline_since_at=moment).where((Node.node_id == node_id) & Node.is_online)
+    if query.execute():
+        events.record(kinds.NodeRevoked(node_id=node_id))
 
 
 def revoked_serials() -> list[str]:
-    """Return the serials of revoked certificates, except those that expired at least `LATE_US` ago."""
-    return _revoked_serials(confirmed_now() - LATE_US)
+    """Return the serials of revoked certificates, except those that expired at least `MAX_CLOCK_LAG_US` ago."""
+    return _revoked_serials(confirmed_now() - MAX_CLOCK_LAG_US)
 
 
 @prepared.rows(str)
@@ -273,31 +280,31 @@ def _revoked_serials(expires_after: int) -> Any:
 
 
 @dataclass(frozen=True)
-class Found:
+class CertificateListing:
     """All certificates, sorted by node and issue time, and the join codes that were still usable at `read_at`."""
 
     certificates: list[Certificate]
     invites: list[Invite]
     read_at: int
 
-    def is_good(self, certificate: Certificate) -> bool:
+    def is_valid(self, certificate: Certificate) -> bool:
         return certificate.revoked_at is None and certificate.expires_at > self.read_at
 
 
-def look() -> Found:
-    moment = now()
-    unused = Invite.select().where((Invite.expires_at > moment) & (Invite.used_by == ""))
-    return Found(
+def list_all() -> CertificateListing:
+    now_us = now()
+    unused = Invite.select().where((Invite.expires_at > now_us) & (Invite.used_by == ""))
+    return CertificateListing(
         sorted(Certificate.select(), key=lambda each: (sort_key(each.node_id), each.issued_at)),
         list(unused.order_by(Invite.expires_at)),
-        moment,
+        now_us,
     )
 
 
-def unrenewed() -> list[Ending]:
+def list_expiring() -> list[ExpiringCertificate]:
     """Return the certificates of online nodes that expire soon and haven't been renewed."""
-    moment = now()
-    if moment < uptime.resumed_at() + RENEWING_US:
+    now_us = now()
+    if now_us < uptime.resumed_at() + RENEWAL_GRACE_US:
         return []
     newest: Any = (
         Certificate.select(Certificate.node_id, fn.MAX(Certificate.issued_at), fn.MAX(Certificate.expires_at))
@@ -307,31 +314,34 @@ def unrenewed() -> list[Ending]:
         .order_by(Certificate.node_id)
     )
     return [
-        Ending(Whose.NODE, node_id, ends_at)
-        for node_id, issued_at, ends_at in rows(newest)
-        if is_ending(Whose.NODE, issued_at, ends_at, moment)
+        ExpiringCertificate(CertificateOwner.NODE, node_id, expires_at)
+        for node_id, issued_at, expires_at in rows(newest)
+        if is_expiring_soon(CertificateOwner.NODE, issued_at, expires_at, now_us)
     ]
 
 
-def tell_ending(ending: Ending) -> bool:
+def record_expiry_warning(expiring: ExpiringCertificate) -> bool:
     """Record an event that a certificate expires soon. Return False if it has already been recorded."""
-    kind = kinds.AuthorityEnding if ending.whose is Whose.AUTHORITY else kinds.CertificateEnding
-    event = kind(warning=of_ending(ending), node_id=ending.name if ending.whose is Whose.NODE else "")
+    kind = kinds.CaExpiring if expiring.whose is CertificateOwner.AUTHORITY else kinds.CertificateExpiring
+    event = kind(
+        warning=from_certificate_expiry(expiring),
+        node_id=expiring.name if expiring.whose is CertificateOwner.NODE else "",
+    )
     if Event.select().where((Event.kind == event.kind) & (Event.message == str(event))).exists():
         return False
     events.record(event)
     return True
 
 
-def sweep() -> None:
+def delete_expired() -> None:
     """Delete certificates and join codes that expired long ago, unless a node may still rejoin with them."""
-    before = confirmed_now() - KEPT_US
-    _sweep_certificates(before, rejoins_after=confirmed_now() - REJOIN_US)
-    _sweep_invites(before)
+    before = confirmed_now() - RETENTION_US
+    _delete_expired_certificates(before, rejoins_after=confirmed_now() - REJOIN_GRACE_US)
+    _delete_expired_invites(before)
 
 
 @prepared.change
-def _sweep_certificates(before: int, rejoins_after: int) -> Any:
+def _delete_expired_certificates(before: int, rejoins_after: int) -> Any:
     is_outdated = (Certificate.expires_at < rejoins_after) & _has_successor()
     return Certificate.delete().where(
         Certificate.expires_at < before, Certificate.revoked_at.is_null(False) | is_outdated
@@ -339,5 +349,5 @@ def _sweep_certificates(before: int, rejoins_after: int) -> Any:
 
 
 @prepared.change
-def _sweep_invites(before: int) -> Any:
+def _delete_expired_invites(before: int) -> Any:
     return Invite.delete().where(Invite.expires_at < before)

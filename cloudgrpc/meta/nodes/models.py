@@ -110,7 +110,7 @@ class Node(Table):
     # The capacity limit set by an admin. 0 means no limit.
     limit_bytes = BigIntegerField(default=0)
 
-    # `core.replication.scrub.Trust` explains `proofs`, `proofs_owed` and `proofs_lost`.
+    # `core.replication.scrub.NodeProofHistory` explains `proofs`, `proofs_owed` and `proofs_lost`.
     proofs = BigIntegerField(default=0)
     proofs_owed = BigIntegerField(default=0)
     # When the gateway last checked a proof, or found that the node had no copy to read back.

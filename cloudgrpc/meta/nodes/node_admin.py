@@ -9,7 +9,7 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import wanted_copies
-from cloudgrpc.core.replication.scrub import Trust
+from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import LastNode, NodeNotEmpty, NodeNotOffline, NodeUnknown
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
@@ -24,18 +24,18 @@ from cloudgrpc.meta.nodes.models import Node, RemovedNode
 from cloudgrpc.meta.replication import audit, scrubs, tallies
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
-from cloudgrpc.meta.replication.tallies import staying_nodes
+from cloudgrpc.meta.replication.tallies import count_staying_nodes
 from cloudgrpc.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 # The maximum number of lost files to list by name.
-NAMED = 20
+MAX_LISTED_FILES = 20
 
 
 @dataclass(frozen=True)
-class Draining:
+class DrainResult:
     """The result of starting or cancelling a drain."""
 
     # The target number of copies per chunk after the change.
@@ -49,7 +49,7 @@ class Draining:
 
 
 @dataclass(frozen=True)
-class Loss:
+class NodeRemovalLoss:
     """What removing a node would lose: all of its copies, and the chunks and files with no good copy elsewhere."""
 
     copies: int
@@ -59,7 +59,7 @@ class Loss:
     names: Sequence[str]
 
 
-def drain(node_id: str, factor: int, operator: str) -> Draining:
+def drain(node_id: str, factor: int, operator: str) -> DrainResult:
     """Start draining a node, so that it gets no new chunks and its copies no longer count.
 
     `factor` is the configured replication factor. Having fewer nodes may lower the target number of copies, so the
@@ -72,28 +72,32 @@ def drain(node_id: str, factor: int, operator: str) -> Draining:
     node = all_nodes.get(node_id)
     if node is None:
         raise NodeUnknown(node_id=node_id)
-    staying = {one.node_id for one in all_nodes.values() if one.draining_at is None}
-    if staying <= {node_id}:
+    remaining = {row.node_id for row in all_nodes.values() if row.draining_at is None}
+    if remaining <= {node_id}:
         raise LastNode(node_id=node_id)
-    after = wanted_copies(factor, len(staying - {node_id}))
-    before = wanted_copies(factor, len(staying | {node_id}))
+    after = wanted_copies(factor, len(remaining - {node_id}))
+    before = wanted_copies(factor, len(remaining | {node_id}))
     if node.draining_at is None:
         Node.update(draining_at=now()).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeDraining(node_id=node_id, copies_wanted=after), operator=operator)
-    return Draining(after, before, node.draining_at is None, copies_left(node_id))
+    return DrainResult(after, before, node.draining_at is None, count_copies(node_id))
 
 
-def undrain(node_id: str, factor: int, operator: str) -> Draining:
+def undrain(node_id: str, factor: int, operator: str) -> DrainResult:
     """Stop draining a node. Raises: NodeUnknown."""
-    node = _locked_node(node_id)
-    before = wanted_copies(factor, staying_nodes())
+    node = _lock_node(node_id)
+    before = wanted_copies(factor, count_staying_nodes())
     if node.draining_at is not None:
         Node.update(draining_at=None).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeUndrained(node_id=node_id), operator=operator)
-    return Draining(wanted_copies(factor, staying_nodes()), before, node.draining_at is not None, copies_left(node_id))
+    return DrainResult(
+        wanted_copies(factor, count_staying_nodes()), before, node.draining_at is not None, count_copies(node_id)
+    )
 
 
-def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool, upgrade: bool | None = None) -> None:
+def update_node(
+    node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool, upgrade: bool | None = None
+) -> None:
     """Set a node's capacity limit, trust it again, or start or cancel its upgrade.
 
     A `limit_bytes` of 0 removes the limit. `trusts` restores trust in a distrusted node if True, and does nothing if
@@ -101,17 +105,19 @@ def change(node_id: str, limit_bytes: int | None, operator: str, *, trusts: bool
 
     Raises: NodeUnknown.
     """
-    node = _locked_node(node_id)
+    node = _lock_node(node_id)
     if limit_bytes not in {None, node.limit_bytes}:
-        Node.update(nodes.capacity_of(node.offered_bytes, limit_bytes or 0)).where(Node.node_id == node_id).execute()
+        Node.update(nodes.capacity_columns(node.offered_bytes, limit_bytes or 0)).where(
+            Node.node_id == node_id
+        ).execute()
         events.record(kinds.NodeLimited(node_id=node_id, limit_bytes=limit_bytes or 0), operator=operator)
     if trusts and node.distrusted_at is not None:
-        scrubs.set_trust(node, Trust(), operator)
+        scrubs.set_trust(node, NodeProofHistory(), operator)
     if upgrade is not None:
-        upgrades.ask(node, operator, is_wanted=upgrade)
+        upgrades.start_or_cancel(node, operator, is_wanted=upgrade)
 
 
-def copies_left(node_id: str) -> int:
+def count_copies(node_id: str) -> int:
     """Count a node's copies, including chunks of uploads in progress and copies marked for deletion."""
     return sum(
         int(table.select(fn.COUNT(SQL("*"))).where(node == node_id).scalar())
@@ -119,24 +125,26 @@ def copies_left(node_id: str) -> int:
     )
 
 
-def about_copies_left(node_id: str) -> int:
-    """Estimate `copies_left`, using the audit's totals instead of counting when the number is large."""
-    some = Copy.select(Copy.chunk).where(Copy.node == node_id).limit(nodes.COPIES_AT_ONCE).count()
-    if some < nodes.COPIES_AT_ONCE:
-        return copies_left(node_id)
-    totals = tallies.totals().tallies
-    return max(int(some), sum(tally.chunks for holders, tally in totals.items() if node_id in holders.split(",")))
+def estimate_copies(node_id: str) -> int:
+    """Estimate `count_copies`, using the audit's totals instead of counting when the number is large."""
+    capped_count = Copy.select(Copy.chunk).where(Copy.node == node_id).limit(nodes.COPIES_AT_ONCE).count()
+    if capped_count < nodes.COPIES_AT_ONCE:
+        return count_copies(node_id)
+    totals = tallies.get_totals().tallies
+    return max(
+        int(capped_count), sum(tally.chunks for holders, tally in totals.items() if node_id in holders.split(","))
+    )
 
 
-def copies_stuck(node_id: str) -> int:
+def count_stuck_copies(node_id: str) -> int:
     """Count the bad copies on a node that can't be replaced because no node has a good copy."""
-    return int(_last_copies(node_id).where((Copy.state == "bad") & NOT_GOOD).count())
+    return int(_select_last_copies(node_id).where((Copy.state == "bad") & NOT_GOOD).count())
 
 
-def note_drained(node_id: str) -> bool:
+def record_drained(node_id: str) -> bool:
     """Record an event that a draining node is empty. Return False if it isn't, or if already recorded."""
     node = locked(Node.select().where((Node.node_id == node_id) & Node.draining_at.is_null(False))).first()
-    if node is None or _holds_any(node_id):
+    if node is None or _has_copies(node_id):
         return False
     is_recorded = (Event.kind == "node.drained") & (Event.node_id == node_id) & (Event.at >= node.draining_at)
     if Event.select().where(is_recorded).exists():
@@ -145,14 +153,14 @@ def note_drained(node_id: str) -> bool:
     return True
 
 
-def loss(node_id: str) -> Loss:
+def calculate_loss(node_id: str) -> NodeRemovalLoss:
     """Return what would be lost if the node were removed. Raises: NodeUnknown."""
-    if Node.get_or_none(Node.node_id == tree.without_nul(node_id)) is None:
+    if Node.get_or_none(Node.node_id == tree.replace_nul(node_id)) is None:
         raise NodeUnknown(node_id=node_id)
-    return _loss(node_id)
+    return _calculate_loss(node_id)
 
 
-def forget_spare(node_id: str, after: str) -> tuple[int, str]:
+def delete_redundant_copies(node_id: str, after: str) -> tuple[int, str]:
     """Delete the next batch of a lost node's copy rows, where another node has a good copy.
 
     This prepares for removing the node. Return the number of rows deleted and the chunk ID to continue after, or ""
@@ -160,85 +168,90 @@ def forget_spare(node_id: str, after: str) -> tuple[int, str]:
 
     Raises: NodeUnknown, NodeNotOffline.
     """
-    if _locked_node(node_id).is_online:
+    if _lock_node(node_id).is_online:
         raise NodeNotOffline(node_id=node_id)
-    its = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after).order_by(Copy.chunk)
-    batch = [chunk_id for (chunk_id,) in rows(its.limit(nodes.COPIES_AT_ONCE))]
+    query = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after).order_by(Copy.chunk)
+    batch = [chunk_id for (chunk_id,) in rows(query.limit(nodes.COPIES_AT_ONCE))]
     if len(batch) < nodes.COPIES_AT_ONCE:
         # `remove` deletes the final partial batch itself.
         return 0, ""
-    is_meant = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
+    is_in_batch = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
     # Make the audit recount these chunks soon, so that repair sees that they have lost a copy.
-    audit.note(batch)
-    return int(Copy.delete().where(is_meant & _is_good_elsewhere(node_id)).execute()), batch[-1]
+    audit.request_recount(batch)
+    return int(Copy.delete().where(is_in_batch & _is_good_elsewhere(node_id)).execute()), batch[-1]
 
 
-def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) -> Loss:
+def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) -> NodeRemovalLoss:
     """Remove an empty node or, if `is_lost` is set, an offline node and all of its copies.
 
     The node's data folder can never rejoin, and its certificates and join codes are revoked. A concurrent upload keeps
     its copies on other nodes, and fails if there aren't enough of them. `forgotten` is the number of copies that
-    `forget_spare` has already deleted.
+    `delete_redundant_copies` has already deleted.
 
     Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
     """
     if is_postgres():
         # Wait for running transactions that add copies to the node, and block new ones. Otherwise, copies that are
         # added between counting and deleting would be lost without being reported.
-        Node.select().where(Node.node_id == tree.without_nul(node_id)).for_update("FOR UPDATE").execute()  # type: ignore[arg-type]
-    node = _locked_node(node_id)
+        Node.select().where(Node.node_id == tree.replace_nul(node_id)).for_update("FOR UPDATE").execute()  # type: ignore[arg-type]
+    node = _lock_node(node_id)
     if is_lost and node.is_online:
         raise NodeNotOffline(node_id=node_id)
-    if not is_lost and _holds_any(node_id):
-        raise NodeNotEmpty(node_id=node_id, copies=f"{copies_left(node_id):,}")
-    lost = _loss(node_id)
+    if not is_lost and _has_copies(node_id):
+        raise NodeNotEmpty(node_id=node_id, copies=f"{count_copies(node_id):,}")
+    lost = _calculate_loss(node_id)
     lost = replace(lost, copies=lost.copies + forgotten)
-    audit.note(chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.node == node_id)))
+    audit.request_recount(chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.node == node_id)))
     Copy.delete().where(Copy.node == node_id).execute()
     Receipt.delete().where(Receipt.node_id == node_id).execute()
     Stray.delete().where(Stray.node == node_id).execute()
     Node.delete().where(Node.node_id == node_id).execute()
-    moment = now()
-    RemovedNode.insert(instance_id=node.instance_id, node_id=node_id, removed_at=moment).on_conflict_ignore().execute()
-    serials, _ = certificates.shut_out(node_id, moment)
-    removed = kinds.NodeRemoved(
+    now_us = now()
+    RemovedNode.insert(instance_id=node.instance_id, node_id=node_id, removed_at=now_us).on_conflict_ignore().execute()
+    serials, _ = certificates.revoke_credentials(node_id, now_us)
+    removed = kinds.NodeRemovedEvent(
         node_id=node_id, copies=lost.copies, chunks_lost=lost.chunks, files_lost=lost.files, serials=serials
     )
     events.record(removed, operator=operator)
     return lost
 
 
-def ask_for_repair(operator: str, *, is_now: bool) -> None:
+def request_repair(operator: str, *, is_now: bool) -> None:
     """Record an admin's repair request. If `is_now` is set, repair doesn't wait for offline nodes."""
     if is_now:
         Cluster.update(repair_asked_at=now()).execute()
-    events.record(kinds.RepairAsked(now=is_now), operator=operator)
+    events.record(kinds.RepairRequested(now=is_now), operator=operator)
 
 
-def _locked_node(node_id: str) -> Any:
+def _lock_node(node_id: str) -> Any:
     """Lock and return a node's row. Raises: NodeUnknown."""
-    node = locked(Node.select().where(Node.node_id == tree.without_nul(node_id))).first()
+    node = locked(Node.select().where(Node.node_id == tree.replace_nul(node_id))).first()
     if node is None:
         raise NodeUnknown(node_id=node_id)
     return node
 
 
-def _holds_any(node_id: str) -> bool:
+def _has_copies(node_id: str) -> bool:
     copies = Copy.select().where(Copy.node == node_id)
     receipts = Receipt.select().where(Receipt.node_id == node_id)
     return copies.exists() or receipts.exists()
 
 
-def _loss(node_id: str) -> Loss:
+def _calculate_loss(node_id: str) -> NodeRemovalLoss:
     # Previews don't count as lost, because they are regenerated.
     is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))
-    lost = rows(_last_copies(node_id).select(Copy.chunk).where(~is_preview))
-    files = [entry_id for (entry_id,) in rows(_files_of(node_id))] if lost else []
+    lost = rows(_select_last_copies(node_id).select(Copy.chunk).where(~is_preview))
+    files = [entry_id for (entry_id,) in rows(_select_lost_files(node_id))] if lost else []
     files = _without_purged(files)
-    return Loss(copies_left(node_id), len(lost), len(files), [_name(entry_id) for entry_id in files[:NAMED]])
+    return NodeRemovalLoss(
+        count_copies(node_id),
+        len(lost),
+        len(files),
+        [_describe_file(entry_id) for entry_id in files[:MAX_LISTED_FILES]],
+    )
 
 
-def _last_copies(node_id: str) -> Any:
+def _select_last_copies(node_id: str) -> Any:
     """Return a query for the node's copies of needed chunks that have no good copy on another node.
 
     This includes bad copies, which may still be readable.
@@ -255,18 +268,20 @@ def _is_good_elsewhere(node_id: str) -> Any:
     return fn.EXISTS(other.select().where(other.chunk == Copy.chunk, other.state == "good", is_trusted))
 
 
-def _files_of(node_id: str) -> Any:
-    extents = _last_copies(node_id).select(Version.entry).join(Extent, on=(Extent.chunk == Copy.chunk) & IS_CONTENT)
+def _select_lost_files(node_id: str) -> Any:
+    extents = (
+        _select_last_copies(node_id).select(Version.entry).join(Extent, on=(Extent.chunk == Copy.chunk) & IS_CONTENT)
+    )
     return extents.join(Version, on=(Version.version_id == Extent.version)).distinct().order_by(Version.entry)
 
 
 def _without_purged(entry_ids: list[str]) -> list[str]:
     """Return the entries that are not permanently deleted."""
     ancestry = Ancestry()
-    ancestry.learn(entry_ids)
+    ancestry.load(entry_ids)
     return [entry_id for entry_id in entry_ids if not ancestry.is_purged(entry_id)]
 
 
-def _name(entry_id: str) -> str:
+def _describe_file(entry_id: str) -> str:
     entry = Entry.select(Account.email).join(Account).where(Entry.entry_id == entry_id).tuples().first()
-    return f"{entry[0]}: {tree.visible_path(entry_id)}"
+    return f"{entry[0]}: {tree.get_owner_path(entry_id)}"

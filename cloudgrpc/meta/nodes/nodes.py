@@ -9,10 +9,10 @@ from peewee import Cast, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences, problems
-from cloudgrpc.core.replication.scrub import Trust
+from cloudgrpc.core.replication.scrub import NodeProofHistory
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock import confirmed, liveness
+from cloudgrpc.meta.clock import confirmed_time, liveness
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster, Columns, Lease
@@ -35,7 +35,7 @@ COPIES_AT_ONCE = 5000
 
 # On a disk shared with other programs, a node's offered capacity changes with every log line they write. A change of up
 # to this fraction isn't worth a database write.
-OFFER_DRIFT = 0.0001
+CAPACITY_TOLERANCE = 0.0001
 
 
 @dataclass(frozen=True)
@@ -87,7 +87,7 @@ class NodeState:
     # When the row was read. Like all times here, it uses the database clock.
     read_at: int
 
-    def is_registered_as(self, intro: NodeRegistration) -> bool:
+    def matches_registration(self, intro: NodeRegistration) -> bool:
         """Return whether a registration matches this node's data folder, address and zone.
 
         Heartbeats don't update these fields.
@@ -100,12 +100,12 @@ class NodeState:
         return max(0, self.capacity_bytes - self.used_bytes)
 
     @property
-    def barred(self) -> problems.NodeProblem | None:
+    def exclusion_reason(self) -> problems.NodeProblem | None:
         """Return the reason the node gets no new chunks even when healthy, or None if there isn't one."""
         if self.draining_at is not None:
-            return problems.Draining()
+            return problems.DrainInProgress()
         if self.distrusted_at is not None:
-            return problems.Distrusted()
+            return problems.DistrustedProblem()
         return self.write_problem
 
     @property
@@ -114,9 +114,11 @@ class NodeState:
         return problems.load(self.read_only_reason) if self.is_read_only else None
 
     @property
-    def trust(self) -> Trust:
+    def trust(self) -> NodeProofHistory:
         is_distrusted = self.distrusted_at is not None
-        return Trust(proofs=self.proofs, owed=self.proofs_owed, lost=self.proofs_lost, is_distrusted=is_distrusted)
+        return NodeProofHistory(
+            proofs=self.proofs, owed=self.proofs_owed, lost=self.proofs_lost, is_distrusted=is_distrusted
+        )
 
     @property
     def heartbeat_age_s(self) -> float:
@@ -139,28 +141,28 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     node with this folder.
     """
     liveness.save()
-    moment = now()
+    now_us = now()
     existing = _lock_node(intro.node_id)
     # Check this after taking the lock, so that a concurrent removal is visible.
     if _is_removed(intro.instance_id):
         raise NodeRemoved(node_id=intro.node_id)
     is_unreachable = existing is not None and bool(existing.is_unreachable)
     if existing is not None and existing.instance_id != intro.instance_id:
-        if existing.is_online or (is_unreachable and existing.last_heartbeat_at > moment - silence_us):
+        if existing.is_online or (is_unreachable and existing.last_heartbeat_at > now_us - silence_us):
             raise NodeIdTaken(node_id=intro.node_id)
         # The node has a different data folder (after a disk replacement, for example), so its recorded copies aren't
         # there.
-        _forget_folder(existing)
+        _reset_for_new_folder(existing)
         is_unreachable = False
     elif existing is not None and not existing.is_online and not is_unreachable:
-        _note_end_of_absence(intro.node_id)
-    _follow_reboot(existing, intro.machine, silence_us)
-    limit_bytes = _take_invited_limit(intro.node_id) or (existing.limit_bytes if existing else 0)
+        _record_end_of_absence(intro.node_id)
+    _propagate_boot_id(existing, intro.machine, silence_us)
+    limit_bytes = _pop_join_code_limit(intro.node_id) or (existing.limit_bytes if existing else 0)
     columns: Columns = {
         Node.instance_id: intro.instance_id,
         Node.host: intro.host,
         Node.port: intro.port,
-        **capacity_of(intro.capacity_bytes, limit_bytes),
+        **capacity_columns(intro.capacity_bytes, limit_bytes),
         Node.machine: intro.machine or (existing.machine if existing else ""),
         Node.used_bytes: intro.used_bytes,
         Node.chunk_count: intro.chunk_count,
@@ -170,14 +172,14 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
         Node.zone: intro.zone,
         Node.metrics_address: intro.metrics_address,
         Node.way: intro.way,
-        Node.last_heartbeat_at: moment,
+        Node.last_heartbeat_at: now_us,
         **({} if is_unreachable else _ONLINE),
     }
     is_back = existing is not None and not (existing.is_online or is_unreachable)
     if existing is not None and is_back:
-        columns |= _time_to_answer(existing, silence_us)
+        columns |= _probe_grace_columns(existing, silence_us)
     if existing is None:
-        columns |= {Node.node_id: intro.node_id, Node.registered_at: moment, Node.proved_at: moment}
+        columns |= {Node.node_id: intro.node_id, Node.registered_at: now_us, Node.proved_at: now_us}
         Node.insert(columns).execute()
     else:
         Node.update(columns).where(Node.node_id == intro.node_id).execute()
@@ -192,7 +194,7 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     return pool_capacity()
 
 
-def heartbeat(
+def record_heartbeat(
     node_id: str,
     instance_id: str,
     used_bytes: int,
@@ -214,16 +216,16 @@ def heartbeat(
 
     Raises: NodeUnknown if the node isn't registered with this data folder. The node then registers again.
     """
-    if node := _deferrable(node_id, instance_id):
+    if node := _get_deferrable_node(node_id, instance_id):
         stored = node.used_bytes, node.chunk_count, node.is_read_only, node.read_only_reason, node.machine
         is_same = stored == (used_bytes, chunk_count, is_read_only, read_only_reason, machine)
         has_same_offer = (
-            not offered_bytes or abs(offered_bytes - node.offered_bytes) <= node.offered_bytes * OFFER_DRIFT
+            not offered_bytes or abs(offered_bytes - node.offered_bytes) <= node.offered_bytes * CAPACITY_TOLERANCE
         )
         if is_same and has_same_offer and liveness.HEARTBEAT.defer(node_id, node.last_heartbeat_at, now()):
             return False
     # Fast path: most heartbeats don't change the node's state, so a single UPDATE is enough.
-    if not is_read_only and _as_before(
+    if not is_read_only and _save_routine_heartbeat(
         node_id, instance_id, now(), used_bytes, chunk_count, machine=machine, offered_bytes=offered_bytes
     ):
         return False
@@ -232,7 +234,7 @@ def heartbeat(
     # A row restored from a backup may have an outdated address, which is only corrected by registering again.
     if existing is None or (not existing.is_online and existing.offline_since_at == (Cluster.get().restored_at or -1)):
         raise NodeUnknown(node_id=node_id)
-    _follow_reboot(existing, machine, silence_us)
+    _propagate_boot_id(existing, machine, silence_us)
     is_back = not (existing.is_online or existing.is_unreachable)
     columns: Columns = {
         Node.used_bytes: used_bytes,
@@ -243,12 +245,12 @@ def heartbeat(
         Node.machine: machine,
     }
     if offered_bytes:
-        columns |= capacity_of(offered_bytes, existing.limit_bytes)
+        columns |= capacity_columns(offered_bytes, existing.limit_bytes)
     if not existing.is_unreachable:
         columns |= _ONLINE
     if is_back:
-        _note_end_of_absence(node_id)
-        columns |= _time_to_answer(existing, silence_us)
+        _record_end_of_absence(node_id)
+        columns |= _probe_grace_columns(existing, silence_us)
     Node.update(columns).where(Node.node_id == node_id).execute()
     if is_back:
         events.record(kinds.NodeReturned(node_id=node_id))
@@ -256,53 +258,57 @@ def heartbeat(
     return is_back
 
 
-def capacity_of(offered_bytes: int, limit_bytes: int) -> Columns:
+def capacity_columns(offered_bytes: int, limit_bytes: int) -> Columns:
     """Return the values for a node's three capacity columns."""
     capacity_bytes = min(offered_bytes, limit_bytes or offered_bytes)
     return {Node.capacity_bytes: capacity_bytes, Node.offered_bytes: offered_bytes, Node.limit_bytes: limit_bytes}
 
 
-def note_answer(node_id: str, instance_id: str) -> bool:
+def record_probe_response(node_id: str, instance_id: str) -> bool:
     """Record a successful probe. Return True if it brought an unreachable node back online."""
-    node = _deferrable(node_id, instance_id)
-    if node and liveness.ANSWER.defer(node_id, node.answered_at, now()):
+    node = _get_deferrable_node(node_id, instance_id)
+    if node and liveness.PROBE_RESPONSE.defer(node_id, node.answered_at, now()):
         return False
     # Fast path: if the node wasn't marked as unreachable, a single UPDATE is enough.
-    if _still_answers(node_id, instance_id, now()):
+    if _update_answered_at(node_id, instance_id, now()):
         return False
-    is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
-    if locked(Node.select().where(is_it)).first() is None:
+    is_unreachable_node = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
+    if locked(Node.select().where(is_unreachable_node)).first() is None:
         return False
-    _note_end_of_absence(node_id)
-    Node.update(_ONLINE | {Node.answered_at: now()}).where(is_it).execute()
+    _record_end_of_absence(node_id)
+    Node.update(_ONLINE | {Node.answered_at: now()}).where(is_unreachable_node).execute()
     events.record(kinds.NodeReachable(node_id=node_id))
     return True
 
 
-def call_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
+def mark_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
     """Mark a node offline if it hasn't responded to any gateway for `unanswered_us`.
 
     Return whether the node was marked offline. If it also hasn't sent a heartbeat for `silence_us`, it's left for
-    `call_late` to handle.
+    `mark_silent_offline` to handle.
     """
     liveness.save()
-    moment = confirmed.state().checked(now())
-    is_due = (Node.answered_at < moment - unanswered_us) & (Node.last_heartbeat_at >= moment - silence_us)
-    gone = Node.update(is_online=False, is_unreachable=True, offline_since_at=moment)
-    if not gone.where((Node.node_id == node_id) & Node.is_online & is_due).execute():
+    now_us = confirmed_time.get_state().trusted_time(now())
+    is_due = (Node.answered_at < now_us - unanswered_us) & (Node.last_heartbeat_at >= now_us - silence_us)
+    query = Node.update(is_online=False, is_unreachable=True, offline_since_at=now_us)
+    if not query.where((Node.node_id == node_id) & Node.is_online & is_due).execute():
         return False
     events.record(kinds.NodeUnreachable(node_id=node_id))
     return True
 
 
-def call_late(silence_us: int) -> list[str]:
+def mark_silent_offline(silence_us: int) -> list[str]:
     """Mark nodes offline if they haven't sent a heartbeat for `silence_us`, and return their IDs."""
     # A clock jump mustn't be mistaken for missed heartbeats.
-    moment = confirmed.state().checked(now())
-    before = moment - silence_us
-    late = [node_id for node_id, stored_at in _silent(before) if liveness.HEARTBEAT.latest(node_id, stored_at) < before]
+    now_us = confirmed_time.get_state().trusted_time(now())
+    before = now_us - silence_us
+    late = [
+        node_id
+        for node_id, stored_at in _lock_silent_nodes(before)
+        if liveness.HEARTBEAT.latest(node_id, stored_at) < before
+    ]
     for node_id in late:
-        Node.update(is_online=False, offline_since_at=moment).where(Node.node_id == node_id).execute()
+        Node.update(is_online=False, offline_since_at=now_us).where(Node.node_id == node_id).execute()
         events.record(kinds.NodeOffline(node_id=node_id))
     return late
 
@@ -313,7 +319,7 @@ def all_nodes() -> list[NodeState]:
         replace(
             node,
             last_heartbeat_at=liveness.HEARTBEAT.latest(node.node_id, node.last_heartbeat_at),
-            answered_at=liveness.ANSWER.latest(node.node_id, node.answered_at),
+            answered_at=liveness.PROBE_RESPONSE.latest(node.node_id, node.answered_at),
         )
         for node in _all_nodes(now())
     ]
@@ -329,7 +335,7 @@ def due_for_inventory(age_us: int) -> list[str]:
     return _inventoried_before(now() - age_us)
 
 
-def note_inventory(
+def record_inventory(
     node_id: str, *, is_collecting: bool, files: int, unknown: int, began_at: int | None = None, instance_id: str = ""
 ) -> None:
     """Record a completed inventory, and whether garbage collection should continue on the node.
@@ -341,75 +347,75 @@ def note_inventory(
 
     Raises: NodeUnknown if the node has since been removed.
     """
-    before = _lock_inventory(node_id)
-    if before is None:
+    previous = _lock_inventory(node_id)
+    if previous is None:
         raise NodeUnknown(node_id=node_id)
-    if instance_id and instance_id != before[1]:
+    if instance_id and instance_id != previous[1]:
         return
     is_first = Node.select().where(Node.node_id == node_id, Node.inventory_at.is_null()).exists()
     if is_first:
         _end_distrust_if_empty(node_id)
     update_row(Node.node_id, node_id, inventory_at=began_at or now(), is_collecting=is_collecting)
-    if before[0] != is_collecting:
-        kind = kinds.CollectingResumed if is_collecting else kinds.CollectingStopped
+    if previous[0] != is_collecting:
+        kind = kinds.GarbageCollectionResumed if is_collecting else kinds.GarbageCollectionStopped
         events.record(kind(node_id=node_id, unknown=unknown, files=files))
 
 
-def hold_leases(names: Sequence[str], holder: str, lease_us: int, *, must_write: bool = False) -> set[str]:
+def acquire_leases(names: Sequence[str], holder: str, lease_us: int, *, must_write: bool = False) -> set[str]:
     """Acquire or renew leases, and return the ones that no other gateway holds. See `models.Lease`.
 
     A database's only gateway can't lose a lease to anyone, so it skips renewing its leases unless `must_write` is set.
     """
-    moment = now()
-    holders = dict(_holders())
+    now_us = now()
+    holders = dict(_lease_holders())
     needs_renewal = must_write or not liveness.is_deferring()
     held = set()
     for name in names:
         if name not in holders:
-            _new_lease(name, holder)
+            _create_lease(name, holder)
         is_kept = holders.get(name) == holder and not needs_renewal
-        if is_kept or _take_lease(name, holder, moment, until_at=moment + lease_us):
+        if is_kept or _take_lease(name, holder, now_us, until_at=now_us + lease_us):
             held.add(name)
     return held
 
 
-def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
+def announce_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
     """Publish the address that nodes use to reach a gateway, as a time-limited lease.
 
     Return the other gateways' addresses, and whether any gateway is too old to read compressed chunks. An older gateway
     can be recognised because it only renews the first of the two leases.
     """
-    until_at = dict(_leases(now()))
+    until_at = dict(_active_leases(now()))
     addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
-    has_older = any(until_at[GATEWAY_LEASE + one] > until_at.get(ZSTD_LEASE + one, 0) for one in addresses)
-    hold_leases([GATEWAY_LEASE + address, ZSTD_LEASE + address], address, lease_us)
+    has_older = any(until_at[GATEWAY_LEASE + peer] > until_at.get(ZSTD_LEASE + peer, 0) for peer in addresses)
+    acquire_leases([GATEWAY_LEASE + address, ZSTD_LEASE + address], address, lease_us)
     return sorted(addresses - {address}), has_older
 
 
-def _deferrable(node_id: str, instance_id: str) -> Node | None:
+def _get_deferrable_node(node_id: str, instance_id: str) -> Node | None:
     """Return the row of an online node with this data folder, if its timestamp writes can be deferred."""
     node = _lock_node(node_id) if liveness.is_deferring() else None
     return node if node and node.is_online and node.instance_id == instance_id else None
 
 
-def _note_end_of_absence(node_id: str) -> None:
+def _record_end_of_absence(node_id: str) -> None:
     """Record a node's return if it was offline for a long time. Call this before marking the node online."""
-    moment = now()
-    was_long_away = Node.offline_since_at <= moment - absences.LONG_ABSENCE_US
+    now_us = now()
+    was_long_offline = Node.offline_since_at <= now_us - absences.LONG_ABSENCE_US
     # A restore marks every node offline, which doesn't mean that the nodes are often offline.
-    has_left_itself = Node.offline_since_at != (Cluster.get().restored_at or 0)
-    Node.update(absence_ended_at=moment).where(Node.node_id == node_id, was_long_away, has_left_itself).execute()
+    is_real_absence = Node.offline_since_at != (Cluster.get().restored_at or 0)
+    Node.update(absence_ended_at=now_us).where(Node.node_id == node_id, was_long_offline, is_real_absence).execute()
 
 
-def _time_to_answer(node: Node, silence_us: int) -> Columns:
+def _probe_grace_columns(node: Node, silence_us: int) -> Columns:
     """Return the column update that gives a returning node time to respond to probes.
 
-    The node gets as many probe runs as `call_unreachable` waits for beyond `silence_us`.
+    The node gets as many probe runs as `mark_unreachable` waits for beyond `silence_us`.
     """
     return {Node.answered_at: max(node.answered_at, now() - silence_us)}
 
 
-def _follow_reboot(node: Node | None, machine: str, silence_us: int) -> None:
+def _propagate_boot_id(node: Node | None, machine: str, silence_us: int) -> None:
     """Apply a rebooted machine's new boot ID to any of its nodes that have stopped sending heartbeats.
 
     Otherwise, a node with a dead disk would count as a separate machine.
@@ -419,7 +425,7 @@ def _follow_reboot(node: Node | None, machine: str, silence_us: int) -> None:
         Node.update(machine=machine).where(Node.machine == node.machine, is_silent).execute()
 
 
-def _take_invited_limit(node_id: str) -> int:
+def _pop_join_code_limit(node_id: str) -> int:
     """Return and clear the capacity limit on the join code that a node has just used, or 0 if none.
 
     The limit is only applied once, so that it can be changed afterwards.
@@ -432,7 +438,7 @@ def _take_invited_limit(node_id: str) -> int:
     return int(limits[-1][0])
 
 
-def _forget_folder(node: Node) -> None:
+def _reset_for_new_folder(node: Node) -> None:
     """Reset a node whose data folder has changed, and mark the copies in its old folder as bad.
 
     The rows are kept because the old folder may come back, and bad copies are tried before any data is considered lost.
@@ -440,12 +446,12 @@ def _forget_folder(node: Node) -> None:
     rest are missing.
     """
     node_id = node.node_id
-    its = Copy.select(Copy.chunk).where(Copy.node == node_id).order_by(Copy.chunk).limit(COPIES_AT_ONCE)
-    first = [chunk_id for (chunk_id,) in rows(its)]
-    is_first = (Copy.node == node_id) & (Copy.chunk <= (first[-1] if first else ""))
-    Copy.update(state="bad").where(is_first & (Copy.state == "good")).execute()
-    Copy.delete().where(is_first & (Copy.state == "doomed")).execute()
-    audit.note(first)
+    query = Copy.select(Copy.chunk).where(Copy.node == node_id).order_by(Copy.chunk).limit(COPIES_AT_ONCE)
+    batch = [chunk_id for (chunk_id,) in rows(query)]
+    is_in_batch = (Copy.node == node_id) & (Copy.chunk <= (batch[-1] if batch else ""))
+    Copy.update(state="bad").where(is_in_batch & (Copy.state == "good")).execute()
+    Copy.delete().where(is_in_batch & (Copy.state == "doomed")).execute()
+    audit.request_recount(batch)
     Receipt.delete().where(Receipt.node_id == node_id).execute()
     Stray.delete().where(Stray.node == node_id).execute()
     Node.update(
@@ -491,14 +497,14 @@ _ONLINE: Columns = {Node.is_online: True, Node.is_unreachable: False, Node.offli
 
 
 @prepared.change
-def _still_answers(node_id: str, instance_id: str, moment: int) -> Any:
+def _update_answered_at(node_id: str, instance_id: str, moment: int) -> Any:
     query = Node.update(answered_at=moment)
     return query.where((Node.node_id == node_id) & (Node.instance_id == instance_id) & ~Node.is_unreachable)
 
 
 # Records a routine heartbeat from a node that was already online and writable.
 @prepared.change
-def _as_before(
+def _save_routine_heartbeat(
     node_id: str, instance_id: str, moment: int, used_bytes: int, chunk_count: int, *, machine: str, offered_bytes: int
 ) -> Any:
     return Node.update(used_bytes=used_bytes, chunk_count=chunk_count, last_heartbeat_at=moment).where(
@@ -509,17 +515,17 @@ def _as_before(
 
 
 @prepared.rows(tuple[str, int])
-def _leases(moment: int) -> Any:
+def _active_leases(moment: int) -> Any:
     return Lease.select(Lease.name, Lease.until_at).where(Lease.until_at >= moment)
 
 
 @prepared.rows(tuple[str, str])
-def _holders() -> Any:
+def _lease_holders() -> Any:
     return Lease.select(Lease.name, Lease.holder)
 
 
 @prepared.change
-def _new_lease(name: str, holder: str) -> Any:
+def _create_lease(name: str, holder: str) -> Any:
     return Lease.insert(name=name, holder=holder, until_at=0).on_conflict_ignore()
 
 
@@ -540,7 +546,7 @@ def _is_removed(instance_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, int])
-def _silent(before: int) -> Any:
+def _lock_silent_nodes(before: int) -> Any:
     return locked(
         Node.select(Node.node_id, Node.last_heartbeat_at).where(Node.is_online, Node.last_heartbeat_at < before)
     )

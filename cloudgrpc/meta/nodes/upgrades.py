@@ -6,7 +6,16 @@ See `core.nodes.upgrades` for the states.
 from __future__ import annotations
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.nodes.upgrades import ALLOWED, FAILED, FETCHING, RUNNING, SWITCHING, WAITING, Report, next_state
+from cloudgrpc.core.nodes.upgrades import (
+    ALLOWED,
+    FAILED,
+    FETCHING,
+    RUNNING,
+    SWITCHING,
+    WAITING,
+    UpgradeReport,
+    next_state,
+)
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -18,7 +27,7 @@ from cloudgrpc.meta.replication import tallies
 UNKNOWN_FAILURE = "it restarted while the upgrade was being tested"
 
 
-def ask(node: Node, operator: str, *, is_wanted: bool) -> None:
+def start_or_cancel(node: Node, operator: str, *, is_wanted: bool) -> None:
     """Start or cancel a node's upgrade, if its state allows it. The node's row must already be locked."""
     if is_wanted and node.upgrade in {ALLOWED, FAILED}:
         state = FETCHING
@@ -27,10 +36,10 @@ def ask(node: Node, operator: str, *, is_wanted: bool) -> None:
     else:
         return
     update_row(Node.node_id, node.node_id, upgrade=state, upgrade_reason="")
-    events.record(kinds.NodeUpgradeAsked(node_id=node.node_id, is_cancelled=not is_wanted), operator=operator)
+    events.record(kinds.NodeUpgradeRequested(node_id=node.node_id, is_cancelled=not is_wanted), operator=operator)
 
 
-def note(node_id: str, report: Report, wanted: str) -> None:
+def record_report(node_id: str, report: UpgradeReport, wanted: str) -> None:
     """Store a node's report, and record an event if its upgrade has just failed.
 
     `wanted` is the offered version.
@@ -49,24 +58,24 @@ def note(node_id: str, report: Report, wanted: str) -> None:
         events.record(kinds.NodeUpgradeFailed(node_id=node_id, reason=reason))
 
 
-def can_spare(node_id: str, others: set[str]) -> bool:
+def is_redundant(node_id: str, others: set[str]) -> bool:
     """Return whether every chunk on the node also has a good copy on one of the nodes in `others`."""
-    for joined_holders, tally in tallies.totals().tallies.items():
+    for joined_holders, tally in tallies.get_totals().tallies.items():
         holders = set(joined_holders.split(","))
         if tally.chunks and node_id in holders and holders.isdisjoint(others):
             return False
     return True
 
 
-def take_turn(node_id: str, patience_us: int) -> None:
+def try_start_switch(node_id: str, patience_us: int) -> None:
     """Let a waiting node switch to the new version, unless another node is already switching.
 
     A switching node loses its turn if it sends no heartbeat for `patience_us`.
     """
     liveness.save()
     # Lock all rows, so that two gateways can't each let a different node switch.
-    every_node = list(locked(Node.select().order_by(Node.node_id)))
-    heard_since = now() - patience_us
-    is_turn_taken = any(node.upgrade == SWITCHING and node.last_heartbeat_at > heard_since for node in every_node)
+    all_nodes = list(locked(Node.select().order_by(Node.node_id)))
+    cutoff = now() - patience_us
+    is_turn_taken = any(node.upgrade == SWITCHING and node.last_heartbeat_at > cutoff for node in all_nodes)
     if not is_turn_taken:
         Node.update(upgrade=SWITCHING).where(Node.node_id == node_id, Node.upgrade == WAITING).execute()

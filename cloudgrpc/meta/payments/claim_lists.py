@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.incoming import matching
-from cloudgrpc.core.payments.incoming.matching import Claimed, UnlistedConfirmation, Verdict
-from cloudgrpc.core.payments.incoming.transactions import Source, Transaction
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict, UnlistedConfirmation
+from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction, TransactionSource
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.payments.claims import IS_OPEN_CLAIM, LAST_CLAIMED_AT
@@ -28,9 +28,9 @@ MAX_WITH_PROPOSALS = 50
 
 
 @dataclass(frozen=True)
-class Claim:
+class OpenClaim:
     payment: Payment
-    claimed: Claimed
+    claimed: ClaimedPayment
     # Other open claims for the same transaction.
     rival_ids: list[str]
     # Whether an admin rejected an earlier claim for this transaction or this payment.
@@ -38,15 +38,15 @@ class Claim:
     # A used ID that contains, or is part of, the claimed ID. Empty if there is none.
     resembled_id: str
     # The incoming transaction with the claimed ID.
-    transaction: Transaction | None
-    proposals: list[Transaction] = field(default_factory=list)
+    transaction: ReportedTransaction | None
+    proposals: list[ReportedTransaction] = field(default_factory=list)
 
     @property
-    def verdict(self) -> Verdict:
-        return matching.judge(self.claimed, self.transaction)
+    def verdict(self) -> MatchVerdict:
+        return matching.evaluate_claim(self.claimed, self.transaction)
 
 
-def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Claim]:
+def open_claims(currency: str, keys: Collection[str] | None = None) -> list[OpenClaim]:
     """Return all open claims, or only those for `keys`, oldest first. `currency` is the server's currency."""
     is_wanted = IS_OPEN_CLAIM if keys is None else IS_OPEN_CLAIM & Payment.transaction_key.in_(list(keys))
     waiting = list(Payment.select().where(is_wanted).order_by(Payment.claimed_at, Payment.payment_id).limit(MAX_LISTED))
@@ -56,15 +56,15 @@ def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Clai
     names = dict(rows(Account.select(Account.account_id, Account.full_name).where(Account.account_id.in_(claimants))))
     claimed_at = dict(rows(Payment.select(Payment.payment_id, LAST_CLAIMED_AT).where(is_wanted)))
     unlisted = _unlisted_confirmations()
-    open_ids_by_key, refused_keys = _claims_of(Payment.select(Payment.transaction_key).where(is_wanted))
-    resembled_ids = _resembled_ids(open_ids_by_key.keys())
-    listed = transactions.by_key(open_ids_by_key)
+    open_ids_by_key, rejected_keys = _group_claims(Payment.select(Payment.transaction_key).where(is_wanted))
+    resembled_ids = _find_similar_ids(open_ids_by_key.keys())
+    listed = transactions.get_by_keys(open_ids_by_key)
 
-    found = []
+    results = []
     for payment in waiting:
         key = payment.transaction_key or ""
         rival_ids = [other_id for other_id in open_ids_by_key[key] if other_id != payment.payment_id]
-        claimed = Claimed(
+        claimed = ClaimedPayment(
             key,
             payment.amount_xaf,
             payment.currency,
@@ -79,42 +79,45 @@ def open_claims(currency: str, keys: Collection[str] | None = None) -> list[Clai
             unlisted_confirmations=unlisted,
         )
         # A payment keeps the reason code of its last rejection when it's claimed again.
-        was_refused = key in refused_keys or bool(payment.reason_coded)
-        found.append(Claim(payment, claimed, rival_ids, was_refused, resembled_ids.get(key, ""), listed.get(key)))
-    return found
+        was_rejected = key in rejected_keys or bool(payment.reason_coded)
+        results.append(
+            OpenClaim(payment, claimed, rival_ids, was_rejected, resembled_ids.get(key, ""), listed.get(key))
+        )
+    return results
 
 
-def with_proposals(currency: str) -> list[Claim]:
+def open_claims_with_proposals(currency: str) -> list[OpenClaim]:
     """Return the open claims, suggesting unclaimed transactions for those that have no transaction."""
-    found = open_claims(currency)
-    unmatched = [index for index, claim in enumerate(found) if claim.transaction is None]
+    results = open_claims(currency)
+    unmatched = [index for index, claim in enumerate(results) if claim.transaction is None]
     if not unmatched:
-        return found
-    claimed_keys = {claim.claimed.key for claim in found}
-    unclaimed = [one for one in transactions.unused() if one.transaction_key not in claimed_keys]
+        return results
+    claimed_keys = {claim.claimed.key for claim in results}
+    unclaimed = [item for item in transactions.list_unused() if item.transaction_key not in claimed_keys]
     for index in unmatched[:MAX_WITH_PROPOSALS]:
-        found[index] = replace(found[index], proposals=matching.propose(found[index].claimed, unclaimed))
-    return found
+        results[index] = replace(results[index], proposals=matching.propose(results[index].claimed, unclaimed))
+    return results
 
 
-def _claims_of(claimed_keys: Any) -> tuple[dict[str, list[str]], set[str]]:
+def _group_claims(claimed_keys: Any) -> tuple[dict[str, list[str]], set[str]]:
     """Return the open payment IDs for each key the query selects, and the keys with a rejected claim."""
     query = Payment.select(Payment.transaction_key, Payment.payment_id, Payment.state)
     open_ids_by_key = defaultdict(list)
-    refused_keys = set()
+    rejected_keys = set()
     for key, payment_id, state in rows(query.where(Payment.transaction_key.in_(claimed_keys))):
-        if state == State.PROCESSING:
+        if state == PaymentState.PROCESSING:
             open_ids_by_key[key].append(payment_id)
-        elif state == State.FAILED:
-            refused_keys.add(key)
-    return open_ids_by_key, refused_keys
+        elif state == PaymentState.FAILED:
+            rejected_keys.add(key)
+    return open_ids_by_key, rejected_keys
 
 
-def _resembled_ids(claimed_keys: Collection[str]) -> dict[str, str]:
+def _find_similar_ids(claimed_keys: Collection[str]) -> dict[str, str]:
     used = Payment.select(Payment.transaction_key, Payment.operator_reference)
     used_ids = dict(rows(used.where(Payment.received_amount.is_null(False))))
     return {
-        key: used_ids[used_key] for key, used_key in transaction_ids.overlaps(claimed_keys, used_ids.keys()).items()
+        key: used_ids[used_key]
+        for key, used_key in transaction_ids.find_overlaps(claimed_keys, used_ids.keys()).items()
     }
 
 
@@ -122,6 +125,6 @@ def _unlisted_confirmations() -> list[UnlistedConfirmation]:
     query = (
         Payment.select(Payment.account_id, Payment.payer, Payment.received_amount, IncomingTransaction.created_at)
         .join(IncomingTransaction, on=IncomingTransaction.payment_id == Payment.payment_id)
-        .where(IncomingTransaction.source == Source.TYPED)
+        .where(IncomingTransaction.source == TransactionSource.TYPED)
     )
     return [UnlistedConfirmation(*row) for row in rows(query)]

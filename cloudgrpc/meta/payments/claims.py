@@ -18,15 +18,20 @@ from msgspec.structs import replace
 from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import ClaimRefused
-from cloudgrpc.core.accounts.rate_limit import in_seconds, per_day
-from cloudgrpc.core.monitoring.concerns import ClaimsWaiting
+from cloudgrpc.core.accounts.notifications import ClaimRejected
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
+from cloudgrpc.core.monitoring.admin_warnings import ClaimsWaiting
 from cloudgrpc.core.payments import reasons, transaction_ids, transfers
-from cloudgrpc.core.payments.incoming.transactions import Alarm, Hold, Source, Transaction
+from cloudgrpc.core.payments.incoming.transactions import (
+    PaymentAlarm,
+    ReportedTransaction,
+    TransactionHoldReason,
+    TransactionSource,
+)
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.core.payments.payment_states import CREDITABLE, OPEN, State
-from cloudgrpc.core.payments.transfers import Sale
+from cloudgrpc.core.payments.payment_states import CREDITABLE, OPEN, PaymentState
+from cloudgrpc.core.payments.transfers import SaleTerms
 from cloudgrpc.errors import (
     BuyerGone,
     ClaimChanged,
@@ -39,9 +44,9 @@ from cloudgrpc.errors import (
     TransactionUsed,
 )
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices, overcommit, rate_limits
+from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.payments import crediting, payments, plans
@@ -50,26 +55,26 @@ from cloudgrpc.meta.payments.models import LastClaim, Payment
 from cloudgrpc.meta.payments.payment_changes import change, record
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
     from cloudgrpc.meta.accounts.accounts import Caller
 
 # The states are literals, because SQLite only uses the partial index on open payments if the query repeats the index's
 # condition.
 _IS_OPEN_TRANSFER = SQL("state IN ('pending', 'processing')") & (Payment.mode == TRANSFER)
-IS_OPEN_CLAIM = _IS_OPEN_TRANSFER & (Payment.state == State.PROCESSING)
+IS_OPEN_CLAIM = _IS_OPEN_TRANSFER & (Payment.state == PaymentState.PROCESSING)
 
-_ITS_LAST_CLAIM = LastClaim.select(LastClaim.claimed_at).where(LastClaim.payment_id == Payment.payment_id)
-LAST_CLAIMED_AT = fn.COALESCE(_ITS_LAST_CLAIM, Payment.claimed_at)
+_LAST_CLAIM_QUERY = LastClaim.select(LastClaim.claimed_at).where(LastClaim.payment_id == Payment.payment_id)
+LAST_CLAIMED_AT = fn.COALESCE(_LAST_CLAIM_QUERY, Payment.claimed_at)
 
 
 @dataclass(frozen=True)
-class Confirmation:
+class ClaimConfirmation:
     """The transaction that the admin found in the statement for a claim."""
 
     payment_id: str
     transaction_id: str
     received_amount: int
-    # A `transfers.Difference`. Only needed if the amount received differs from the amount ordered.
+    # A `transfers.AmountDifferenceAction`. Only needed if the amount received differs from the amount ordered.
     difference: str = ""
     # The customer's transaction ID as the admin saw it, which may be "". If not None, any transaction can pay for the
     # order.
@@ -82,7 +87,7 @@ def claim(
     payment_id: str,
     transaction_id: str,
     payer: str,
-    visitor: Visitor,
+    visitor: PeerInfo,
     *,
     sealed_phone: str = "",
     other_id: str = "",
@@ -96,10 +101,10 @@ def claim(
     Raises: PaymentUnknown, NotClaimable, TransactionUsed, TransactionClaimed, TooManyClaims, TooManyPayments.
     """
     overcommit.lock_quotas()
-    payment = payments.owned(caller, payment_id)
+    payment = payments.get_own_payment(caller, payment_id)
     # A claim without an ID gets a key that can't match any transaction or any other claim.
     key = transaction_ids.key(transaction_id) or f"-{payment_id}"
-    is_waiting = payment.state == State.PROCESSING
+    is_waiting = payment.state == PaymentState.PROCESSING
     if payment.transaction_key == key and (payment.completed_at or (is_waiting and payment.payer == payer)):
         return payment
     # The customer can correct an open claim however old it is, because the delay is on the admin's side.
@@ -112,13 +117,13 @@ def claim(
     _check_limits(payment, key, transaction_id)
     if not payment.is_gift:
         _cancel_other_order(payment)
-    regains_extension = not is_waiting and plans.earns_extension(payment)
+    regains_extension = not is_waiting and plans.qualifies_for_extension(payment)
     change(
         payment_id,
         Payment.mode == TRANSFER,
         kinds.PaymentClaimed,
         visitor=visitor,
-        state=State.PROCESSING,
+        state=PaymentState.PROCESSING,
         operator_reference=transaction_id,
         transaction_key=key,
         payer=payer,
@@ -132,7 +137,7 @@ def claim(
     LastClaim.create(payment_id=payment_id, claimed_at=now(), other_key=other_key)
     if regains_extension:
         plans.settle(payment.account_id)
-    return payments.known(payment_id)
+    return payments.get_payment(payment_id)
 
 
 def _is_undecided(payment: Payment) -> bool:
@@ -140,7 +145,7 @@ def _is_undecided(payment: Payment) -> bool:
     return bool(payment.mode == TRANSFER and payment.received_amount is None)
 
 
-def waiting(url: str) -> ClaimsWaiting | None:
+def open_claims_warning(url: str) -> ClaimsWaiting | None:
     """Return the admin warning about open claims, or None if there are none. `url` links to the list."""
     totals = fn.COUNT(SQL("*")), fn.SUM(Payment.amount_xaf), fn.MAX(LAST_CLAIMED_AT)
     by_currency = sorted(
@@ -153,7 +158,7 @@ def waiting(url: str) -> ClaimsWaiting | None:
     return ClaimsWaiting(count=sum(counts), amounts=amounts, url=url, latest_at=max(newest))
 
 
-def confirm(confirmation: Confirmation, visitor: Visitor | None, operator: str) -> Payment:
+def confirm(confirmation: ClaimConfirmation, visitor: PeerInfo | None, operator: str) -> Payment:
     """Credit a transfer whose money has been found, reject competing claims, and return the payment.
 
     This also works for a rejected or cancelled transfer. Repeating a confirmation has no effect.
@@ -164,28 +169,30 @@ def confirm(confirmation: Confirmation, visitor: Visitor | None, operator: str) 
     payment = _lock_transfer(confirmation.payment_id)
     payment_id = payment.payment_id
     key = transaction_ids.key(confirmation.transaction_id)
-    is_its_own = payment.state == State.COMPLETED and transactions.users_of([key]).get(key) == payment_id
-    if is_its_own and payment.received_amount == confirmation.received_amount:
+    is_already_confirmed = (
+        payment.state == PaymentState.COMPLETED and transactions.find_payment_ids([key]).get(key) == payment_id
+    )
+    if is_already_confirmed and payment.received_amount == confirmation.received_amount:
         return payment
     _check_claim(payment, confirmation)
     _check_unused(key, confirmation.transaction_id)
-    if payment.state == State.COMPLETED:
-        _use_up(payment, confirmation)
+    if payment.state == PaymentState.COMPLETED:
+        _mark_used(payment, confirmation)
         record(payment, kinds.PaymentAttached, visitor=visitor, operator=operator)
         return payment
     if not _is_undecided(payment):
         raise TransactionUsed(transaction_id=payment.operator_reference)
 
-    ordered = Sale(payment.amount_xaf, payment.price_xaf, payment.days)
-    sale = transfers.sale_for(ordered, confirmation.received_amount, confirmation.difference, payment.currency)
-    _use_up(payment, confirmation)
+    ordered = SaleTerms(payment.amount_xaf, payment.price_xaf, payment.days)
+    sale = transfers.calculate_sale(ordered, confirmation.received_amount, confirmation.difference, payment.currency)
+    _mark_used(payment, confirmation)
     change(
         payment_id,
         Payment.mode == TRANSFER,
         kinds.PaymentAutoConfirmed if confirmation.is_automatic else kinds.PaymentConfirmed,
         visitor=visitor,
         operator=operator,
-        state=State.PROCESSING if payment.state == State.PENDING else payment.state,
+        state=PaymentState.PROCESSING if payment.state == PaymentState.PENDING else payment.state,
         claimed_at=payment.claimed_at or now(),
         amount_xaf=sale.amount,
         price_xaf=sale.price,
@@ -194,10 +201,10 @@ def confirm(confirmation: Confirmation, visitor: Visitor | None, operator: str) 
     if not crediting.complete(payment_id, payment.account_id):
         # Raising rolls back the database transaction, so the ID isn't marked as used.
         raise BuyerGone
-    return payments.known(payment_id)
+    return payments.get_payment(payment_id)
 
 
-def _check_claim(payment: Payment, confirmation: Confirmation) -> None:
+def _check_claim(payment: Payment, confirmation: ClaimConfirmation) -> None:
     """Check that the customer hasn't changed the ID since the admin saw it.
 
     Raises: NotClaimed, ClaimChanged.
@@ -211,38 +218,38 @@ def _check_claim(payment: Payment, confirmation: Confirmation) -> None:
         raise ClaimChanged(transaction_id=payment.operator_reference)
 
 
-def _use_up(payment: Payment, found: Confirmation) -> None:
+def _mark_used(payment: Payment, confirmation: ClaimConfirmation) -> None:
     """Mark every ID of a payment's transaction as used, and reject other claims for those IDs."""
     payment_id = payment.payment_id
-    key = transaction_ids.key(found.transaction_id)
+    key = transaction_ids.key(confirmation.transaction_id)
     claimed_key = transaction_ids.key(payment.operator_reference)
-    written_id = payment.operator_reference if key == claimed_key else found.transaction_id
-    amount = Decimal(found.received_amount)
-    typed = Transaction(key, written_id, Source.TYPED, amount, payment.currency, created_at=now())
+    written_id = payment.operator_reference if key == claimed_key else confirmation.transaction_id
+    amount = Decimal(confirmation.received_amount)
+    typed = ReportedTransaction(key, written_id, TransactionSource.TYPED, amount, payment.currency, created_at=now())
     transaction = transactions.find(key) or typed
     if _is_undecided(payment):
         Payment.update(
             transaction_key=transaction.transaction_key,
             operator_reference=transaction.transaction_id,
-            received_amount=found.received_amount,
+            received_amount=confirmation.received_amount,
         ).where(Payment.payment_id == payment_id).execute()
 
     keys = {key, transaction.transaction_key, transaction.other_key}
     # If a claimed ID belongs to a different transaction in the list, that transaction is someone else's money.
-    buyers_keys = {claimed_key, _uncontested_other_key(payment)}
-    keys |= buyers_keys - transactions.by_key(buyers_keys).keys()
+    customer_keys = {claimed_key, _uncontested_other_key(payment)}
+    keys |= customer_keys - transactions.get_by_keys(customer_keys).keys()
     transactions.add_aliases(payment_id, keys)
 
-    used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if found.is_automatic else None)
+    used = replace(transaction, payment_id=payment_id, auto_confirmed_at=now() if confirmation.is_automatic else None)
     # An admin or script that only entered the ID won't have seen that the transaction was reversed.
     if used.is_reversed:
-        used = used.with_alarm(Alarm.REVERSED)
+        used = used.with_alarm(PaymentAlarm.REVERSED)
     transactions.save([used])
     reversals.apply([], [used])
 
     is_rival = Payment.transaction_key.in_(list(keys)) & (Payment.payment_id != payment_id)
-    for rival in list(Payment.select().where(is_rival, Payment.state == State.PROCESSING)):
-        _refuse(rival, reasons.UsedByAnother())
+    for rival in list(Payment.select().where(is_rival, Payment.state == PaymentState.PROCESSING)):
+        _reject(rival, reasons.TransactionAlreadyUsed())
 
 
 def _uncontested_other_key(payment: Payment) -> str:
@@ -252,12 +259,12 @@ def _uncontested_other_key(payment: Payment) -> str:
     """
     last_claim = LastClaim.get_or_none(LastClaim.payment_id == payment.payment_id)
     key: str = last_claim.other_key if last_claim else ""
-    is_anothers = (Payment.transaction_key == key) & (Payment.account_id != payment.account_id)
-    return "" if Payment.select().where(IS_OPEN_CLAIM & is_anothers).exists() else key
+    is_rival_claim = (Payment.transaction_key == key) & (Payment.account_id != payment.account_id)
+    return "" if Payment.select().where(IS_OPEN_CLAIM & is_rival_claim).exists() else key
 
 
-def refuse(
-    payment_id: str, reason: str, returned_amount: int, visitor: Visitor, operator: str, *, transaction_id: str = ""
+def reject(
+    payment_id: str, reason: str, returned_amount: int, visitor: PeerInfo, operator: str, *, transaction_id: str = ""
 ) -> Payment:
     """Reject a claim, tell the customer why, and return the payment.
 
@@ -271,22 +278,24 @@ def refuse(
     found_id = transaction_id or payment.operator_reference
     if not payment.transaction_key or (returned_amount and not found_id):
         raise NotClaimed
-    if payment.state == State.FAILED and (payment.received_amount or 0) == returned_amount:
+    if payment.state == PaymentState.FAILED and (payment.received_amount or 0) == returned_amount:
         return payment
     if not _is_undecided(payment):
         raise TransactionUsed(transaction_id=payment.operator_reference)
 
     if returned_amount:
         _check_unused(transaction_ids.key(found_id), found_id)
-        _use_up(payment, Confirmation(payment_id, found_id, returned_amount))
+        _mark_used(payment, ClaimConfirmation(payment_id, found_id, returned_amount))
         failure = reasons.MoneyReturned(amount=returned_amount, currency=payment.currency, reason=reason)
-        _refuse(payment, failure, visitor, operator)
+        _reject(payment, failure, visitor, operator)
     else:
-        _refuse(payment, reasons.Closed(reason=reason) if reason else reasons.NotInStatement(), visitor, operator)
+        _reject(
+            payment, reasons.ClosedByAdmin(reason=reason) if reason else reasons.NotInStatement(), visitor, operator
+        )
         # Without this hold, the customer could override the admin by claiming a forged SMS again.
-        listed = transactions.by_key([payment.transaction_key]).values()
-        transactions.save([replace(one, hold=Hold.REFUSED) for one in listed if one.sender])
-    return payments.known(payment_id)
+        listed = transactions.get_by_keys([payment.transaction_key]).values()
+        transactions.save([replace(item, hold=TransactionHoldReason.REFUSED) for item in listed if item.sender])
+    return payments.get_payment(payment_id)
 
 
 def stale_orders(currency: str, limit: int) -> list[str]:
@@ -295,19 +304,19 @@ def stale_orders(currency: str, limit: int) -> list[str]:
     A customer with an open order is shown that order instead of a new one, so it must not outlive its currency. Orders
     don't expire while the server's clock is unconfirmed.
     """
-    return _stale_orders(confirmed_now() - transfers.ORDER_US, currency, limit)
+    return _stale_orders(confirmed_now() - transfers.ORDER_TTL_US, currency, limit)
 
 
 @prepared.rows(str)
 def _stale_orders(created_before: int, currency: str, limit: int) -> Any:
     has_expired = Payment.created_at < created_before
-    is_stale = (Payment.state == State.PENDING) & (has_expired | (Payment.currency != currency))
+    is_stale = (Payment.state == PaymentState.PENDING) & (has_expired | (Payment.currency != currency))
     return Payment.select(Payment.payment_id).where(_IS_OPEN_TRANSFER & is_stale).limit(limit)
 
 
 def cancel_order(payment_id: str) -> None:
     """Cancel an order unless it has been claimed. The customer can still claim it afterwards."""
-    change(payment_id, Payment.state == State.PENDING, kinds.PaymentCancelled, state=State.CANCELLED)
+    change(payment_id, Payment.state == PaymentState.PENDING, kinds.PaymentCancelled, state=PaymentState.CANCELLED)
 
 
 def lock_decisions() -> None:
@@ -325,66 +334,68 @@ def _lock_transfer(payment_id: str) -> Payment:
     """
     lock_decisions()
     # The account is locked before its payment, as in `crediting.complete`, to avoid a deadlock.
-    locked(Account.select().where(Account.account_id == payments.known(payment_id).account_id)).execute()
-    payment = payments.known(payment_id)
+    locked(Account.select().where(Account.account_id == payments.get_payment(payment_id).account_id)).execute()
+    payment = payments.get_payment(payment_id)
     if payment.mode != TRANSFER:
         raise NotClaimed
     return payment
 
 
 def _check_unused(key: str, transaction_id: str) -> None:
-    if key and transactions.users_of([key]):
+    if key and transactions.find_payment_ids([key]):
         raise TransactionUsed(transaction_id=transaction_id)
 
 
 def _check_limits(payment: Payment, key: str, transaction_id: str) -> None:
     """Check that the customer may make another claim, and count it against their rate limit."""
-    others = list(Payment.select().where(IS_OPEN_CLAIM & _is_other_of_buyer(payment)))
+    others = list(Payment.select().where(IS_OPEN_CLAIM & _is_sibling_payment(payment)))
     if any(other.transaction_key == key for other in others):
         raise TransactionClaimed(transaction_id=transaction_id)
     # The table only allows each customer one open claim per tier for their own account. Gifts have no such limit.
     own_tier_ids = [other.tier_id for other in others if not other.is_gift]
-    has_twin = not payment.is_gift and payment.tier_id in own_tier_ids
-    if len(others) >= transfers.MAX_OPEN_CLAIMS or has_twin:
+    has_same_tier_claim = not payment.is_gift and payment.tier_id in own_tier_ids
+    if len(others) >= transfers.MAX_OPEN_CLAIMS or has_same_tier_claim:
         raise TooManyClaims
     if wait_us := rate_limits.take([per_day(f"claims of {payment.account_id}", transfers.CLAIMS_PER_DAY)]):
-        raise TooManyPayments(seconds=in_seconds(wait_us))
+        raise TooManyPayments(seconds=ceil_seconds(wait_us))
 
 
 def _cancel_other_order(payment: Payment) -> None:
     """Cancel a later order for the same tier, because only one can be open and the customer paid this one."""
     is_same_product = payments.is_same_product(payment.tier_id, is_gift=False)
-    is_in_the_way = _is_other_of_buyer(payment) & is_same_product & Payment.state.in_(OPEN)
-    for other in list(Payment.select().where(is_in_the_way, Payment.mode == TRANSFER)):
+    is_conflicting = _is_sibling_payment(payment) & is_same_product & Payment.state.in_(OPEN)
+    for other in list(Payment.select().where(is_conflicting, Payment.mode == TRANSFER)):
         cancel_order(other.payment_id)
 
 
-def _is_other_of_buyer(payment: Payment) -> Any:
+def _is_sibling_payment(payment: Payment) -> Any:
     return (Payment.account_id == payment.account_id) & (Payment.payment_id != payment.payment_id)
 
 
-def _refuse(payment: Payment, failure: reasons.Failure, visitor: Visitor | None = None, operator: str = "") -> None:
+def _reject(
+    payment: Payment, failure: reasons.PaymentFailureReason, visitor: PeerInfo | None = None, operator: str = ""
+) -> None:
     account = locked(Account.select().where(Account.account_id == payment.account_id, Account.root_id != "")).first()
     change(
         payment.payment_id,
         Payment.state.in_(CREDITABLE),
-        kinds.PaymentRefused,
+        kinds.PaymentRejected,
         visitor=visitor,
         operator=operator,
-        state=State.FAILED,
+        state=PaymentState.FAILED,
         reason=failure,
     )
     if account is None:
         return
-    notice = ClaimRefused(
+    notification = ClaimRejected(
         transaction_id=payment.operator_reference,
         is_missing=isinstance(failure, reasons.NotInStatement),
-        is_used=isinstance(failure, reasons.UsedByAnother),
+        is_used=isinstance(failure, reasons.TransactionAlreadyUsed),
         returned_amount=failure.amount if isinstance(failure, reasons.MoneyReturned) else 0,
         currency=payment.currency,
         reason=failure.reason,
     )
-    notices.add(account.email, notice)
+    notifications.add(account.email, notification)
     # The claim may have been extending an expired plan.
     if payment.days:
         plans.settle(payment.account_id)

@@ -6,11 +6,11 @@ This happens exactly once, in a single transaction.
 from __future__ import annotations
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import GiftReceipt, Receipt
+from cloudgrpc.core.accounts.notifications import GiftReceipt, PaymentReceipt
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import REAL_MODES
-from cloudgrpc.core.payments.payment_states import State
-from cloudgrpc.meta.accounts import notices, overcommit
+from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.payments import plans, receipt_numbers
@@ -33,7 +33,7 @@ def complete(payment_id: str, account_id: str) -> bool:
         payment_id,
         Payment.state.in_(states.CREDITABLE),
         kinds.PaymentCompleted,
-        state=State.COMPLETED,
+        state=PaymentState.COMPLETED,
         is_unclear=False,
         reason="",
         attention="",
@@ -45,10 +45,10 @@ def complete(payment_id: str, account_id: str) -> bool:
     if not payment.is_gift:
         _grant(payment, account)
     if payment.amount_xaf and payment.mode in REAL_MODES:
-        payment.receipt_number = receipt_numbers.last() + 1
+        payment.receipt_number = receipt_numbers.get_highest() + 1
     payment.save(only=[Payment.from_at, Payment.until_at, Payment.receipt_number])
     if payment.amount_xaf:
-        notices.add(account.email, _gift_receipt(payment) if payment.is_gift else _receipt(payment))
+        notifications.add(account.email, _build_gift_receipt(payment) if payment.is_gift else _build_receipt(payment))
     return True
 
 
@@ -65,7 +65,9 @@ def _grant(payment: Payment, account: Account) -> None:
         is_gift=not payment.amount_xaf,
     )
     if payment.days:
-        period = next(one for one in plans.settle(account_id) if one.purchase.payment_id == payment_id)
+        period = next(
+            candidate for candidate in plans.settle(account_id) if candidate.purchase.payment_id == payment_id
+        )
         payment.from_at = period.from_at
         payment.until_at = period.until_at
     else:
@@ -77,8 +79,8 @@ def _grant(payment: Payment, account: Account) -> None:
     Countdown.delete().where(Countdown.account == account_id).execute()
 
 
-def _receipt(payment: Payment) -> Receipt:
-    return Receipt(
+def _build_receipt(payment: Payment) -> PaymentReceipt:
+    return PaymentReceipt(
         number=payment.receipt_number or 0,
         paid_at=payment.completed_at or 0,
         tier_name=payment.tier_name,
@@ -91,7 +93,7 @@ def _receipt(payment: Payment) -> Receipt:
     )
 
 
-def _gift_receipt(payment: Payment) -> GiftReceipt:
+def _build_gift_receipt(payment: Payment) -> GiftReceipt:
     return GiftReceipt(
         number=payment.receipt_number or 0,
         paid_at=payment.completed_at or 0,

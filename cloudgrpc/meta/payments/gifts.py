@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NoGiftToSend, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now
@@ -30,8 +30,8 @@ def issue_voucher(caller: Caller, payment_id: str, digest: str) -> bool:
     Raises: PaymentUnknown, NoGiftToSend, VoucherUsed.
     """
     overcommit.lock_quotas()
-    purchase = payments.owned(caller, payment_id)
-    if not purchase.is_gift or purchase.state != State.COMPLETED:
+    purchase = payments.get_own_payment(caller, payment_id)
+    if not purchase.is_gift or purchase.state != PaymentState.COMPLETED:
         raise NoGiftToSend
     if purchase.redemption_id:
         raise VoucherUsed

@@ -49,7 +49,7 @@ class Payment(Table):
     sealed_phone = TextField(default="")
     # An idempotency key chosen by the client to make retries safe. Unique per account.
     request_id = TextField(null=True)
-    # A `payment_states.State`. At most one payment and one gift can be open per account, tier and mode.
+    # A `payment_states.PaymentState`. At most one payment and one gift can be open per account, tier and mode.
     state = TextField()
     # Campay's transaction ID. It never changes once set.
     reference = TextField(null=True, unique=True)
@@ -275,7 +275,7 @@ class Wallet(Table):
 
 
 class LastDelivery(Table):
-    """The forwarder's latest delivery for each `forwarder.Outcome`."""
+    """The forwarder's latest delivery for each `forwarder.ForwardedSmsOutcome`."""
 
     outcome = TextField(primary_key=True)
     delivered_at = BigIntegerField()

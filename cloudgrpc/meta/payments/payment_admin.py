@@ -7,24 +7,24 @@ from typing import TYPE_CHECKING
 from peewee import Case
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.notices import GiftRefunded
+from cloudgrpc.core.accounts.notifications import GiftRefunded
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments import reasons
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import NotClosable, NotRefundable
-from cloudgrpc.meta.accounts import notices, overcommit
+from cloudgrpc.meta.accounts import notifications, overcommit
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.payments import plans
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change, record
-from cloudgrpc.meta.payments.payments import known, unless_cancelled
+from cloudgrpc.meta.payments.payments import get_payment, unless_cancelled
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 
-def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tuple[Payment, int, int]:
+def refund(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> tuple[Payment, int, int]:
     """Mark a payment as refunded and remove its storage from the account.
 
     Return the payment and the account's quota and usage in bytes (both 0 if the account was deleted). For a redeemed
@@ -35,31 +35,31 @@ def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tup
     """
     # Holding this lock stops gifts from being redeemed.
     overcommit.lock_quotas()
-    payment = known(payment_id)
-    redemption = known(payment.redemption_id) if payment.redemption_id else None
+    payment = get_payment(payment_id)
+    redemption = get_payment(payment.redemption_id) if payment.redemption_id else None
     # To avoid a deadlock, lock the account that has the storage before the payment, as `payments.complete` does.
     holder_id = (redemption or payment).account_id
     holder = locked(Account.select().where(Account.account_id == holder_id, Account.root_id != "")).first()
-    if not _take_back(payment, reason, visitor, operator):
-        raise NotRefundable(status_=known(payment_id).state)
+    if not _mark_refunded(payment, reason, visitor, operator):
+        raise NotRefundable(status_=get_payment(payment_id).state)
     # The reason is meant for the customer who bought the gift, so don't show it to the recipient.
-    if redemption and _take_back(redemption, "", visitor, operator) and holder:
-        notices.add(holder.email, GiftRefunded(tier_name=redemption.tier_name, bytes=redemption.storage_bytes))
+    if redemption and _mark_refunded(redemption, "", visitor, operator) and holder:
+        notifications.add(holder.email, GiftRefunded(tier_name=redemption.tier_name, bytes=redemption.storage_bytes))
     account = Account.get_or_none(Account.account_id == payment.account_id)
-    return known(payment_id), account.quota_bytes if account else 0, account.used_bytes if account else 0
+    return get_payment(payment_id), account.quota_bytes if account else 0, account.used_bytes if account else 0
 
 
-def _take_back(payment: Payment, reason: str, visitor: Visitor, operator: str) -> bool:
+def _mark_refunded(payment: Payment, reason: str, visitor: PeerInfo, operator: str) -> bool:
     """Mark a payment as refunded and remove the storage it added. Return False if it isn't completed."""
     payment_id = payment.payment_id
     refunded_at = now()
     if not change(
         payment_id,
-        Payment.state == State.COMPLETED,
+        Payment.state == PaymentState.COMPLETED,
         kinds.PaymentRefunded,
         visitor=visitor,
         operator=operator,
-        state=State.REFUNDED,
+        state=PaymentState.REFUNDED,
         refunded_at=refunded_at,
         refund_reason=reason,
     ):
@@ -74,31 +74,31 @@ def _take_back(payment: Payment, reason: str, visitor: Visitor, operator: str) -
     return True
 
 
-def close(payment_id: str, reason: str, visitor: Visitor, operator: str) -> Payment:
+def close(payment_id: str, reason: str, visitor: PeerInfo, operator: str) -> Payment:
     """Close a payment whose money is no longer expected.
 
     If the money arrives later, the storage will still be added.
 
     Raises: PaymentUnknown, NotClosable.
     """
-    is_waiting = (Payment.state == State.PROCESSING) | (Payment.attention != "")
+    is_waiting = (Payment.state == PaymentState.PROCESSING) | (Payment.attention != "")
     if not change(
         payment_id,
         Payment.state.in_(states.CREDITABLE) & is_waiting,
         kinds.PaymentClosed,
         visitor=visitor,
         operator=operator,
-        state=unless_cancelled(State.FAILED),
+        state=unless_cancelled(PaymentState.FAILED),
         is_unclear=False,
-        reason=reasons.Closed(reason=reason),
+        reason=reasons.ClosedByAdmin(reason=reason),
         attention="",
         # The admin has resolved a rebuilt payment manually, so it must not also be credited automatically.
         look_at=Case(None, [(Payment.account_id == "", None)], Payment.look_at),
     ):
-        raise NotClosable(status_=known(payment_id).state)
-    return known(payment_id)
+        raise NotClosable(status_=get_payment(payment_id).state)
+    return get_payment(payment_id)
 
 
-def record_reconciling(payment_id: str, visitor: Visitor, operator: str) -> None:
+def record_reconciliation(payment_id: str, visitor: PeerInfo, operator: str) -> None:
     """Record that an admin checked a payment with Campay. Raises: PaymentUnknown."""
-    record(known(payment_id), kinds.PaymentReconciled, visitor=visitor, operator=operator)
+    record(get_payment(payment_id), kinds.PaymentReconciled, visitor=visitor, operator=operator)

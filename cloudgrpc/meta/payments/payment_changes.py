@@ -10,11 +10,11 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.payments.models import Payment
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.event_kinds import OfPayment
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.event_kinds import PaymentEvent
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 
-class Change(TypedDict, total=False):
+class PaymentUpdate(TypedDict, total=False):
     """The columns that a payment update can set. A value may be an SQL expression."""
 
     state: object
@@ -43,11 +43,11 @@ class Change(TypedDict, total=False):
 def change(
     payment_id: str,
     condition: Any,
-    kind: type[OfPayment],
+    kind: type[PaymentEvent],
     *,
-    visitor: Visitor | None = None,
+    visitor: PeerInfo | None = None,
     operator: str = "",
-    **columns: Unpack[Change],
+    **columns: Unpack[PaymentUpdate],
 ) -> bool:
     """Update a payment and record an event if it matches the condition. Return whether it was updated."""
     # A catalogue entry is stored twice: as English text, and as a code with parameters for translation.
@@ -63,7 +63,7 @@ def change(
     return True
 
 
-def record(payment: Payment, kind: type[OfPayment], *, visitor: Visitor | None = None, operator: str = "") -> None:
+def record(payment: Payment, kind: type[PaymentEvent], *, visitor: PeerInfo | None = None, operator: str = "") -> None:
     """Record an event for a payment.
 
     The event is attributed to the admin (`operator`) if given, otherwise to the customer (`visitor`), otherwise to the

@@ -9,7 +9,7 @@ from typing import Any
 from peewee import SQL, Case, fn
 
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.payments.models import JoinedRequest, Payment, TransactionAlias
@@ -20,11 +20,11 @@ DAY_US = 86_400_000_000
 _SOLD_BYTES = Case(None, [(Payment.redemption_id == "", Payment.storage_bytes)], 0)
 
 # The creation time and ID of the last payment on a page. The next page starts after it.
-Place = tuple[int, str]
+PageCursor = tuple[int, str]
 
 
 @dataclass(frozen=True)
-class Filter:
+class PaymentListFilter:
     """Criteria for listing payments. None and empty values match everything.
 
     Times are microseconds since 1970.
@@ -42,41 +42,41 @@ class Filter:
     reference: str = ""
 
     def condition(self) -> Any:
-        wanted = Payment.payment_id != ""
+        clause = Payment.payment_id != ""
         if self.account_id:
-            wanted &= Payment.account_id == self.account_id
+            clause &= Payment.account_id == self.account_id
         if self.user:
             # A payment keeps the email address it was made with, but the account's address may have changed since.
             owner_id = Account.select(Account.account_id).where(Account.email == self.user.lower()).scalar()
-            wanted &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
+            clause &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
         if self.state:
-            wanted &= Payment.state == self.state
+            clause &= Payment.state == self.state
         if self.since is not None:
-            wanted &= Payment.created_at >= self.since
+            clause &= Payment.created_at >= self.since
         if self.until is not None:
-            wanted &= Payment.created_at < self.until
+            clause &= Payment.created_at < self.until
         if self.only_attention:
             # Written exactly as in the partial index, or SQLite wouldn't use the index.
-            wanted &= SQL("attention <> ''")
+            clause &= SQL("attention <> ''")
         if self.id_begins:
             # IDs are hexadecimal, so appending "g" sorts after every ID with this prefix.
-            wanted &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
+            clause &= (Payment.payment_id >= self.id_begins) & (Payment.payment_id < self.id_begins + "g")
         if self.reference:
             key = transaction_ids.key(self.reference)
             aliased = TransactionAlias.select(TransactionAlias.payment_id).where(
                 TransactionAlias.transaction_key == key
             )
-            wanted &= (
+            clause &= (
                 (Payment.reference == self.reference)
                 | (Payment.operator_reference == self.reference.upper())
                 | (Payment.transaction_key == key)
                 | (Payment.payment_id == aliased)
             )
-        return wanted
+        return clause
 
 
 @dataclass(frozen=True)
-class Totals:
+class PaymentTotals:
     """Totals for the selected payments.
 
     `days` maps the start of each day, in microseconds since 1970, to its revenue and number of completed payments.
@@ -97,19 +97,21 @@ class Totals:
     days: dict[int, tuple[int, int]]
 
 
-def page(wanted: Filter, after: Place | None, limit: int) -> tuple[list[Payment], Place | None]:
+def get_page(
+    wanted: PaymentListFilter, after: PageCursor | None, limit: int
+) -> tuple[list[Payment], PageCursor | None]:
     """Return a page of payments, newest first, and the next page's `after` cursor (None at the end)."""
     condition = wanted.condition()
     if after:
         earlier = (Payment.created_at == after[0]) & (Payment.payment_id < after[1])
         condition &= (Payment.created_at < after[0]) | earlier
     query = Payment.select().where(condition).order_by(Payment.created_at.desc(), Payment.payment_id.desc())
-    found = list(query.limit(limit + 1))
-    last = found[limit - 1] if len(found) > limit else None
-    return found[:limit], (last.created_at, last.payment_id) if last else None
+    results = list(query.limit(limit + 1))
+    last = results[limit - 1] if len(results) > limit else None
+    return results[:limit], (last.created_at, last.payment_id) if last else None
 
 
-def totals(wanted: Filter, currency: str) -> Totals:
+def calculate_totals(wanted: PaymentListFilter, currency: str) -> PaymentTotals:
     """Calculate totals for the payments that match a filter.
 
     Revenue and sold storage exclude refunded payments. Amounts only include payments in `currency`.
@@ -130,7 +132,7 @@ def totals(wanted: Filter, currency: str) -> Totals:
     paid = Payment.select(Payment.mode, fn.SUM(Payment.amount_xaf), fn.SUM(Payment.fee_cents)).group_by(Payment.mode)
     by_mode = rows(paid.where(condition & is_paid & is_in_currency))
     others = rows(Payment.select(Payment.currency).where(condition & is_paid & ~is_in_currency).distinct())
-    return Totals(
+    return PaymentTotals(
         currency=currency,
         other_currencies=sorted(code for (code,) in others),
         by_mode={mode: (int(amount), int(fees or 0)) for mode, amount, fees in by_mode},
@@ -139,23 +141,25 @@ def totals(wanted: Filter, currency: str) -> Totals:
         unclear=Payment.select().where(condition & Payment.is_unclear).count(),
         # These payments need admin review.
         attention=Payment.select().where(condition & (Payment.attention != "")).count(),
-        revenue_xaf=money.get(State.COMPLETED, 0),
-        refunded_xaf=money.get(State.REFUNDED, 0),
-        sold_bytes=sizes.get(State.COMPLETED, 0),
-        days=_days(condition & is_in_currency),
+        revenue_xaf=money.get(PaymentState.COMPLETED, 0),
+        refunded_xaf=money.get(PaymentState.REFUNDED, 0),
+        sold_bytes=sizes.get(PaymentState.COMPLETED, 0),
+        days=_daily_totals(condition & is_in_currency),
     )
 
 
-def _days(condition: Any) -> dict[int, tuple[int, int]]:
+def _daily_totals(condition: Any) -> dict[int, tuple[int, int]]:
     """Return each day's revenue and number of completed payments, excluding refunded and free ones."""
-    completed = condition & (Payment.state == State.COMPLETED) & (Payment.amount_xaf > 0)
+    completed = condition & (Payment.state == PaymentState.COMPLETED) & (Payment.amount_xaf > 0)
     # Integer division rounds down to the start of the day. Don't use %, which peewee translates to LIKE.
     day = Payment.completed_at / DAY_US * DAY_US
     query = Payment.select(day, fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id)).where(completed)
-    return {int(first): (int(amount), count) for first, amount, count in rows(query.group_by(day).order_by(day))}
+    return {
+        int(day_start): (int(amount), count) for day_start, amount, count in rows(query.group_by(day).order_by(day))
+    }
 
 
-def bought(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, str]]:
+def summarise_purchases(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, str]]:
     """Return an account's purchase counts, open payment IDs and open gift IDs, each keyed by tier.
 
     The counts only include what the account bought for itself. A gift whose transfer has been claimed is left out,
@@ -167,7 +171,7 @@ def bought(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, s
     query = Payment.select(Payment.tier_id, Payment.state, Payment.payment_id, Payment.is_gift)
     query = query.where(Payment.account_id == account_id, ~Payment.is_gift | Payment.transaction_key.is_null())
     for tier_id, state, payment_id, is_gift in rows(query):
-        if state == State.COMPLETED and not is_gift:
+        if state == PaymentState.COMPLETED and not is_gift:
             counts[tier_id] += 1
         elif state in OPEN and is_gift:
             open_gifts[tier_id] = payment_id
@@ -176,16 +180,16 @@ def bought(account_id: str) -> tuple[dict[str, int], dict[str, str], dict[str, s
     return counts, open_payments, open_gifts
 
 
-def joined_requests(account_id: str) -> dict[str, list[str]]:
+def get_joined_requests(account_id: str) -> dict[str, list[str]]:
     """Map each of the account's payments to the IDs of the requests that joined it."""
-    found: dict[str, list[str]] = {}
+    request_ids: dict[str, list[str]] = {}
     query = JoinedRequest.select(JoinedRequest.payment, JoinedRequest.request_id)
     for payment_id, request_id in rows(query.where(JoinedRequest.account_id == account_id)):
-        found.setdefault(payment_id, []).append(request_id)
-    return found
+        request_ids.setdefault(payment_id, []).append(request_id)
+    return request_ids
 
 
-def quota_and_use(account_id: str) -> tuple[int, int]:
+def get_quota_and_usage(account_id: str) -> tuple[int, int]:
     quota, used = rows(Account.select(Account.quota_bytes, Account.used_bytes).where(Account.account_id == account_id))[
         0
     ]

@@ -12,19 +12,19 @@ from typing import TYPE_CHECKING, Any
 from peewee import Case
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts.notices import Ordered
-from cloudgrpc.core.accounts.rate_limit import in_seconds
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts.notifications import OrderPlaced
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds
 from cloudgrpc.core.payments import payment_ids, reasons
 from cloudgrpc.core.payments import payment_states as states
-from cloudgrpc.core.payments.offers import TRANSFER, Offer
-from cloudgrpc.core.payments.payment_states import State
-from cloudgrpc.core.units import Size
+from cloudgrpc.core.payments.offers import TRANSFER, StorageOffer
+from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.core.units import SizeFact
 from cloudgrpc.errors import InvalidField, PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import notices, overcommit, rate_limits
+from cloudgrpc.meta.accounts import notifications, overcommit, rate_limits
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.models import Cluster, Columns, new_id
 from cloudgrpc.meta.payments import crediting, plans
@@ -35,13 +35,13 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
-    from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.core.payments.places import Place
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 # The maximum number of requests that can join a payment, in addition to the one that started it.
-MAX_JOINED = 100
+MAX_JOINED_REQUESTS = 100
 
 JOINED_WAIT_S = 60
 
@@ -50,10 +50,10 @@ MAX_QUOTA = 1 << 60
 
 
 @dataclass(frozen=True)
-class Order:
+class PaymentOrder:
     """A customer's order. `phone` has most of its digits masked, and `mode` is config.Campay.mode."""
 
-    offer: Offer
+    offer: StorageOffer
     mode: str
     provider: str
     phone: str
@@ -61,11 +61,11 @@ class Order:
     sealed_phone: str = ""
     seller: str = ""
     # The payment number that a transfer is sent to.
-    place: Place | None = None
+    place: PaymentNumber | None = None
 
 
 def begin(
-    caller: Caller, order: Order, promise: OvercommitPolicy, rules: Sequence[RateLimit], visitor: Visitor
+    caller: Caller, order: PaymentOrder, promise: OvercommitPolicy, rules: Sequence[RateLimit], visitor: PeerInfo
 ) -> tuple[Payment, bool]:
     """Return a payment for this order, and whether it's new.
 
@@ -78,15 +78,15 @@ def begin(
     Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
     overcommit.lock_quotas()
-    if known := _repeated(caller, order):
-        return known, False
-    if known := _open(caller, order):
-        if known.quantity != order.offer.quantity:
-            raise InvalidField(field="quantity", reason=faults.OtherQuantityOpen(quantity=known.quantity))
-        _join(known, order.request_id)
-        return known, False
+    if existing := _find_retried(caller, order):
+        return existing, False
+    if existing := _find_open(caller, order):
+        if existing.quantity != order.offer.quantity:
+            raise InvalidField(field="quantity", reason=field_errors.OtherQuantityOpen(quantity=existing.quantity))
+        _join(existing, order.request_id)
+        return existing, False
     if wait := rate_limits.take(rules):
-        raise TooManyPayments(seconds=in_seconds(wait))
+        raise TooManyPayments(seconds=ceil_seconds(wait))
     offer = order.offer
     if offer.is_gift:
         _check_gift_available(caller.account_id, offer.storage_bytes, promise)
@@ -98,7 +98,7 @@ def begin(
         plans.remember_payer(caller.account_id, order.provider, order.sealed_phone)
     payment = Payment.create(
         # The ID contains digests of the customer and the offer, so a lost payment can be rebuilt from Campay's history.
-        payment_id=payment_ids.written(new_id(), Cluster.get().cluster_id, caller.email, offer),
+        payment_id=payment_ids.generate(new_id(), Cluster.get().cluster_id, caller.email, offer),
         account_id=caller.account_id,
         email=caller.email,
         tier_id=offer.tier_id,
@@ -116,28 +116,28 @@ def begin(
         phone=order.phone,
         sealed_phone=order.sealed_phone,
         request_id=order.request_id,
-        state=State.PENDING,
+        state=PaymentState.PENDING,
         place_name=order.place.name if order.place else "",
         place_number=order.place.number if order.place else "",
         # If the payment is still pending by then, its gateway crashed before contacting Campay.
         look_at=None if order.mode == TRANSFER else now() + states.NEVER_SENT_US,
         created_at=now(),
     )
-    record(payment, kinds.PaymentBegun, visitor=visitor)
+    record(payment, kinds.PaymentStarted, visitor=visitor)
     if order.place:
-        notices.add(caller.email, _order_notice(offer, order.place))
+        notifications.add(caller.email, _order_notification(offer, order.place))
     return payment, True
 
 
-def _order_notice(offer: Offer, place: Place) -> Ordered:
-    return Ordered(
+def _order_notification(offer: StorageOffer, payment_number: PaymentNumber) -> OrderPlaced:
+    return OrderPlaced(
         bytes=offer.storage_bytes,
         amount=offer.amount_xaf,
         currency=offer.currency,
-        place_name=place.name,
-        place_number=place.number,
-        holder=place.holder,
-        instruction=place.instruction,
+        place_name=payment_number.name,
+        place_number=payment_number.number,
+        holder=payment_number.holder,
+        instruction=payment_number.instruction,
     )
 
 
@@ -150,31 +150,33 @@ def check_available(account_id: str, storage_bytes: int, days: int, promise: Ove
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
     # A purchase with `days` replaces the current plan's storage; any other purchase adds to the quota.
-    after = quota + storage_bytes - (plans.of(account_id).storage_bytes if days else 0)
-    last = plans.to_renew(account_id) if days and account.used_bytes > quota else None
-    if after > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
-        overcommit.check_sale(account_id, after, promise)
-    if after > MAX_QUOTA:
+    new_quota = quota + storage_bytes - (plans.get_plan(account_id).storage_bytes if days else 0)
+    last = plans.find_purchase_to_renew(account_id) if days and account.used_bytes > quota else None
+    if new_quota > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
+        overcommit.check_sale(account_id, new_quota, promise)
+    if new_quota > MAX_QUOTA:
         raise SoldOut(
-            needed=Size(size_bytes=storage_bytes), promised=Size(size_bytes=quota), limit=Size(size_bytes=MAX_QUOTA)
+            needed=SizeFact(size_bytes=storage_bytes),
+            promised=SizeFact(size_bytes=quota),
+            limit=SizeFact(size_bytes=MAX_QUOTA),
         )
 
 
-def _check_gift_available(buyer_id: str, storage_bytes: int, promise: OvercommitPolicy) -> None:
+def _check_gift_available(customer_id: str, storage_bytes: int, promise: OvercommitPolicy) -> None:
     """Check that a gift's full storage can be sold, on top of the customer's own. Raises: SoldOut."""
-    buyer = Account.get_by_id(buyer_id)
-    overcommit.check_sale(buyer_id, max(buyer.quota_bytes, buyer.used_bytes) + storage_bytes, promise)
+    customer = Account.get_by_id(customer_id)
+    overcommit.check_sale(customer_id, max(customer.quota_bytes, customer.used_bytes) + storage_bytes, promise)
 
 
-def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
+def find_accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> StorageOffer | None:
     """Return the offer that this request originally accepted for this tier, or None if there isn't one.
 
     This gives a retry the same terms as the first attempt, even if the admin has since changed the tier.
     """
-    payment = _answered(caller, request_id)
+    payment = _find_by_request(caller, request_id)
     if payment is None or payment.tier_id != tier_id:
         return None
-    return Offer(
+    return StorageOffer(
         tier_id,
         payment.tier_name,
         "",
@@ -196,22 +198,22 @@ def mark_requested(payment_id: str, wait_us: int) -> bool:
     """
     return change(
         payment_id,
-        Payment.state == State.PENDING,
+        Payment.state == PaymentState.PENDING,
         kinds.PaymentRequested,
-        state=State.PROCESSING,
+        state=PaymentState.PROCESSING,
         # Until Campay's response is recorded, we can't know whether it received the request.
         is_unclear=True,
         look_at=now() + wait_us,
     )
 
 
-def collected(
+def record_reference(
     payment_id: str,
     reference: str,
     ussd_code: str,
     wait_us: int,
     *,
-    visitor: Visitor | None = None,
+    visitor: PeerInfo | None = None,
     operator: str = "",
 ) -> bool:
     """Record Campay's reference for a payment.
@@ -223,7 +225,7 @@ def collected(
     A reference only means that Campay accepted the request, not that the customer has paid. The customer can dial
     `ussd_code` to approve the payment.
     """
-    if _has(reference):
+    if _is_reference_taken(reference):
         return False
     return change(
         payment_id,
@@ -234,29 +236,31 @@ def collected(
         reference=reference,
         ussd_code=ussd_code,
         is_unclear=False,
-        reason=Case(None, [(Payment.state == State.FAILED, Payment.reason)], ""),
+        reason=Case(None, [(Payment.state == PaymentState.FAILED, Payment.reason)], ""),
         attention="",
         look_at=now() + wait_us,
     )
 
 
-def refused(payment_id: str, reason: reasons.Failure) -> bool:
+def mark_rejected(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
     """Record that Campay rejected the collection request.
 
     A payment that was cancelled in the meantime stays cancelled.
     """
     return change(
         payment_id,
-        Payment.reference.is_null() & Payment.state.in_([State.PROCESSING, State.CANCELLED]) & Payment.is_unclear,
+        Payment.reference.is_null()
+        & Payment.state.in_([PaymentState.PROCESSING, PaymentState.CANCELLED])
+        & Payment.is_unclear,
         kinds.PaymentFailed,
-        state=unless_cancelled(State.FAILED),
+        state=unless_cancelled(PaymentState.FAILED),
         is_unclear=False,
         reason=reason,
         look_at=None,
     )
 
 
-def unclear(payment_id: str, reason: str) -> bool:
+def mark_unclear(payment_id: str, reason: str) -> bool:
     """Record that it's unknown whether Campay received the request, so the gateway searches for it there.
 
     `reason` is shown to the customer. Return False if Campay's response has been recorded in the meantime.
@@ -265,27 +269,27 @@ def unclear(payment_id: str, reason: str) -> bool:
     return change(
         payment_id,
         is_unclear,
-        kinds.PaymentUnclear,
+        kinds.PaymentUnclearEvent,
         reason=reason,
         look_at=now(),
     )
 
 
-def unsent(payment_id: str) -> bool:
+def fail_if_unsent(payment_id: str) -> bool:
     """Mark a stale pending payment as failed, because its gateway crashed before contacting Campay."""
     return change(
         payment_id,
         (Payment.mode != TRANSFER)
-        & (Payment.state == State.PENDING)
+        & (Payment.state == PaymentState.PENDING)
         & (Payment.created_at <= now() - states.NEVER_SENT_US),
         kinds.PaymentFailed,
-        state=State.FAILED,
-        reason=reasons.NeverSent(),
+        state=PaymentState.FAILED,
+        reason=reasons.PaymentNeverSent(),
         look_at=None,
     )
 
 
-def note_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
+def record_details(payment_id: str, operator_reference: str, fee_cents: int | None) -> None:
     details: Columns = {Payment.operator_reference: operator_reference}
     if fee_cents is not None:
         details[Payment.fee_cents] = fee_cents
@@ -297,27 +301,27 @@ def complete(payment_id: str) -> bool:
 
     Return False if the storage has already been added or the account has been deleted.
     """
-    return crediting.complete(payment_id, known(payment_id).account_id)
+    return crediting.complete(payment_id, get_payment(payment_id).account_id)
 
 
-def fail(payment_id: str, reason: reasons.Failure) -> bool:
+def fail(payment_id: str, reason: reasons.PaymentFailureReason) -> bool:
     """Record that Campay reported a payment as failed.
 
     If Campay later reports success, the storage will still be added.
     """
     return change(
         payment_id,
-        Payment.state == State.PROCESSING,
+        Payment.state == PaymentState.PROCESSING,
         kinds.PaymentFailed,
-        state=State.FAILED,
+        state=PaymentState.FAILED,
         is_unclear=False,
         reason=reason,
         attention="",
-        look_at=now() + states.SELDOM_US,
+        look_at=now() + states.SLOW_POLL_US,
     )
 
 
-def flag(payment_id: str, attention: reasons.Attention, *, is_fallback: bool = False) -> bool:
+def flag(payment_id: str, attention: reasons.PaymentReviewReason, *, is_fallback: bool = False) -> bool:
     """Flag a payment for admin review. Return False if it was already flagged for this reason.
 
     With `is_fallback`, a payment that's already flagged keeps its existing, more specific reason.
@@ -331,28 +335,28 @@ def flag(payment_id: str, attention: reasons.Attention, *, is_fallback: bool = F
     )
 
 
-def waits(payment_id: str) -> None:
+def clear_flag(payment_id: str) -> None:
     """Clear the review flag, because Campay's record is correct and shows the payment as still pending.
 
     Payments that have been open for too long stay flagged.
     """
-    is_young = (Payment.attention != "") & (Payment.created_at > now() - states.GIVE_UP_US)
-    Payment.update(attention="").where((Payment.payment_id == payment_id) & is_young).execute()
+    can_clear = (Payment.attention != "") & (Payment.created_at > now() - states.GIVE_UP_US)
+    Payment.update(attention="").where((Payment.payment_id == payment_id) & can_clear).execute()
 
 
-def unknown_there(payment_id: str) -> bool:
+def flag_unknown_to_campay(payment_id: str) -> bool:
     """Flag a payment that's unknown to Campay for review, unless it's too recent to be listed there."""
-    if known(payment_id).created_at > now() - states.UNKNOWN_AFTER_US:
+    if get_payment(payment_id).created_at > now() - states.UNKNOWN_AFTER_US:
         return False
-    return flag(payment_id, reasons.UnknownThere())
+    return flag(payment_id, reasons.UnknownToCampay())
 
 
-def cancel(caller: Caller, payment_id: str, visitor: Visitor) -> Payment:
+def cancel(caller: Caller, payment_id: str, visitor: PeerInfo) -> Payment:
     """Cancel a payment for the customer. If the money arrives later, the storage will still be added.
 
     Raises: PaymentUnknown, PaymentEnded.
     """
-    payment = owned(caller, payment_id)
+    payment = get_own_payment(caller, payment_id)
     # To avoid a deadlock, lock the account before the payment, as `crediting.complete` does.
     locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
     cancelled = change(
@@ -360,12 +364,12 @@ def cancel(caller: Caller, payment_id: str, visitor: Visitor) -> Payment:
         Payment.state.in_(states.CANCELLABLE),
         kinds.PaymentCancelled,
         visitor=visitor,
-        state=State.CANCELLED,
+        state=PaymentState.CANCELLED,
         # A pending payment was never sent to Campay, so there's nothing to poll for.
-        look_at=Case(None, [(Payment.state == State.PENDING, None)], Payment.look_at),
+        look_at=Case(None, [(Payment.state == PaymentState.PENDING, None)], Payment.look_at),
     )
     payment = Payment.get_by_id(payment.payment_id)
-    if not cancelled and payment.state != State.CANCELLED:
+    if not cancelled and payment.state != PaymentState.CANCELLED:
         raise PaymentEnded(status_=payment.state)
     # The claim may have extended a plan past its expiry.
     if payment.claimed_at and payment.days:
@@ -373,40 +377,40 @@ def cancel(caller: Caller, payment_id: str, visitor: Visitor) -> Payment:
     return payment
 
 
-def wake(payment_id: str) -> None:
+def schedule_check_now(payment_id: str) -> None:
     """Make the gateway check a payment with Campay in the next maintenance run."""
     Payment.update(look_at=now()).where(
         (Payment.payment_id == payment_id) & Payment.state.in_(states.CREDITABLE)
     ).execute()
 
 
-def take_due(mode: str, often_us: int, limit: int) -> list[str]:
+def take_due(mode: str, interval_us: int, limit: int) -> list[str]:
     """Return the IDs of the payments that the caller must now check with Campay.
 
     Each payment goes to only one caller, because this function also schedules its next check. If this is the final
     check, an unfinished payment is flagged for admin review.
 
-    `mode` is the mode of this gateway's Campay account, which can't see payments made in other modes. `often_us` is the
-    polling interval for a new payment. The interval grows as the payment ages.
+    `mode` is the mode of this gateway's Campay account, which can't see payments made in other modes. `interval_us` is
+    the polling interval for a new payment. The interval grows as the payment ages.
     """
     if not _is_any_due(now()):
         return []
-    moment = now()
-    query = Payment.select().where((Payment.look_at <= moment) & (Payment.mode == mode)).order_by(Payment.look_at)
+    current_time = now()
+    query = Payment.select().where((Payment.look_at <= current_time) & (Payment.mode == mode)).order_by(Payment.look_at)
     due = list(locked(query.limit(limit)))
     for payment in due:
-        has_failed = payment.state == State.FAILED
-        wait = states.wait_us(_age_us(payment, moment), payment.looks, often_us, has_failed=has_failed)
-        look_at = None if wait is None else moment + wait
-        Payment.update(looks=Payment.looks + 1, look_at=look_at).where(
+        has_failed = payment.state == PaymentState.FAILED
+        wait = states.poll_delay_us(_age_us(payment, current_time), payment.looks, interval_us, has_failed=has_failed)
+        check_at = None if wait is None else current_time + wait
+        Payment.update(looks=Payment.looks + 1, look_at=check_at).where(
             Payment.payment_id == payment.payment_id
         ).execute()
         if wait is None:
-            _give_up(payment, reasons.Overdue())
+            _give_up(payment, reasons.ResultOverdue())
     return [payment.payment_id for payment in due]
 
 
-def give_up_elsewhere(mode: str, limit: int) -> None:
+def give_up_on_other_modes(mode: str, limit: int) -> None:
     """Flag old payments from other modes for review, because this gateway can't check them with Campay."""
     if not _is_any_due(now()):
         return
@@ -414,9 +418,9 @@ def give_up_elsewhere(mode: str, limit: int) -> None:
     query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & old)
     for payment in list(locked(query.limit(limit))):
         Payment.update(look_at=None).where(Payment.payment_id == payment.payment_id).execute()
-        if payment.state == State.PENDING:
-            unsent(payment.payment_id)
-        _give_up(payment, reasons.OtherMode(mode=payment.mode))
+        if payment.state == PaymentState.PENDING:
+            fail_if_unsent(payment.payment_id)
+        _give_up(payment, reasons.ModeMismatch(mode=payment.mode))
 
 
 def _age_us(payment: Payment, moment: int) -> int:
@@ -424,12 +428,12 @@ def _age_us(payment: Payment, moment: int) -> int:
     return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
 
 
-def _give_up(payment: Payment, attention: reasons.Attention) -> None:
-    if payment.state == State.PROCESSING or payment.is_unclear:
+def _give_up(payment: Payment, attention: reasons.PaymentReviewReason) -> None:
+    if payment.state == PaymentState.PROCESSING or payment.is_unclear:
         flag(payment.payment_id, attention, is_fallback=True)
 
 
-def known(payment_id: str) -> Payment:
+def get_payment(payment_id: str) -> Payment:
     """Return the payment with this ID. Raises: PaymentUnknown."""
     payment: Payment | None = Payment.get_or_none(Payment.payment_id == payment_id)
     if payment is None:
@@ -437,31 +441,31 @@ def known(payment_id: str) -> Payment:
     return payment
 
 
-def owned(caller: Caller, payment_id: str) -> Payment:
+def get_own_payment(caller: Caller, payment_id: str) -> Payment:
     """Return one of the caller's payments. Raises: PaymentUnknown, including if it's someone else's."""
-    payment = known(payment_id)
+    payment = get_payment(payment_id)
     if payment.account_id != caller.account_id:
         raise PaymentUnknown
     return payment
 
 
-def named(payment_id: str, reference: str) -> Payment | None:
+def find_for_webhook(payment_id: str, reference: str) -> Payment | None:
     """Find the payment that a webhook refers to by our ID, falling back to Campay's reference."""
     by_id = Payment.get_or_none(Payment.payment_id == payment_id, Payment.mode != TRANSFER)
     return by_id or (Payment.get_or_none(Payment.reference == reference) if reference else None)
 
 
-def quota_of(account_id: str) -> int:
+def get_quota(account_id: str) -> int:
     return int(Account.get_by_id(account_id).quota_bytes)
 
 
-def _answered(caller: Caller, request_id: str | None) -> Payment | None:
+def _find_by_request(caller: Caller, request_id: str | None) -> Payment | None:
     """Return the payment that this request started or joined."""
     if not request_id:
         return None
     started: Payment | None = Payment.get_or_none(account_id=caller.account_id, request_id=request_id)
     joined = None if started else JoinedRequest.get_or_none(account_id=caller.account_id, request_id=request_id)
-    return known(joined.payment_id) if joined else started
+    return get_payment(joined.payment_id) if joined else started
 
 
 def _join(payment: Payment, request_id: str | None) -> None:
@@ -471,27 +475,29 @@ def _join(payment: Payment, request_id: str | None) -> None:
     """
     if not request_id:
         return
-    if JoinedRequest.select().where(JoinedRequest.payment == payment.payment_id).count() >= MAX_JOINED:
+    if JoinedRequest.select().where(JoinedRequest.payment == payment.payment_id).count() >= MAX_JOINED_REQUESTS:
         raise TooManyPayments(seconds=JOINED_WAIT_S)
     JoinedRequest.create(account_id=payment.account_id, request_id=request_id, payment=payment.payment_id)
 
 
-def _repeated(caller: Caller, order: Order) -> Payment | None:
-    payment = _answered(caller, order.request_id)
+def _find_retried(caller: Caller, order: PaymentOrder) -> Payment | None:
+    payment = _find_by_request(caller, order.request_id)
     if payment and (payment.tier_id, payment.is_gift) != (order.offer.tier_id, order.offer.is_gift):
         raise RequestIdReused
     return payment
 
 
-def _open(caller: Caller, order: Order) -> Payment | None:
+def _find_open(caller: Caller, order: PaymentOrder) -> Payment | None:
     """Return the caller's open payment for this tier and mode.
 
     Payments in other modes can't be continued here.
     """
-    mine = (Payment.account_id == caller.account_id) & is_same_product(order.offer.tier_id, is_gift=order.offer.is_gift)
+    is_own = (Payment.account_id == caller.account_id) & is_same_product(
+        order.offer.tier_id, is_gift=order.offer.is_gift
+    )
     is_open = (Payment.mode == order.mode) & Payment.state.in_(states.OPEN)
-    payment: Payment | None = Payment.get_or_none(mine & is_open)
-    return None if payment and unsent(payment.payment_id) else payment
+    payment: Payment | None = Payment.get_or_none(is_own & is_open)
+    return None if payment and fail_if_unsent(payment.payment_id) else payment
 
 
 def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
@@ -505,12 +511,12 @@ def is_same_product(tier_id: str, *, is_gift: bool) -> Any:
     return is_of_tier & ~Payment.is_gift
 
 
-def _has(reference: str) -> bool:
+def _is_reference_taken(reference: str) -> bool:
     return bool(rows(Payment.select(Payment.payment_id).where(Payment.reference == reference)))
 
 
-def unless_cancelled(state: State) -> Any:
-    return Case(None, [(Payment.state == State.CANCELLED, State.CANCELLED)], state)
+def unless_cancelled(state: PaymentState) -> Any:
+    return Case(None, [(Payment.state == PaymentState.CANCELLED, PaymentState.CANCELLED)], state)
 
 
 @prepared.exists

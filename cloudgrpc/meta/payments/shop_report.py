@@ -16,24 +16,24 @@ from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.payments.models import Payment, Plan
 
-SOON_US = 14 * DAY_US
+EXPIRING_SOON_US = 14 * DAY_US
 
 # How long after a plan expires a purchase still counts as a renewal.
-RENEWAL_US = 30 * DAY_US
+RENEWAL_WINDOW_US = 30 * DAY_US
 
 YEAR_US = 365 * DAY_US
-MAX_ENDING = 200
+MAX_EXPIRING_PLANS = 200
 
 
 @dataclass(frozen=True)
-class Group:
+class AccountGroupTotals:
     accounts: int
     quota_bytes: int
     used_bytes: int
 
 
 @dataclass(frozen=True)
-class Report:
+class ShopReport:
     """Sales, renewal and usage figures for the shop.
 
     `months` maps each UTC month and currency to its `revenue_xaf`, `payments`, `fees_cents` and `refunded_xaf`. A
@@ -47,24 +47,32 @@ class Report:
     ending: list[tuple[str, int, int]]
     ended: int
     renewed: int
-    free: Group
-    paying: Group
+    free: AccountGroupTotals
+    paying: AccountGroupTotals
 
 
-def report(mode: str, free_bytes: int) -> Report:
+def build(mode: str, free_bytes: int) -> ShopReport:
     """Build the shop report.
 
     `mode` is the Campay account's mode. Payments in that mode are counted along with real ones, so that a test setup
     has something to show.
     """
-    moment = now()
+    current_time = now()
     is_free = overcommit.is_free(free_bytes)
-    ending = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
-    ending = ending.where(Plan.storage_bytes > 0, Plan.until_at < moment + SOON_US).order_by(Plan.until_at)
-    return Report(_months(mode), rows(ending.limit(MAX_ENDING)), *_renewals(moment), _group(is_free), _group(~is_free))
+    expiring = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
+    expiring = expiring.where(Plan.storage_bytes > 0, Plan.until_at < current_time + EXPIRING_SOON_US).order_by(
+        Plan.until_at
+    )
+    return ShopReport(
+        _monthly_totals(mode),
+        rows(expiring.limit(MAX_EXPIRING_PLANS)),
+        *_count_renewals(current_time),
+        _sum_accounts(is_free),
+        _sum_accounts(~is_free),
+    )
 
 
-def _months(mode: str) -> dict[tuple[str, str], Counter[str]]:
+def _monthly_totals(mode: str) -> dict[tuple[str, str], Counter[str]]:
     """Total the revenue, payments, fees and refunds by UTC month and currency, e.g. ("2026-03", "KES").
 
     Payments in `mode` are counted along with real ones. A refunded payment stays in its original month's revenue, and
@@ -79,20 +87,20 @@ def _months(mode: str) -> dict[tuple[str, str], Counter[str]]:
         # Redeeming a gift or a free voucher has no amount and isn't a sale.
         query = query.where(Payment.amount_xaf > 0)
         for day_at, currency, amount, count, fees in rows(query):
-            more = {"payments": count, "fees_cents": int(fees or 0)} if name == "revenue_xaf" else {}
-            months[rfc3339(day_at)[:7], currency].update({name: int(amount), **more})
+            extra = {"payments": count, "fees_cents": int(fees or 0)} if name == "revenue_xaf" else {}
+            months[rfc3339(day_at)[:7], currency].update({name: int(amount), **extra})
     return dict(sorted(months.items()))
 
 
-def _renewals(moment: int) -> tuple[int, int]:
+def _count_renewals(moment: int) -> tuple[int, int]:
     later = Payment.alias()
-    follows = (later.completed_at > Payment.completed_at) & (later.completed_at < Payment.until_at + RENEWAL_US)
+    follows = (later.completed_at > Payment.completed_at) & (later.completed_at < Payment.until_at + RENEWAL_WINDOW_US)
     renewal = later.select(later.payment_id).where(later.account_id == Payment.account_id, later.days > 0, follows)
     renewal = renewal.where(~later.is_gift)
-    ended = Payment.select().where(Payment.until_at.between(moment - YEAR_US, moment), Payment.refunded_at.is_null())
-    return ended.count(), ended.where(fn.EXISTS(renewal.where(later.refunded_at.is_null()))).count()
+    expired = Payment.select().where(Payment.until_at.between(moment - YEAR_US, moment), Payment.refunded_at.is_null())
+    return expired.count(), expired.where(fn.EXISTS(renewal.where(later.refunded_at.is_null()))).count()
 
 
-def _group(condition: Any) -> Group:
+def _sum_accounts(condition: Any) -> AccountGroupTotals:
     sums = Account.select(fn.COUNT(Account.account_id), fn.SUM(Account.quota_bytes), fn.SUM(Account.used_bytes))
-    return Group(*(int(value or 0) for value in rows(sums.where(Account.root_id != "", condition))[0]))
+    return AccountGroupTotals(*(int(value or 0) for value in rows(sums.where(Account.root_id != "", condition))[0]))

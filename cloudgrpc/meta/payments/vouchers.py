@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.payments.offers import VOUCHER
-from cloudgrpc.core.payments.payment_states import State
-from cloudgrpc.core.payments.plans import Period, Purchase
+from cloudgrpc.core.payments.payment_states import PaymentState
+from cloudgrpc.core.payments.plans import PlanPeriod, PlanPurchase
 from cloudgrpc.errors import VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.db import now
@@ -23,17 +23,17 @@ from cloudgrpc.meta.payments.models import Payment, Voucher
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.payments.offers import Offer
+    from cloudgrpc.core.payments.offers import StorageOffer
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 
 # Admins can only list and revoke admin-created vouchers. A gift bought by a customer is revoked by refunding it.
-_IS_OPERATORS = ~Voucher.is_revoked & (Voucher.purchase_id == "")
+_IS_ADMIN_VOUCHER = ~Voucher.is_revoked & (Voucher.purchase_id == "")
 
 
 @dataclass(frozen=True)
-class Preview:
+class VoucherPreview:
     """The effect of redeeming a voucher.
 
     `periods` are the account's periods after redemption. `former_until_at` is the current expiry time, if it's later
@@ -41,32 +41,34 @@ class Preview:
     """
 
     voucher: Voucher
-    periods: list[Period]
+    periods: list[PlanPeriod]
     former_until_at: int | None
 
 
-def add(digests: Sequence[str], offer: Offer, note: str, operator: str) -> list[Voucher]:
+def add(digests: Sequence[str], offer: StorageOffer, note: str, operator: str) -> list[Voucher]:
     """Create vouchers for an offer. The offer's `amount_xaf` is what each voucher is sold for."""
     names = ("tier_id", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
-    facts = {name: getattr(offer, name) for name in names}
-    made = [Voucher.create(digest=one, tier_name=offer.name, note=note, created_at=now(), **facts) for one in digests]
-    events.record(kinds.VouchersMade(tier_name=offer.name, count=len(made)), operator=operator)
-    return made
+    fields = {name: getattr(offer, name) for name in names}
+    created = [
+        Voucher.create(digest=digest, tier_name=offer.name, note=note, created_at=now(), **fields) for digest in digests
+    ]
+    events.record(kinds.VouchersCreated(tier_name=offer.name, count=len(created)), operator=operator)
+    return created
 
 
-def page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
+def get_page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
     """Return a page of vouchers, newest first.
 
     `after` is the creation time and digest of the last voucher on the previous page.
     """
-    query = Voucher.select().where(_IS_OPERATORS).order_by(Voucher.created_at.desc(), Voucher.digest.desc())
+    query = Voucher.select().where(_IS_ADMIN_VOUCHER).order_by(Voucher.created_at.desc(), Voucher.digest.desc())
     if after:
         same = (Voucher.created_at == after[0]) & (Voucher.digest < after[1])
         query = query.where((Voucher.created_at < after[0]) | same)
     return list(query.limit(limit))
 
 
-def is_any_unused() -> bool:
+def has_unused() -> bool:
     return Voucher.select().where(Voucher.payment_id == "", ~Voucher.is_revoked).exists()
 
 
@@ -74,7 +76,7 @@ def revoke(voucher_id: str, operator: str) -> None:
     """Revoke an unused voucher, identified by its digest prefix. Raises: VoucherUnknown, VoucherUsed."""
     overcommit.lock_quotas()
     # Digests are hexadecimal, so appending "g" sorts after every digest with this prefix.
-    voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), _IS_OPERATORS)
+    voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"), _IS_ADMIN_VOUCHER)
     if voucher is None:
         raise VoucherUnknown
     if voucher.payment_id:
@@ -92,14 +94,14 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
     Raises: VoucherUnknown, VoucherUsed, SoldOut (in which case the voucher stays valid).
     """
     overcommit.lock_quotas()
-    voucher = _usable(caller, digest)
+    voucher = _get_usable(caller, digest)
     if voucher.payment_id:
-        return payments.known(voucher.payment_id)
+        return payments.get_payment(voucher.payment_id)
     # A gift's storage was already reserved when it was paid for.
     if not voucher.purchase_id:
         payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, promise)
     # A renewal reuses the quantity, which is only stored on a gift's purchase, not on the voucher.
-    quantity = payments.known(voucher.purchase_id).quantity if voucher.purchase_id else 1
+    quantity = payments.get_payment(voucher.purchase_id).quantity if voucher.purchase_id else 1
     names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf", "currency")
     payment_id = Payment.create(
         payment_id=new_id(),
@@ -110,7 +112,7 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
         phone="",
         seller=seller,
         quantity=quantity,
-        state=State.PROCESSING,
+        state=PaymentState.PROCESSING,
         created_at=now(),
         **{name: getattr(voucher, name) for name in names},
     ).payment_id
@@ -120,10 +122,10 @@ def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) 
     Voucher.update(payment_id=payment_id).where(Voucher.digest == digest).execute()
     if voucher.purchase_id:
         Payment.update(redemption_id=payment_id).where(Payment.payment_id == voucher.purchase_id).execute()
-    return payments.known(payment_id)
+    return payments.get_payment(payment_id)
 
 
-def preview(caller: Caller, digest: str) -> Preview:
+def preview(caller: Caller, digest: str) -> VoucherPreview:
     """Preview the effect of redeeming a voucher.
 
     Periods are only returned for an unused, time-limited voucher. Changing tier converts the remaining time, so the
@@ -132,12 +134,12 @@ def preview(caller: Caller, digest: str) -> Preview:
 
     Raises: VoucherUnknown, VoucherUsed.
     """
-    voucher = _usable(caller, digest)
+    voucher = _get_usable(caller, digest)
     account_id = caller.account_id
     if voucher.payment_id or not voucher.days:
-        return Preview(voucher, [], None)
+        return VoucherPreview(voucher, [], None)
     at = plans.next_granted_at(account_id)
-    new = Purchase(
+    purchase = PlanPurchase(
         "",
         voucher.storage_bytes,
         voucher.days,
@@ -146,23 +148,23 @@ def preview(caller: Caller, digest: str) -> Preview:
         is_gift=not voucher.amount_xaf,
         currency=voucher.currency,
     )
-    after = [period for period in plans.timeline(account_id, new) if period.until_at > at]
-    until_at = max((period.until_at for period in plans.timeline(account_id)), default=0)
-    return Preview(voucher, after, until_at if until_at > after[-1].until_at else None)
+    new_periods = [period for period in plans.get_timeline(account_id, purchase) if period.until_at > at]
+    until_at = max((period.until_at for period in plans.get_timeline(account_id)), default=0)
+    return VoucherPreview(voucher, new_periods, until_at if until_at > new_periods[-1].until_at else None)
 
 
-def _usable(caller: Caller, digest: str) -> Voucher:
+def _get_usable(caller: Caller, digest: str) -> Voucher:
     """Return the voucher if it's unused or was redeemed by this account."""
     voucher: Voucher | None = Voucher.get_or_none(Voucher.digest == digest, ~Voucher.is_revoked)
     if voucher is None:
         raise VoucherUnknown
     if voucher.purchase_id:
-        purchase = payments.known(voucher.purchase_id)
-        if purchase.state != State.COMPLETED:
+        purchase = payments.get_payment(voucher.purchase_id)
+        if purchase.state != PaymentState.COMPLETED:
             raise VoucherUnknown
         # A gift can have several codes, so only its purchase records whether it has been redeemed.
         voucher.payment_id = purchase.redemption_id
-    earlier = payments.known(voucher.payment_id) if voucher.payment_id else None
-    if earlier and (earlier.account_id != caller.account_id or earlier.state != State.COMPLETED):
+    earlier = payments.get_payment(voucher.payment_id) if voucher.payment_id else None
+    if earlier and (earlier.account_id != caller.account_id or earlier.state != PaymentState.COMPLETED):
         raise VoucherUsed
     return voucher

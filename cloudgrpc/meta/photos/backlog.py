@@ -19,7 +19,7 @@ from cloudgrpc.meta.files import purging, tree
 from cloudgrpc.meta.files.models import Entry, Extent, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import Cluster
-from cloudgrpc.meta.photos import dating, media
+from cloudgrpc.meta.photos import media, photo_dates
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.prepared import insert_row, update_row
 from cloudgrpc.meta.replication.models import Chunk
@@ -27,14 +27,14 @@ from cloudgrpc.meta.replication.models import Chunk
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.encryption.plain_data import Sealed
+    from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
 
 # The number of decoder fingerprints to remember, since the gateways in a cluster may have different decoders.
-KNOWN_DECODERS = 50
+MAX_DECODER_FINGERPRINTS = 50
 
 
 @dataclass(frozen=True)
-class Claimed:
+class ClaimedMediaJob:
     """A version that this gateway is generating previews or a small video copy for."""
 
     version_id: str
@@ -42,7 +42,7 @@ class Claimed:
     kind: str
     name: str
     size_bytes: int
-    attempt: queue.Attempt
+    attempt: queue.JobAttempt
 
     @property
     def is_wary(self) -> bool:
@@ -55,7 +55,7 @@ class Claimed:
 
 
 @dataclass(frozen=True)
-class Facts:
+class DecodedMetadata:
     """The metadata that a decoder read from a file. `taken` lists the file's dates, most trusted first."""
 
     width: int
@@ -67,15 +67,15 @@ class Facts:
 
 
 @dataclass(frozen=True)
-class Picture:
+class StoredRendition:
     """A thumbnail, preview or video copy chunk that the nodes have acknowledged."""
 
     position: int
     length: int
-    chunk: Sealed
+    chunk: EncryptedChunk
 
 
-def claim(version_id: str, *, is_urgent: bool = False) -> Claimed | None:
+def claim(version_id: str, *, is_urgent: bool = False) -> ClaimedMediaJob | None:
     """Start an attempt, or return None if the version isn't waiting or its job is running or not due.
 
     An urgent attempt (one that a user is waiting for) skips the backoff.
@@ -83,22 +83,22 @@ def claim(version_id: str, *, is_urgent: bool = False) -> Claimed | None:
     waiting = _lock_if_waiting(version_id)
     if waiting is None:
         # Keep a job that was given up, because the admin warning depends on it.
-        job = queue.state(PREVIEW, version_id)
+        job = queue.get_state(PREVIEW, version_id)
         if job and job.given_up_at is None:
             queue.remove(PREVIEW, version_id)
         return None
     owner_id, kind = waiting
-    ((entry_id, name, size_bytes),) = _about(version_id)
-    if not tree.is_kept(entry_id):
+    ((entry_id, name, size_bytes),) = _version_details(version_id)
+    if not tree.is_retained(entry_id):
         give_up(version_id)
         return None
-    attempt = queue.take(PREVIEW, version_id, is_urgent=is_urgent, on_give_up=lambda: _stop_waiting(version_id))
+    attempt = queue.claim(PREVIEW, version_id, is_urgent=is_urgent, on_give_up=lambda: _stop_waiting(version_id))
     if attempt is None:
         return None
-    return Claimed(version_id, owner_id, kind, name, size_bytes, attempt)
+    return ClaimedMediaJob(version_id, owner_id, kind, name, size_bytes, attempt)
 
 
-def note_crash(claimed: Claimed) -> None:
+def record_crash(claimed: ClaimedMediaJob) -> None:
     """Record a decoder crash or timeout. The retry is due immediately, since a user may be waiting."""
     queue.fail(claimed.attempt, CRASHED, is_fault=True, delay_us=0)
 
@@ -109,12 +109,12 @@ def give_up(version_id: str, needs: str = "") -> None:
     queue.remove(PREVIEW, version_id)
 
 
-def finish_undecoded(claimed: Claimed, facts: Facts, needs: str) -> None:
+def finish_undecoded(claimed: ClaimedMediaJob, facts: DecodedMetadata, needs: str) -> None:
     """Call `give_up`, and save the metadata that could be read without a decoder."""
     tree.lock([claimed.owner_id])
     give_up(claimed.version_id, needs)
     update_row(Media.version, claimed.version_id, duration_ms=facts.duration_ms, is_motion=facts.is_motion)
-    dating.redate(claimed.version_id, facts.taken)
+    photo_dates.refresh_date(claimed.version_id, facts.taken)
 
 
 def retry() -> int:
@@ -124,21 +124,21 @@ def retry() -> int:
     """
     count = int(Media.update(state="waiting").where(Media.state == "failed").execute())
     media.queue_waiting()
-    media.queue_unread_side_files()
+    media.queue_unread_sidecars()
     return count + queue.restart_given_up(VIDEO_COPY)
 
 
-def note_decoders(fingerprint: str) -> int:
+def register_decoders(fingerprint: str) -> int:
     """Call `retry`, unless a gateway has already reported this set of decoders."""
     # A fingerprint identifies a gateway's set of decoders. A new set may be able to read files that failed before.
     known = locked(Cluster.select(Cluster.decoders)).scalar().split()
     if fingerprint in known:
         return 0
-    Cluster.update(decoders=" ".join([*known[-KNOWN_DECODERS:], fingerprint])).execute()
+    Cluster.update(decoders=" ".join([*known[-MAX_DECODER_FINGERPRINTS:], fingerprint])).execute()
     return retry()
 
 
-def unsupported(formats: Sequence[str]) -> list[str]:
+def filter_unsupported(formats: Sequence[str]) -> list[str]:
     """Return the formats in `formats` that have versions marked as unsupported."""
     return [needs for needs in formats if _is_any_unsupported(needs)]
 
@@ -151,13 +151,15 @@ def resume(needs: str) -> int:
     return count
 
 
-def plan(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
+def plan_chunks(chunks: Sequence[tuple[str, int]], *, is_sealed: bool) -> None:
     """Record chunks and their lengths before sending them, so garbage collection finds them after a crash."""
     for chunk_id, length in chunks:
-        plain_data.plan(chunk_id, length, is_sealed=is_sealed)
+        plain_data.plan_chunk(chunk_id, length, is_sealed=is_sealed)
 
 
-def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us: int) -> bool:
+def finish(
+    claimed: ClaimedMediaJob, facts: DecodedMetadata, pictures: Sequence[StoredRendition], grace_us: int
+) -> bool:
     """Attach a version's thumbnail and preview as extents, replacing any earlier ones, and save `facts`.
 
     Return False if it's too late, leaving the chunks to garbage collection. That happens if the version was deleted or
@@ -167,11 +169,11 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
     version_id = claimed.version_id
     # The lock stops the version from being copied or purged concurrently.
     tree.lock([claimed.owner_id])
-    if not confirm(version_id, pictures, grace_us) or _lock_if_waiting(version_id) is None:
+    if not confirm_chunks(version_id, pictures, grace_us) or _lock_if_waiting(version_id) is None:
         return False
-    if _has_pictures(version_id):
+    if _has_previews(version_id):
         purging.release_previews(version_id, Extent.position.in_(list(POSITIONS.values())))
-    attach(version_id, pictures)
+    attach_chunks(version_id, pictures)
     update_row(
         Media.version,
         version_id,
@@ -182,24 +184,24 @@ def finish(claimed: Claimed, facts: Facts, pictures: Sequence[Picture], grace_us
         is_transposed=facts.is_transposed,
         is_motion=facts.is_motion,
     )
-    dating.redate(version_id, facts.taken)
+    photo_dates.refresh_date(version_id, facts.taken)
     # The gateway's thumbnail replaces any thumbnail that a client uploaded.
     plain_data.drop_thumbnail(version_id)
     queue.remove(PREVIEW, version_id)
     return True
 
 
-def confirm(version_id: str, pictures: Sequence[Picture], grace_us: int) -> bool:
+def confirm_chunks(version_id: str, pictures: Sequence[StoredRendition], grace_us: int) -> bool:
     """Record the copies of new chunks, and return whether the chunks can still be attached to the version."""
     # Build a list to avoid short-circuiting: every chunk's copies must be recorded, even if an earlier chunk is
     # unusable.
     are_usable = [_record_copies(picture, grace_us) for picture in pictures]
     if not all(are_usable):
         return False
-    return any(tree.is_kept(entry_id) for entry_id, _, _ in _about(version_id))
+    return any(tree.is_retained(entry_id) for entry_id, _, _ in _version_details(version_id))
 
 
-def attach(version_id: str, pictures: Sequence[Picture]) -> None:
+def attach_chunks(version_id: str, pictures: Sequence[StoredRendition]) -> None:
     """Attach confirmed chunks to a version as extents."""
     for picture in pictures:
         chunk_id = picture.chunk.chunk_id
@@ -207,21 +209,21 @@ def attach(version_id: str, pictures: Sequence[Picture]) -> None:
         update_row(Chunk.chunk_id, chunk_id, unreferenced_at=None)
 
 
-def _record_copies(picture: Picture, grace_us: int) -> bool:
+def _record_copies(picture: StoredRendition, grace_us: int) -> bool:
     """Record a new chunk's copies. Return False if it has none or garbage collection may be deleting it."""
     planned_at = _lock_planned(picture.chunk.chunk_id)
     if planned_at is None:
         return False
-    has_copies = plain_data.note_stored(picture.chunk)
+    has_copies = plain_data.record_copies(picture.chunk)
     return bool(has_copies) and now() - planned_at < grace_us
 
 
 def _stop_waiting(version_id: str, needs: str = "") -> None:
     # A version that is being reprocessed keeps its existing thumbnail and preview.
-    if _has_pictures(version_id):
-        _end_waiting(version_id, state="ready", needs="")
+    if _has_previews(version_id):
+        _set_state_if_waiting(version_id, state="ready", needs="")
     else:
-        _end_waiting(version_id, state="unsupported" if needs else "failed", needs=needs)
+        _set_state_if_waiting(version_id, state="unsupported" if needs else "failed", needs=needs)
 
 
 def _is_waiting(version_id: str) -> Any:
@@ -234,18 +236,18 @@ def _lock_if_waiting(version_id: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, int])
-def _about(version_id: str) -> Any:
+def _version_details(version_id: str) -> Any:
     query = Version.select(Entry.entry_id, Entry.name, Version.size_bytes)
     return query.join(Entry).where(Version.version_id == version_id)
 
 
 @prepared.change
-def _end_waiting(version_id: str, state: str, needs: str) -> Any:
+def _set_state_if_waiting(version_id: str, state: str, needs: str) -> Any:
     return Media.update(state=state, needs=needs).where(_is_waiting(version_id))
 
 
 @prepared.exists
-def _has_pictures(version_id: str) -> Any:
+def _has_previews(version_id: str) -> Any:
     return Extent.select(Extent.chunk).where(Extent.version == version_id, Extent.position == POSITIONS["thumbnail"])
 
 

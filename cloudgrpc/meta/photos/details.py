@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import searching, tree
+from cloudgrpc.meta.files import file_search, tree
 from cloudgrpc.meta.photos import captions, live_photos
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.captions import Caption
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 
 @dataclass(frozen=True)
@@ -23,14 +23,14 @@ class PhotoDetails:
     motions: list[File]
 
 
-def of_photo(person: Person, file_id: str) -> PhotoDetails:
+def get_for_photo(person: Principal, file_id: str) -> PhotoDetails:
     """Return the details of a file that the user can view. Raises: Missing."""
-    file = tree.reach(person, file_id)
+    file = tree.resolve_entry(person, file_id)
     motions: list[File] = []
     # A member who only has access to the still image can't access its folder, and must not find out about the video
     # next to it.
     with suppress(Missing):
-        folder = tree.reach_folder(person, file.parent_id or "")
-        video_ids = [video_id for _, video_id in live_photos.motions([file.entry_id])]
-        motions += searching.files_by_id(person, folder, video_ids).values()
-    return PhotoDetails(captions.of_file(file.entry_id), motions)
+        folder = tree.resolve_folder(person, file.parent_id or "")
+        video_ids = [video_id for _, video_id in live_photos.find_videos([file.entry_id])]
+        motions += file_search.get_files_by_id(person, folder, video_ids).values()
+    return PhotoDetails(captions.get_for_file(file.entry_id), motions)

@@ -18,11 +18,11 @@ from cloudgrpc.meta.photos.models import Media
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-STILL_ENDINGS = ("HEIC", "heic", "JPG", "jpg", "JPEG", "jpeg")
-MOTION_ENDINGS = ("MOV", "mov", "MP4", "mp4")
+STILL_EXTENSIONS = ("HEIC", "heic", "JPG", "jpg", "JPEG", "jpeg")
+VIDEO_EXTENSIONS = ("MOV", "mov", "MP4", "mp4")
 
 # Matching names aren't enough, because every phone counts from IMG_0001 and wraps around after IMG_9999.
-MAX_DISTANCE_US = 60_000_000
+MAX_TIME_GAP_US = 60_000_000
 
 # The other file in a pair.
 _Partner = Entry.alias("other")
@@ -34,22 +34,22 @@ _RivalMedia = Media.alias("rival_media")
 
 def has_still() -> Any:
     """Return a condition that is true if `Entry` and its `Media` are a Live Photo video whose still exists."""
-    is_its_still = _is_sibling(_Partner, _PartnerMedia, own_endings=MOTION_ENDINGS, its_endings=STILL_ENDINGS)
+    is_its_still = _is_sibling(_Partner, _PartnerMedia, own_endings=VIDEO_EXTENSIONS, its_endings=STILL_EXTENSIONS)
     stills = _Partner.select(_Partner.entry_id).join(_PartnerMedia, JOIN.CROSS).where(is_its_still)
     return Media.is_motion & fn.EXISTS(stills)
 
 
 @prepared.rows(tuple[str, str])
-def motions(ids: Sequence[str]) -> Any:
+def find_videos(ids: Sequence[str]) -> Any:
     """Return (still ID, video ID) pairs for the Live Photos among these images.
 
     If several images match a video, it belongs to the first in alphabetical order. This prefers a HEIC over its JPEG
     copy, so deleting the copy doesn't delete the video.
     """
-    is_rival = _is_sibling(_Rival, _RivalMedia, own_endings=STILL_ENDINGS, its_endings=STILL_ENDINGS)
+    is_rival = _is_sibling(_Rival, _RivalMedia, own_endings=STILL_EXTENSIONS, its_endings=STILL_EXTENSIONS)
     comes_first = fn.LOWER(_Rival.name) < fn.LOWER(Entry.name)
     better_stills = _Rival.select(_Rival.entry_id).join(_RivalMedia, JOIN.CROSS).where(is_rival, comes_first)
-    is_its_video = _is_sibling(_Partner, _PartnerMedia, own_endings=STILL_ENDINGS, its_endings=MOTION_ENDINGS)
+    is_its_video = _is_sibling(_Partner, _PartnerMedia, own_endings=STILL_EXTENSIONS, its_endings=VIDEO_EXTENSIONS)
     # SQLite joins the tables in a CROSS JOIN in the order they're written.
     return (
         Entry.select(Entry.entry_id, _Partner.entry_id)
@@ -62,7 +62,7 @@ def motions(ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def paired_videos(ids: Sequence[str]) -> Any:
+def filter_paired_videos(ids: Sequence[str]) -> Any:
     """Return the IDs in `ids` of Live Photo videos whose still image exists."""
     query = Entry.select(Entry.entry_id).join(Media, JOIN.CROSS)
     return query.where(Entry.entry_id.in_(ids), Media.version == Entry.version_id, has_still())
@@ -73,7 +73,7 @@ def _is_sibling(other: Any, other_media: Any, *, own_endings: Sequence[str], its
     # RTRIM strips trailing characters that appear in any of the extensions, so it stops at the dot.
     stem_with_dot = fn.RTRIM(Entry.name_key, "".join(own_endings))
     is_in_same_folder = (other.parent == Entry.parent) & other.trashed_at.is_null()
-    has_same_stem = other.name_key.in_([stem_with_dot.concat(ending) for ending in its_endings])
+    has_same_stem = other.name_key.in_([stem_with_dot.concat(ext) for ext in its_endings])
     is_its_media = other_media.version == other.version_id
-    is_near_in_time = fn.ABS(other_media.taken_at - Media.taken_at) < MAX_DISTANCE_US
+    is_near_in_time = fn.ABS(other_media.taken_at - Media.taken_at) < MAX_TIME_GAP_US
     return is_in_same_folder & has_same_stem & is_its_media & is_near_in_time

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING, Any, Protocol, TypedDict
 
 from peewee import JOIN, Value, fn
 
-from cloudgrpc.core.jobs import PREVIEW, SIDE_FILE, JobKind
+from cloudgrpc.core.jobs import PREVIEW, SIDECAR, JobKind
 from cloudgrpc.core.photos import anniversaries, dates, takeout
-from cloudgrpc.core.photos.media import MediaInfo, kind_of
+from cloudgrpc.core.photos.media import MediaInfo, detect_kind
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import locales
 from cloudgrpc.meta.accounts.models import Account
@@ -22,14 +22,14 @@ from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.photos.models import Media, SideFile
-from cloudgrpc.meta.prepared import inserted_together
+from cloudgrpc.meta.prepared import batch_inserts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
 PAGE = 2_000
 
-# The columns that `info` reads.
+# The columns that `info_from_row` reads.
 COLUMNS = (
     Media.kind.alias("media_kind"),
     Media.state.alias("media_state"),
@@ -41,7 +41,7 @@ COLUMNS = (
 )
 
 
-class Columns(TypedDict):
+class MediaColumns(TypedDict):
     """A row's values for `COLUMNS`. All are None if the version isn't a photo or video."""
 
     media_kind: str | None
@@ -53,7 +53,7 @@ class Columns(TypedDict):
     is_transposed: bool
 
 
-class Described(Protocol):
+class MediaCandidate(Protocol):
     """An upload, or a version together with its file name."""
 
     owner_id: str
@@ -65,7 +65,7 @@ class Described(Protocol):
 
 
 @dataclass(slots=True)
-class _Named:
+class _NamedVersion:
     version_id: str
     owner_id: str
     name: str
@@ -79,7 +79,7 @@ class _Named:
     has_row: bool
 
 
-def info(row: Columns) -> MediaInfo | None:
+def info_from_row(row: MediaColumns) -> MediaInfo | None:
     """Build a `MediaInfo` from the `COLUMNS` in a query row."""
     if (kind := row["media_kind"]) is None:
         return None
@@ -88,7 +88,7 @@ def info(row: Columns) -> MediaInfo | None:
     )
 
 
-def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
+def add(file: MediaCandidate, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
     """Add a row for a new version and queue the job that reads it, if the version needs them.
 
     `modified_at` is the file's modification time, which defaults to `stored_at`.
@@ -101,29 +101,29 @@ def add(file: Described, version_id: str, stored_at: int, modified_at: int | Non
         )
 
 
-def add_side_file(version_id: str, owner_id: str) -> None:
+def add_sidecar(version_id: str, owner_id: str) -> None:
     """Add a row and a job for an existing version that has turned out to be a sidecar file."""
-    insert_side_file(version_id)
-    queue.insert(SIDE_FILE.name, version_id, account_id=owner_id, version_id=version_id, priority=0, moment=now())
+    insert_sidecar(version_id)
+    queue.insert(SIDECAR.name, version_id, account_id=owner_id, version_id=version_id, priority=0, moment=now())
 
 
-def queue_waiting(is_chosen: Any = True) -> None:
+def queue_waiting(condition: Any = True) -> None:
     """Queue a job for each waiting version, even if its last job was given up.
 
-    `is_chosen` is a condition on `Media` that selects the versions.
+    `condition` is a condition on `Media` that selects the versions.
     """
-    waiting = Media.select(Media.version).where(Media.state == "waiting", is_chosen)
-    queue.forget_given_up(PREVIEW, waiting)
-    _jobs_for(is_chosen, now()).execute()
+    waiting = Media.select(Media.version).where(Media.state == "waiting", condition)
+    queue.delete_given_up(PREVIEW, waiting)
+    _insert_jobs_query(condition, now()).execute()
 
 
 @prepared.change
 def queue_new(version_ids: Sequence[str], moment: int) -> Any:
     """Queue jobs like `queue_waiting`, but for new versions, which can't have a job yet."""
-    return _jobs_for(Media.version.in_(version_ids), moment)
+    return _insert_jobs_query(Media.version.in_(version_ids), moment)
 
 
-def review(version_id: str | None) -> None:
+def add_if_needed(version_id: str | None) -> None:
     """Add a row for a version whose name or type has changed, if it now needs one.
 
     `version_id` is None for a folder.
@@ -133,18 +133,18 @@ def review(version_id: str | None) -> None:
         add(version, version.version_id, version.created_at, version.modified_at)
 
 
-def zone_of(account_id: str) -> tzinfo:
+def get_time_zone(account_id: str) -> tzinfo:
     """Return the time zone that the UTC times of an account's photos are converted to."""
     name, offset_s = _zone(account_id) or ("", 0)
-    return locales.zone(name, timezone(timedelta(seconds=offset_s)))
+    return locales.get_zone(name, timezone(timedelta(seconds=offset_s)))
 
 
 def year_range(account_id: str) -> tuple[int, int]:
     """Return the years of a drive's oldest and newest photos, including the trash and previous versions."""
-    return anniversaries.year_of(_first_taken_at(account_id)), anniversaries.year_of(_last_taken_at(account_id))
+    return anniversaries.year_taken(_first_taken_at(account_id)), anniversaries.year_taken(_last_taken_at(account_id))
 
 
-def copied(version_id: Any, account_id: Any) -> dict[Any, Any]:
+def values_for_copy(version_id: Any, account_id: Any) -> dict[Any, Any]:
     """Return the column values for copying a `Media` row to another version and owner."""
     kept = Media.kind, Media.taken_at, Media.is_dated, Media.width, Media.height, Media.duration_ms, Media.state
     changed_at = Version.select(fn.COALESCE(Version.modified_ns / 1000, Version.created_at))
@@ -158,21 +158,21 @@ def copied(version_id: Any, account_id: Any) -> dict[Any, Any]:
 def add_missing() -> None:
     """Backfill rows and jobs for versions that were stored by an earlier release."""
     after = ""
-    while found := _without_row(after):
-        with inserted_together(insert, insert_side_file):
-            for version in found:
+    while versions := _versions_without_row(after):
+        with batch_inserts(insert, insert_sidecar):
+            for version in versions:
                 _add_row(version, version.version_id, version.created_at, version.modified_at)
-        after = found[-1].version_id
+        after = versions[-1].version_id
     queue_waiting()
-    queue_unread_side_files()
+    queue_unread_sidecars()
 
 
-def queue_unread_side_files() -> None:
+def queue_unread_sidecars() -> None:
     """Queue a job for each unread sidecar file, even if its last job was given up."""
     unread = SideFile.select(SideFile.version).join(Version).join(Entry).where(~SideFile.is_read)
-    queue.forget_given_up(SIDE_FILE, unread)
-    queue.insertion_for_rows(
-        SIDE_FILE,
+    queue.delete_given_up(SIDECAR, unread)
+    queue.build_insert_for_rows(
+        SIDECAR,
         unread,
         now(),
         subject=SideFile.version,
@@ -182,7 +182,7 @@ def queue_unread_side_files() -> None:
     ).execute()
 
 
-def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int) -> tuple[JobKind, int] | None:
+def _add_row(file: MediaCandidate, version_id: str, stored_at: int, modified_at: int) -> tuple[JobKind, int] | None:
     """Add a version's `Media` or `SideFile` row, and return the kind and priority of the job it needs.
 
     Return None for versions that don't need a row.
@@ -190,13 +190,13 @@ def _add_row(file: Described, version_id: str, stored_at: int, modified_at: int)
     A sidecar file is the JSON file where Google Takeout stores a photo's date. Until a photo's job has read its
     content, its date is guessed from its name or modification time.
     """
-    kind = kind_of(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
+    kind = detect_kind(file.name, file.mime_type) if file.size_bytes and not file.link_target else ""
     if not kind:
-        if not takeout.is_side_file(file.name, file.size_bytes):
+        if not takeout.is_sidecar(file.name, file.size_bytes):
             return None
-        insert_side_file(version_id)
-        return SIDE_FILE, 0
-    taken_at = dates.by_name(file.name, file.modified_ns, stored_at, zone_of(file.owner_id))
+        insert_sidecar(version_id)
+        return SIDECAR, 0
+    taken_at = dates.from_name(file.name, file.modified_ns, stored_at, get_time_zone(file.owner_id))
     changed_at = modified_at if file.modified_ns is None else file.modified_ns // 1000
     insert(version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
     return PREVIEW, _priority(taken_at)
@@ -207,10 +207,10 @@ def _priority(taken_at: Any) -> Any:
     return 0 - taken_at
 
 
-def _jobs_for(is_chosen: Any, moment: int) -> Any:
-    return queue.insertion_for_rows(
+def _insert_jobs_query(condition: Any, moment: int) -> Any:
+    return queue.build_insert_for_rows(
         PREVIEW,
-        Media.select().where(Media.state == "waiting", is_chosen),
+        Media.select().where(Media.state == "waiting", condition),
         moment,
         subject=Media.version,
         priority=_priority(Media.taken_at),
@@ -219,7 +219,7 @@ def _jobs_for(is_chosen: Any, moment: int) -> Any:
     )
 
 
-def _named() -> Any:
+def _select_named_versions() -> Any:
     return (
         Version.select(
             Version.version_id,
@@ -245,7 +245,7 @@ def insert(version_id: str, account_id: str, kind: str, taken_at: int, changed_a
 
 
 @prepared.change
-def insert_side_file(version_id: str) -> Any:
+def insert_sidecar(version_id: str) -> Any:
     return SideFile.insert(version=version_id)
 
 
@@ -266,12 +266,14 @@ def _last_taken_at(account_id: str) -> Any:
     return Media.select(fn.MAX(Media.taken_at)).where(Media.account_id == account_id)
 
 
-@prepared.row(_Named)
+@prepared.row(_NamedVersion)
 def _named_version(version_id: str) -> Any:
-    return _named().where(Version.version_id == version_id)
+    return _select_named_versions().where(Version.version_id == version_id)
 
 
-@prepared.rows(_Named)
-def _without_row(after: str) -> Any:
-    query = _named().where(Version.version_id > after, Media.version.is_null(), SideFile.version.is_null())
+@prepared.rows(_NamedVersion)
+def _versions_without_row(after: str) -> Any:
+    query = _select_named_versions().where(
+        Version.version_id > after, Media.version.is_null(), SideFile.version.is_null()
+    )
     return query.order_by(Version.version_id).limit(PAGE)

@@ -20,8 +20,8 @@ from cloudgrpc.meta.photos.models import HiddenDay, Media
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.searching import Found
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.meta.files.tree import Principal
 
 # The row of photos is only a reminder, and each thumbnail uses data. The day's other photos can be reached from the
 # viewer.
@@ -37,11 +37,11 @@ class EarlierDay:
     """A day whose anniversary is today, with its latest photos."""
 
     day: date
-    photos: list[Found]
+    photos: list[SearchHit]
 
 
 @dataclass(frozen=True)
-class Choices:
+class OnThisDayPreferences:
     """Whether a user wants to see "On this day" at all, and the days they've hidden, most recent first."""
 
     is_enabled: bool
@@ -49,45 +49,47 @@ class Choices:
 
 
 @dataclass(frozen=True)
-class ChoicesChange:
-    """An update to `Choices`. None leaves a field unchanged, so two devices don't undo each other's changes."""
+class OnThisDayPreferencesUpdate:
+    """An update to `OnThisDayPreferences`. None leaves a field unchanged, so two devices don't undo each other's
+    changes.
+    """
 
     is_enabled: bool | None = None
     day_to_hide: date | None = None
     day_to_show: date | None = None
 
 
-def earlier_days(person: Person, today: date) -> list[EarlierDay]:
+def list_earlier_days(person: Principal, today: date) -> list[EarlierDay]:
     """Return the most recent days with today's date that have photos in the user's drive and aren't hidden."""
-    chosen = choices(person.account_id)
-    if not chosen.is_enabled:
+    preferences = choices(person.account_id)
+    if not preferences.is_enabled:
         return []
     first_year, last_year = media.year_range(person.account_id)
-    found: list[EarlierDay] = []
-    for day in anniversaries.earlier_days(today, first_year, last_year):
-        since, before = anniversaries.span_of(day)
+    days: list[EarlierDay] = []
+    for day in anniversaries.find_earlier_days(today, first_year, last_year):
+        since, before = anniversaries.day_bounds(day)
 
         # Most days have no photos, and one lookup in the date index is much cheaper than fetching an empty page.
-        if day in chosen.hidden_days or not _has_media(person.account_id, since, before):
+        if day in preferences.hidden_days or not _has_media(person.account_id, since, before):
             continue
-        of_day = PhotoFilter(since=since, before=before, joins_live_photos=True)
-        photos, _ = timeline.page(person, of_day, after=None, limit=PHOTOS_PER_DAY)
+        day_filter = PhotoFilter(since=since, before=before, joins_live_photos=True)
+        photos, _ = timeline.list_page(person, day_filter, after=None, limit=PHOTOS_PER_DAY)
 
         # The index also covers PDFs, previous versions and the trash, which the timeline excludes.
         if photos:
-            found.append(EarlierDay(day, photos))
-        if len(found) == MAX_DAYS:
+            days.append(EarlierDay(day, photos))
+        if len(days) == MAX_DAYS:
             break
-    return found
+    return days
 
 
-def choices(account_id: str) -> Choices:
+def choices(account_id: str) -> OnThisDayPreferences:
     """Return the account's "On this day" preferences."""
     hidden_days = [date.fromisoformat(day) for day in _hidden_days(account_id)]
-    return Choices(is_enabled=_is_enabled(account_id), hidden_days=sorted(hidden_days, reverse=True))
+    return OnThisDayPreferences(is_enabled=_is_enabled(account_id), hidden_days=sorted(hidden_days, reverse=True))
 
 
-def choose(account_id: str, change: ChoicesChange) -> Choices:
+def update_preferences(account_id: str, change: OnThisDayPreferencesUpdate) -> OnThisDayPreferences:
     """Apply a change idempotently and return the updated preferences. Raises: TooManyHiddenDays."""
     # The lock stops concurrent changes from exceeding the limit together.
     tree.lock([account_id])
@@ -98,12 +100,12 @@ def choose(account_id: str, change: ChoicesChange) -> Choices:
         HiddenDay.delete().where(is_that_day).execute()
     if change.day_to_hide:
         HiddenDay.insert(account=account_id, day=change.day_to_hide.isoformat()).on_conflict_ignore().execute()
-    chosen = choices(account_id)
+    preferences = choices(account_id)
 
     # Raising rolls back the transaction, including the new row.
-    if len(chosen.hidden_days) > MAX_HIDDEN_DAYS:
+    if len(preferences.hidden_days) > MAX_HIDDEN_DAYS:
         raise TooManyHiddenDays(most=MAX_HIDDEN_DAYS)
-    return chosen
+    return preferences
 
 
 @prepared.exists
@@ -118,5 +120,5 @@ def _hidden_days(account_id: str) -> Any:
 
 @prepared.exists
 def _has_media(account_id: str, since: int, before: int) -> Any:
-    is_of_day = (Media.taken_at >= since) & (Media.taken_at < before)
-    return Media.select(Media.taken_at).where(Media.account_id == account_id, is_of_day).limit(1)
+    is_in_range = (Media.taken_at >= since) & (Media.taken_at < before)
+    return Media.select(Media.taken_at).where(Media.account_id == account_id, is_in_range).limit(1)

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.photos.media import Size
-    from cloudgrpc.meta.files.chunk_lists import Piece
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # The number of thumbnails and previews checked per run.
 PAGE = 1_000
@@ -37,47 +37,49 @@ class RequestedVersion(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Found:
+class PreviewLookup:
     # The chunk that stores the image, or else a thumbnail that a client uploaded.
-    picture: Piece | bytes | None
+    picture: VersionChunk | bytes | None
     is_waiting: bool
 
 
-def find_each(person: Person, wanted: Sequence[RequestedVersion], size: Size) -> list[tuple[File, Found] | CloudError]:
+def find_many(
+    person: Principal, wanted: Sequence[RequestedVersion], size: Size
+) -> list[tuple[File, PreviewLookup] | CloudError]:
     """Look up files with their thumbnails or previews (depending on `size`), in the order of `wanted`.
 
     Files in the user's trash are found too, but only their latest version. If a lookup fails, an error is returned in
     place of that file: Missing, VersionUnknown, KeyDamaged or MasterKeyMissing.
     """
-    newest = files.in_reached_folders(person, [one.file_id for one in wanted])
-    stored = chunk_lists.pieces_at(POSITIONS[size], {file.version_id: file.seal for file in newest.values()})
+    newest = files.find_in_accessible_folders(person, [request.file_id for request in wanted])
+    stored = chunk_lists.get_chunks_at(POSITIONS[size], {file.version_id: file.seal for file in newest.values()})
 
-    def find_one(one: RequestedVersion) -> tuple[File, Found] | CloudError:
+    def find_one(request: RequestedVersion) -> tuple[File, PreviewLookup] | CloudError:
         try:
-            file = newest.get(one.file_id)
-            if file is None or one.version not in {0, file.version}:
-                file = _find_file(person, one)
+            file = newest.get(request.file_id)
+            if file is None or request.version not in {0, file.version}:
+                file = _find_file(person, request)
             piece = stored.get(file.version_id)
-            return file, Found(piece, is_waiting=False) if piece else find(file.version_id, size)
+            return file, PreviewLookup(piece, is_waiting=False) if piece else find(file.version_id, size)
         except CloudError as error:
             return error
 
-    return [find_one(one) for one in wanted]
+    return [find_one(request) for request in wanted]
 
 
-def find(version_id: str, size: Size) -> Found:
+def find(version_id: str, size: Size) -> PreviewLookup:
     """Return a version's thumbnail or preview. Thumbnails fall back to one that a client uploaded.
 
     Raises: KeyDamaged.
     """
     # Read the state first, so that images stored between the two queries are still found.
     _, state = _state(version_id) or ("", "")
-    for piece in chunk_lists.pieces(version_id, POSITIONS[size] - 1, 1):
-        return Found(piece, is_waiting=False)
-    return Found(thumbnails.read(version_id) if size == "thumbnail" else None, state == "waiting")
+    for piece in chunk_lists.list_chunks(version_id, POSITIONS[size] - 1, 1):
+        return PreviewLookup(piece, is_waiting=False)
+    return PreviewLookup(thumbnails.read(version_id) if size == "thumbnail" else None, state == "waiting")
 
 
-def lost(after: str) -> tuple[list[str], str]:
+def find_lost(after: str) -> tuple[list[str], str]:
     """Check the next page of stored thumbnails and previews after a chunk ID.
 
     Return the versions that have an image with no good copy, and the chunk ID to continue from.
@@ -102,11 +104,11 @@ def discard(version_id: str) -> None:
     media.queue_waiting(Media.version == version_id)
 
 
-def _find_file(person: Person, wanted: RequestedVersion) -> File:
+def _find_file(person: Principal, wanted: RequestedVersion) -> File:
     try:
         return files.find_file(person, wanted.file_id, wanted.version)
     except Missing:
-        file = files.find_with_trash(person, wanted.file_id)
+        file = files.find_including_trash(person, wanted.file_id)
         if wanted.version not in {0, file.version}:
             raise
         return file

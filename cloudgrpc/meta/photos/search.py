@@ -12,7 +12,7 @@ from peewee import SQL, NodeList
 
 from cloudgrpc.core.photos.search import key_parts
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.photos import hidden, media
+from cloudgrpc.meta.photos import hidden_filter, media
 from cloudgrpc.meta.photos.models import Media, StoredCaption
 
 if TYPE_CHECKING:
@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 _NOTHING = SQL("1 = 0")
 
 
-def narrowed(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
+def apply_search(photos: Any, owner_id: str, search: PhotoSearch) -> Any:
     """Add a search's conditions to a query on `Entry` and `Media`."""
     if search.words:
         # With a join, PostgreSQL might rescan all captions for each photo.
         owned = StoredCaption.select(StoredCaption.entry).where(StoredCaption.account_id == owner_id)
-        photos = photos.where(hidden.is_in(Entry.entry_id, owned.where(_has_words(search.words))))
+        photos = photos.where(hidden_filter.is_in(Entry.entry_id, owned.where(_has_words(search.words))))
     if search.kind == "screenshot":
-        photos = photos.where(hidden.is_screenshot(Entry))
+        photos = photos.where(hidden_filter.is_screenshot(Entry))
     elif search.kind:
         photos = photos.where(Media.kind == search.kind)
     if search.year or search.month:

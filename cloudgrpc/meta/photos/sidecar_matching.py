@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN
 
 from cloudgrpc.core.photos import takeout
-from cloudgrpc.core.photos.takeout import SideFacts
+from cloudgrpc.core.photos.takeout import SidecarMetadata
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.files.provenance import is_owners_own
@@ -49,7 +49,7 @@ class _Neighbour:
         return sidecar_name in takeout.sidecar_names(self.name_key, is_motion=bool(self.is_motion))
 
 
-def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SideFacts:
+def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool) -> SidecarMetadata:
     """Return what the owner's best-fitting sidecar file says about a photo. An ambiguous one says nothing.
 
     This also queues files such as `a.json`, which only the photo beside them reveals as sidecar files. Other people's
@@ -65,8 +65,8 @@ def facts_for(owner_id: str, folder_id: str, photo_name: str, *, is_motion: bool
         if not sidecar.is_read:
             break
         if sidecar.taken_at is not None and not (is_truncated and _is_ambiguous(folder_id, name, photo_name)):
-            return SideFacts(sidecar.taken_at, bool(sidecar.hides_photo))
-    return SideFacts()
+            return SidecarMetadata(sidecar.taken_at, bool(sidecar.hides_photo))
+    return SidecarMetadata()
 
 
 def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Candidate]:
@@ -74,7 +74,7 @@ def queue_named(owner_id: str, folder_id: str, names: Sequence[str]) -> list[Can
     found = [one for one in _candidates(folder_id, names) if takeout.is_small_json(one.name_key, one.size_bytes)]
     for candidate in found:
         if candidate.is_read is None:
-            media.add_side_file(candidate.version_id, owner_id)
+            media.add_sidecar(candidate.version_id, owner_id)
     return found
 
 

@@ -11,32 +11,32 @@ from cloudgrpc.meta.files import checksums, files, tree
 from cloudgrpc.meta.photos.models import Thumbnail
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
 
 # How many times smaller than its file a thumbnail must be. Thumbnails don't count against any quota, so this limits how
 # much an account can store in the database.
-SMALLER_BY = 4
+MIN_SIZE_RATIO = 4
 
 
-def store(person: Person, file_id: str, version: int, picture: bytes) -> None:
+def store(person: Principal, file_id: str, version: int, picture: bytes) -> None:
     """Store a thumbnail for a version, unless it already has one.
 
     Raises: Missing, VersionUnknown, ReadOnlyShare, InvalidField.
     """
-    tree.lock([tree.reach_file(person, file_id).check_writable().owner_id])
+    tree.lock([tree.resolve_file(person, file_id).check_writable().owner_id])
     file = files.find_file(person, file_id, version)
-    if len(picture) * SMALLER_BY > file.size_bytes:
-        raise InvalidField(field="body", reason=f"must be at least {SMALLER_BY} times smaller than the file")
+    if len(picture) * MIN_SIZE_RATIO > file.size_bytes:
+        raise InvalidField(field="body", reason=f"must be at least {MIN_SIZE_RATIO} times smaller than the file")
     if file.media is None or file.media.state != "ready":
-        content = file.seal.close_thumbnail(picture) if file.seal else base64.b64encode(picture).decode()
+        content = file.seal.encrypt_thumbnail(picture) if file.seal else base64.b64encode(picture).decode()
         Thumbnail.insert(version=file.version_id, content=content).on_conflict_ignore().execute()
 
 
 def read(version_id: str) -> bytes | None:
     """Return the thumbnail of a version. Raises: KeyDamaged."""
     for content in _content(version_id):
-        seal = checksums.content(version_id).seal
-        return seal.open_thumbnail(content) if seal else base64.b64decode(content)
+        seal = checksums.get_content(version_id).seal
+        return seal.decrypt_thumbnail(content) if seal else base64.b64decode(content)
     return None
 
 

@@ -12,16 +12,16 @@ from peewee import JOIN, fn
 from cloudgrpc.core.photos.search import PhotoSearch
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import prefer_indexes, rows
-from cloudgrpc.meta.files import past, searching, totals, tree
+from cloudgrpc.meta.files import file_search, totals, trash_and_versions, tree
 from cloudgrpc.meta.files.models import Entry, Favourite, Version
-from cloudgrpc.meta.photos import hidden, live_photos
+from cloudgrpc.meta.photos import hidden_filter, live_photos
 from cloudgrpc.meta.photos.models import Media
-from cloudgrpc.meta.photos.search import narrowed
+from cloudgrpc.meta.photos.search import apply_search
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.files.searching import Found
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 NO_SEARCH = PhotoSearch()
 
@@ -54,153 +54,163 @@ class PhotoFilter:
         return Media.changed_at if self.is_by_change else Media.taken_at
 
 
-class _Folder(NamedTuple):
+class _TimelineFolder(NamedTuple):
     owner_id: str
     entry_id: str
     depth: int
 
 
-def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
+def list_months(person: Principal, wanted: PhotoFilter) -> list[tuple[str, int]]:
     """Return each month that has photos (as "2024-03") with its photo count, newest first. Raises: Missing."""
-    folder = tree.reach_folder(person, wanted.folder_id)
+    folder = tree.resolve_folder(person, wanted.folder_id)
     # Otherwise PostgreSQL would start a search by kind or date from all entries, instead of the few matching photos.
     prefer_indexes(for_order=wanted.search != NO_SEARCH and wanted.uses_date_index)
     plain = replace(wanted, joins_live_photos=False)
     # For a whole drive with no filter, use the running totals to avoid reading every photo. They include Live Photo
     # videos, so subtract those unless they're listed separately.
     if folder.depth == 0 and plain == PhotoFilter(wanted.folder_id):
-        counts = _months_of_drive(folder)
+        counts = _count_drive_by_month(folder)
         if wanted.joins_live_photos:
-            counts -= _by_month(_photos(person.account_id, folder, plain).where(live_photos.has_still()))
+            counts -= _count_by_month(_select_photos(person.account_id, folder, plain).where(live_photos.has_still()))
     else:
-        counts = _by_month(_photos(person.account_id, folder, wanted))
+        counts = _count_by_month(_select_photos(person.account_id, folder, wanted))
     return sorted(counts.items(), reverse=True)
 
 
-def page(
-    person: Person, wanted: PhotoFilter, after: tuple[int, str] | None, limit: int
-) -> tuple[list[Found], tuple[int, str] | None]:
+def list_page(
+    person: Principal, wanted: PhotoFilter, after: tuple[int, str] | None, limit: int
+) -> tuple[list[SearchHit], tuple[int, str] | None]:
     """Return up to `limit` photos, newest first, starting after the cursor `after`.
 
     The second return value is the cursor for the next page (the last photo's date and ID), or None on the last page.
 
     Raises: Missing.
     """
-    folder = tree.reach_folder(person, wanted.folder_id)
+    folder = tree.resolve_folder(person, wanted.folder_id)
     if wanted.is_undecoded:
-        undecoded = searching.falling(_undecoded(folder, wanted), after, limit + 1)
-        return searching.newest_first(person, folder, rows(undecoded), limit)
+        undecoded = file_search.paginate_by_time(_select_undecoded(folder, wanted), after, limit + 1)
+        return file_search.build_dated_page(person, folder, rows(undecoded), limit)
     prefer_indexes(for_order=wanted.uses_date_index)
-    read = _read_page(person, folder, wanted, after, limit + 1)
-    found, last = searching.newest_first(person, folder, read, limit)
-    return with_motions(person, folder, found) if wanted.joins_live_photos else found, last
+    page_rows = _read_page(person, folder, wanted, after, limit + 1)
+    photos, last = file_search.build_dated_page(person, folder, page_rows, limit)
+    return attach_live_videos(person, folder, photos) if wanted.joins_live_photos else photos, last
 
 
 def _read_page(
-    person: Person, folder: Reached, wanted: PhotoFilter, after: tuple[int, str] | None, count: int
-) -> list[searching.Dated]:
+    person: Principal, folder: AccessibleEntry, wanted: PhotoFilter, after: tuple[int, str] | None, count: int
+) -> list[file_search.DatedRow]:
     # Search queries come in too many shapes to prepare each one.
     if wanted.search != NO_SEARCH:
-        return rows(searching.falling(_dated(person.account_id, folder, wanted), after, count))
+        return rows(file_search.paginate_by_time(_select_page_rows(person.account_id, folder, wanted), after, count))
     # The query is prepared once per filter shape. The shape only records whether each bound is set and whether the
     # folder is the root. The actual values are passed as parameters.
     bounds = wanted.since, wanted.before
-    since, before = (None if one is None else 1 for one in bounds)
+    since, before = (None if bound is None else 1 for bound in bounds)
     shape = replace(wanted, folder_id="", since=since, before=before)
     query = _page_query(shape, min(folder.depth, 1), is_first=after is None)
     return query(person.account_id, folder.owner_id, folder.entry_id, *bounds, *(after or (0, "")), count)
 
 
-def _dated(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> Any:
-    return _photos(account_id, folder, wanted).select(wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
+def _select_page_rows(account_id: str, folder: AccessibleEntry | _TimelineFolder, wanted: PhotoFilter) -> Any:
+    return _select_photos(account_id, folder, wanted).select(wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
 
 
-def with_motions(person: Person, folder: Reached, found: list[Found]) -> list[Found]:
+def attach_live_videos(person: Principal, folder: AccessibleEntry, photos: list[SearchHit]) -> list[SearchHit]:
     """Attach each Live Photo's video to its still image, for files under `folder`."""
-    ids = [cast("File", one.entry).file_id for one in found]
-    pairs = live_photos.motions(ids)
-    videos = searching.files_by_id(person, folder, [video_id for _, video_id in pairs])
+    ids = [cast("File", photo.entry).file_id for photo in photos]
+    pairs = live_photos.find_videos(ids)
+    videos = file_search.get_files_by_id(person, folder, [video_id for _, video_id in pairs])
     motions = defaultdict[str, list["File"]](list)
     for still_id, video_id in pairs:
         motions[still_id] += [videos[video_id]] if video_id in videos else []
-    return [replace(one, motions=motions[one_id]) for one, one_id in zip(found, ids, strict=True)]
+    return [replace(photo, motions=motions[photo_id]) for photo, photo_id in zip(photos, ids, strict=True)]
 
 
 @functools.cache
-def _page_query(shape: PhotoFilter, depth: int, *, is_first: bool) -> prepared.Query[..., list[searching.Dated]]:
+def _page_query(
+    shape: PhotoFilter, depth: int, *, is_first: bool
+) -> prepared.PreparedQuery[..., list[file_search.DatedRow]]:
     """Prepare the query for all filters that set the same bounds as `shape`, whatever their values."""
 
     def build(*values: Any) -> Any:
         account_id, owner_id, folder_id, since, before, moment, entry_id, count = values
-        wanted = replace(shape, since=shape.since and since, before=shape.before and before)
-        query = _dated(account_id, _Folder(owner_id, folder_id, depth), wanted)
-        return searching.falling(query, None if is_first else (moment, entry_id), count)
+        filters = replace(shape, since=shape.since and since, before=shape.before and before)
+        query = _select_page_rows(account_id, _TimelineFolder(owner_id, folder_id, depth), filters)
+        return file_search.paginate_by_time(query, None if is_first else (moment, entry_id), count)
 
-    return prepared.rows(searching.Dated)(build)
+    return prepared.rows(file_search.DatedRow)(build)
 
 
-def _months_of_drive(root: Reached) -> Counter[str]:
+def _count_drive_by_month(root: AccessibleEntry) -> Counter[str]:
     """Count photos per month from the drive's totals, minus the trash, previous versions and hidden photos."""
-    counts = totals.kept(root.owner_id).counts - totals.of_trash(root.owner_id).counts
-    older = _joined(Entry, Version, Media).where(Entry.account == root.owner_id, past.WAS_REPLACED)
-    older = older.where(Entry.version_id != Version.version_id)
-    found = Counter({name: count for (kind, name), count in counts.items() if kind == totals.MONTH})
-    unshown = _joined(Entry, Version, Media).where(hidden.is_hidden_file(root.owner_id))
-    unshown = unshown.where(Entry.version_id == Version.version_id)
-    return found - _by_month(_below(root, older)) - _by_month(_below(root, unshown))
+    counts = totals.kept(root.owner_id).counts - totals.count_trash(root.owner_id).counts
+    previous = _join_in_order(Entry, Version, Media).where(
+        Entry.account == root.owner_id, trash_and_versions.WAS_REPLACED
+    )
+    previous = previous.where(Entry.version_id != Version.version_id)
+    month_counts = Counter({name: count for (kind, name), count in counts.items() if kind == totals.MONTH})
+    hidden_photos = _join_in_order(Entry, Version, Media).where(hidden_filter.is_hidden_file(root.owner_id))
+    hidden_photos = hidden_photos.where(Entry.version_id == Version.version_id)
+    return (
+        month_counts
+        - _count_by_month(_filter_by_folder(root, previous))
+        - _count_by_month(_filter_by_folder(root, hidden_photos))
+    )
 
 
-def _by_month(photos: Any) -> Counter[str]:
+def _count_by_month(photos: Any) -> Counter[str]:
     day = totals.DAY.alias("day")
     counts: Counter[str] = Counter()
     for days, count in rows(photos.select(day, fn.COUNT(Entry.entry_id)).group_by(day)):
-        counts[totals.month_of(days)] += count
+        counts[totals.day_to_month(days)] += count
     return counts
 
 
-def _photos(account_id: str, folder: Reached | _Folder, wanted: PhotoFilter) -> Any:
+def _select_photos(account_id: str, folder: AccessibleEntry | _TimelineFolder, wanted: PhotoFilter) -> Any:
     """Return a query for the latest versions of the photos and videos under a folder that match the filter.
 
     `account_id` is the user whose favourites are used. They don't have to own the folder.
     """
     if wanted.only_favourites:
         favourite_ids = Favourite.select(Favourite.entry).where(Favourite.account == account_id)
-        query = _joined(Entry, Version, Media).where(hidden.is_in(Entry.entry_id, favourite_ids))
+        query = _join_in_order(Entry, Version, Media).where(hidden_filter.is_in(Entry.entry_id, favourite_ids))
     else:
         # Few entries match the search words, so a word search starts from entries. The other join order uses a date
         # index, so a page only reads its own rows.
-        query = _joined(Entry, Version, Media) if wanted.search.words else _joined(Media, Version, Entry)
+        query = _join_in_order(Entry, Version, Media) if wanted.search.words else _join_in_order(Media, Version, Entry)
         if wanted.joins_live_photos:
             query = query.where(~live_photos.has_still())
-    query = _below(folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id))
+    query = _filter_by_folder(
+        folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id)
+    )
     if wanted.with_hidden:
-        query = query.where(~hidden.is_in_locked_folder(folder.owner_id))
+        query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
     else:
-        query = query.where(hidden.is_shown(folder.owner_id))
-    return _between(narrowed(query, folder.owner_id, wanted.search), wanted.moment, wanted)
+        query = query.where(hidden_filter.is_shown(folder.owner_id))
+    return _filter_by_time(apply_search(query, folder.owner_id, wanted.search), wanted.moment, wanted)
 
 
-def _undecoded(folder: Reached, wanted: PhotoFilter) -> Any:
+def _select_undecoded(folder: AccessibleEntry, wanted: PhotoFilter) -> Any:
     """Return a query for files under a folder that have an image or video MIME type but no `Media` row.
 
     No index covers these files, so this scans every entry in the drive.
     """
-    moment = fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at)
-    query = Entry.select(moment, Entry.entry_id, Entry.parent, Entry.name).where(Entry.account == folder.owner_id)
+    modified_at = fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at)
+    query = Entry.select(modified_at, Entry.entry_id, Entry.parent, Entry.name).where(Entry.account == folder.owner_id)
     query = query.join(Version, JOIN.CROSS).where(Version.version_id == Entry.version_id)
     is_decoded = fn.EXISTS(Media.select(Media.version).where(Media.version == Version.version_id, Media.kind != "pdf"))
     query = query.where(fn.LOWER(fn.SUBSTR(Version.mime_type, 1, 6)).in_(("image/", "video/")), ~is_decoded)
-    query = query.where(~hidden.is_in_locked_folder(folder.owner_id))
-    return _between(_below(folder, query), moment, wanted)
+    query = query.where(~hidden_filter.is_in_locked_folder(folder.owner_id))
+    return _filter_by_time(_filter_by_folder(folder, query), modified_at, wanted)
 
 
-def _between(query: Any, moment: Any, wanted: PhotoFilter) -> Any:
+def _filter_by_time(query: Any, moment: Any, wanted: PhotoFilter) -> Any:
     if wanted.since is not None:
         query = query.where(moment >= wanted.since)
     return query if wanted.before is None else query.where(moment < wanted.before)
 
 
-def _joined(first: Any, *others: Any) -> Any:
+def _join_in_order(first: Any, *others: Any) -> Any:
     """Return a query joining photos and videos to their versions and entries.
 
     SQLite reads the tables in the order given.
@@ -211,12 +221,12 @@ def _joined(first: Any, *others: Any) -> Any:
     return query.where(Media.kind != "pdf", Version.version_id == Media.version, Entry.entry_id == Version.entry)
 
 
-def _below(folder: Reached | _Folder, query: Any) -> Any:
+def _filter_by_folder(folder: AccessibleEntry | _TimelineFolder, query: Any) -> Any:
     """Restrict a query to the entries in a folder and its subfolders."""
     if folder.depth == 0:
-        return tree.only_live(query, folder.owner_id, folder.entry_id)
+        return tree.filter_live(query, folder.owner_id, folder.entry_id)
 
     # Concatenating turns the column into an expression, which stops the database from using an index on it.
     parent = Entry.parent.concat("")
-    folders = tree.folders_below(Entry.entry_id == folder.entry_id)
+    folders = tree.subfolders_cte(Entry.entry_id == folder.entry_id)
     return query.where(parent.in_(folders.select(folders.c.entry_id))).with_cte(folders)

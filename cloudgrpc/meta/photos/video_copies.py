@@ -22,14 +22,14 @@ from cloudgrpc.meta.files.models import Extent, Version
 from cloudgrpc.meta.jobs import queue
 from cloudgrpc.meta.jobs.models import Job
 from cloudgrpc.meta.photos import backlog
-from cloudgrpc.meta.photos.backlog import Claimed
+from cloudgrpc.meta.photos.backlog import ClaimedMediaJob
 from cloudgrpc.meta.photos.models import Media
 from cloudgrpc.meta.replication.models import Chunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.photos.backlog import Picture
+    from cloudgrpc.meta.photos.backlog import StoredRendition
 
 # Job priorities: a video that someone is watching comes before one that only has a link.
 PLAYED = 0
@@ -40,12 +40,12 @@ _IS_COPY = Extent.position < bounds.END_POSITION
 
 @dataclass(frozen=True)
 class ClaimedVideo:
-    video: Claimed
+    video: ClaimedMediaJob
     duration_ms: int
 
 
 @dataclass(frozen=True)
-class Limits:
+class VideoCopyLimits:
     """The maximum size and duration of a video that gets a copy."""
 
     size_bytes: int
@@ -53,7 +53,7 @@ class Limits:
 
 
 @dataclass(frozen=True)
-class Status:
+class VideoCopyStatus:
     """The state of a video's copy. `is_worth_asking` is true if a player calling `request` would have any effect."""
 
     state: bounds.State
@@ -61,13 +61,13 @@ class Status:
 
 
 @prepared.row(tuple[str, int])
-def stored(version_id: str) -> Any:
+def find_stored(version_id: str) -> Any:
     """Return the tag and size of a version's copy, or None if it has no copy."""
     query = Extent.select(fn.MIN(Extent.chunk), fn.SUM(Extent.length).cast("BIGINT"))
     return query.where(Extent.version == version_id, _IS_COPY).group_by(Extent.version)
 
 
-def status(version_id: str) -> Status:
+def get_status(version_id: str) -> VideoCopyStatus:
     """Return whether a video's copy is "ready", "waiting" or "none", and whether a player should request it.
 
     "none" includes a job that was given up, after which requests have no effect for a day. Requesting a waiting copy
@@ -75,14 +75,14 @@ def status(version_id: str) -> Status:
     """
     # The job is deleted and the copy is stored in the same transaction. Reading the job first guarantees that we see
     # one or the other.
-    job = queue.state(VIDEO_COPY, version_id)
-    if stored(version_id):
-        return Status("ready", is_worth_asking=False)
+    job = queue.get_state(VIDEO_COPY, version_id)
+    if find_stored(version_id):
+        return VideoCopyStatus("ready", is_worth_asking=False)
     if job is None:
-        return Status("none", is_worth_asking=True)
+        return VideoCopyStatus("none", is_worth_asking=True)
     if job.given_up_at is not None:
-        return Status("none", is_worth_asking=not job.blocks_adding(now()))
-    return Status("waiting", is_worth_asking=job.priority != PLAYED)
+        return VideoCopyStatus("none", is_worth_asking=not job.blocks_adding(now()))
+    return VideoCopyStatus("waiting", is_worth_asking=job.priority != PLAYED)
 
 
 def request(version_id: str, priority: int) -> None:
@@ -95,7 +95,7 @@ def request(version_id: str, priority: int) -> None:
         queue.set_priority(VIDEO_COPY, version_id, PLAYED)
 
 
-def next_due(after_account_id: str, limits: Limits) -> queue.Due | None:
+def next_due(after_account_id: str, limits: VideoCopyLimits) -> queue.DueJob | None:
     """Return the first due job within a worker's `limits` for the next account in round-robin order."""
     if not queue.is_any_due(VIDEO_COPY):
         return None
@@ -104,19 +104,21 @@ def next_due(after_account_id: str, limits: Limits) -> queue.Due | None:
     return later or _first_due("", moment, limits.size_bytes, limits.duration_ms)
 
 
-def drop_impossible(limits: Limits) -> None:
+def drop_impossible(limits: VideoCopyLimits) -> None:
     """Delete the jobs for videos that have turned out to be too long, too large or undecodable."""
-    impossible = _due_videos(now()).where(Media.state != "waiting", ~_fits(limits.size_bytes, limits.duration_ms))
+    impossible = _due_videos(now()).where(
+        Media.state != "waiting", ~_is_within_limits(limits.size_bytes, limits.duration_ms)
+    )
     for _, version_id in rows(impossible.limit(None)):
         queue.remove(VIDEO_COPY, version_id)
 
 
-def has_impossible(limits: Limits) -> bool:
+def has_impossible(limits: VideoCopyLimits) -> bool:
     """Return whether `drop_impossible` would delete anything."""
     return queue.is_any_due(VIDEO_COPY) and _is_any_impossible(now(), limits.size_bytes, limits.duration_ms)
 
 
-def claim(due: queue.Due) -> ClaimedVideo | None:
+def claim(due: queue.DueJob) -> ClaimedVideo | None:
     """Start an attempt, or return None if another is running or the video can't get a copy right now.
 
     This first evicts the account's oldest copies to make space for the largest possible copy of this duration. If it
@@ -124,18 +126,18 @@ def claim(due: queue.Due) -> ClaimedVideo | None:
     """
     version_id = due.subject
     tree.lock([due.account_id])
-    attempt = queue.take(VIDEO_COPY, version_id)
+    attempt = queue.claim(VIDEO_COPY, version_id)
     if attempt is None:
         return None
     version = Version.get_by_id(version_id)
-    if stored(version_id) or not tree.is_kept(version.entry_id):
+    if find_stored(version_id) or not tree.is_retained(version.entry_id):
         queue.remove(VIDEO_COPY, version_id)
         return None
     duration_ms = Media.get_by_id(version_id).duration_ms
     if not _evict_for(due.account_id, bounds.max_bytes(duration_ms)):
         decline(version_id)
         return None
-    video = Claimed(version_id, due.account_id, "video", version.entry.name, version.size_bytes, attempt)
+    video = ClaimedMediaJob(version_id, due.account_id, "video", version.entry.name, version.size_bytes, attempt)
     return ClaimedVideo(video, duration_ms)
 
 
@@ -147,15 +149,15 @@ def decline(version_id: str) -> None:
     queue.give_up(VIDEO_COPY, version_id, reason="")
 
 
-def finish(video: Claimed, chunks: Sequence[Picture], grace_us: int) -> bool:
+def finish(video: ClaimedMediaJob, chunks: Sequence[StoredRendition], grace_us: int) -> bool:
     """Attach the chunks to their version as extents.
 
     Return False if it's too late, leaving the chunks to garbage collection.
     """
     tree.lock([video.owner_id])
-    if not backlog.confirm(video.version_id, chunks, grace_us) or stored(video.version_id):
+    if not backlog.confirm_chunks(video.version_id, chunks, grace_us) or find_stored(video.version_id):
         return False
-    backlog.attach(video.version_id, chunks)
+    backlog.attach_chunks(video.version_id, chunks)
     queue.remove(VIDEO_COPY, video.version_id)
     return True
 
@@ -167,13 +169,13 @@ def _evict_for(owner_id: str, needed_bytes: int) -> bool:
     """
     copies = _copies_oldest_first(owner_id)
     used_bytes = sum(size_bytes for _, size_bytes, _ in copies)
-    allowed_bytes = Account.get_by_id(owner_id).quota_bytes * bounds.SHARE_OF_QUOTA
+    allowed_bytes = Account.get_by_id(owner_id).quota_bytes * bounds.MAX_QUOTA_FRACTION
     excess_bytes = used_bytes + needed_bytes - allowed_bytes
 
     day_ago = now() - DAY_US
     evicted_ids = []
-    for version_id, size_bytes, made_at in copies:
-        if excess_bytes > 0 and made_at <= day_ago:
+    for version_id, size_bytes, created_at in copies:
+        if excess_bytes > 0 and created_at <= day_ago:
             evicted_ids.append(version_id)
             excess_bytes -= size_bytes
     if excess_bytes > 0:
@@ -185,23 +187,23 @@ def _evict_for(owner_id: str, needed_bytes: int) -> bool:
 
 def _copies_oldest_first(owner_id: str) -> list[tuple[str, int, int]]:
     """Return the version ID, size in bytes and creation time of each video copy in an account."""
-    made_at = fn.MAX(Chunk.created_at)
+    created_at = fn.MAX(Chunk.created_at)
     return rows(
-        Extent.select(Extent.version, fn.SUM(Extent.length).cast("BIGINT"), made_at)
+        Extent.select(Extent.version, fn.SUM(Extent.length).cast("BIGINT"), created_at)
         .join(Chunk)
         .join(Media, on=(Media.version == Extent.version))
         .where(Media.account_id == owner_id, Media.kind == "video", _IS_COPY)
         .group_by(Extent.version)
-        .order_by(made_at)
+        .order_by(created_at)
     )
 
 
 def _due_videos(moment: int) -> Any:
-    query = queue.due_jobs(VIDEO_COPY.name, moment)
+    query = queue.select_first_due(VIDEO_COPY.name, moment)
     return query.join(Version, on=(Version.version_id == Job.version)).join(Media, on=(Media.version == Job.version))
 
 
-def _fits(size_bytes: int, duration_ms: int) -> Any:
+def _is_within_limits(size_bytes: int, duration_ms: int) -> Any:
     """Return a condition that is true if a video is decodable and within the limits.
 
     A video's duration is 0 until it has been read.
@@ -210,11 +212,11 @@ def _fits(size_bytes: int, duration_ms: int) -> Any:
     return is_decodable & (Version.size_bytes <= size_bytes) & Media.duration_ms.between(1, duration_ms)
 
 
-@prepared.row(queue.Due)
+@prepared.row(queue.DueJob)
 def _first_due(after_account_id: str, moment: int, size_bytes: int, duration_ms: int) -> Any:
-    return _due_videos(moment).where(Job.account_id > after_account_id, _fits(size_bytes, duration_ms))
+    return _due_videos(moment).where(Job.account_id > after_account_id, _is_within_limits(size_bytes, duration_ms))
 
 
 @prepared.exists
 def _is_any_impossible(moment: int, size_bytes: int, duration_ms: int) -> Any:
-    return _due_videos(moment).where(Media.state != "waiting", ~_fits(size_bytes, duration_ms))
+    return _due_videos(moment).where(Media.state != "waiting", ~_is_within_limits(size_bytes, duration_ms))

@@ -15,15 +15,15 @@ from peewee import EXCLUDED, chunked, fn
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.replication.placement import wanted_copies
-from cloudgrpc.core.replication.tally import NOBODY, NOTHING, SUMS, Tally
+from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import Cluster, new_id
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.prepared import inserted_together
+from cloudgrpc.meta.prepared import batch_inserts
 from cloudgrpc.meta.replication import tallies
 from cloudgrpc.meta.replication.models import AuditNote, AuditRange, RangeTally, TotalTally
-from cloudgrpc.meta.replication.tallies import ALL, Counted, Span, cut, within
+from cloudgrpc.meta.replication.tallies import ALL, IdSpan, SpanTallies, find_split_id, within
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -32,23 +32,23 @@ if TYPE_CHECKING:
 RANGE_ROWS = 2500
 
 # An upper bound that's larger than any length or timestamp.
-ANY = 1 << 62
+UNBOUNDED = 1 << 62
 
 # Maps (range, holders) to (length of the shortest chunk, tally).
-_Tallies = dict[tuple[str, str], tuple[int | None, Tally]]
+_Tallies = dict[tuple[str, str], tuple[int | None, ChunkTally]]
 
 
 @dataclass(frozen=True)
-class Recount:
+class RangeRecount:
     """The result of recounting a span, and the rows that it replaces."""
 
-    span: Span
+    span: IdSpan
     # The ranges to replace, as (`after_id`, `counted_at`) pairs.
     ranges: list[tuple[str, int]]
     # The audit notes to delete, as (`note_id`, `chunk_id`) pairs.
     notes: list[tuple[str, str]]
     # The new ranges. Empty for a small cluster.
-    counted: list[Counted]
+    counted: list[SpanTallies]
     counted_at: int
 
     @property
@@ -56,20 +56,20 @@ class Recount:
         return bool(self.ranges or self.notes or self.counted)
 
 
-def note(chunk_ids: Iterable[str]) -> None:
+def request_recount(chunk_ids: Iterable[str]) -> None:
     """Add audit notes for chunks that are under-replicated or whose copies have changed."""
     note_id = new_id()
     for batch in chunked(set(chunk_ids), 256):
-        _new_note.insert_all([(chunk_id, note_id) for chunk_id in batch])
+        _insert_note.insert_all([(chunk_id, note_id) for chunk_id in batch])
 
 
-def noted(after: str) -> Span | None:
+def find_changed_range(after: str) -> IdSpan | None:
     """Return the first range with an audit note after the given ID, wrapping around at the end."""
-    chunk_id = _first_noted(after) or _first_noted("")
-    return _span(_range_of(chunk_id)) if chunk_id else None
+    chunk_id = _first_changed_chunk(after) or _first_changed_chunk("")
+    return _to_span(_range_containing(chunk_id)) if chunk_id else None
 
 
-def with_loss(after: str) -> Span | None:
+def find_range_with_loss(after: str) -> IdSpan | None:
     """Return the first range from the given ID onwards that had lost chunks, wrapping around at the end.
 
     These ranges are recounted out of turn, so that the alert clears soon after the damaged files are deleted.
@@ -77,117 +77,119 @@ def with_loss(after: str) -> Span | None:
     # Check the total first. Otherwise PostgreSQL may read a row for every range just to find that none has lost chunks.
     if not any(_lost_chunks()):
         return None
-    spans = (span for first in (after, "") for span in tallies.spans_with(NOBODY, ANY, first))
+    spans = (span for first in (after, "") for span in tallies.find_spans(NO_HOLDERS, UNBOUNDED, first))
     return next((span for span in spans if span != ALL), None)
 
 
-def oldest() -> Span:
+def find_oldest_range() -> IdSpan:
     """Return the least recently counted range."""
-    return _span(_oldest(ANY))
+    return _to_span(_oldest_range(UNBOUNDED))
 
 
-def is_settled(idle_since_at: int) -> bool:
+def is_up_to_date(idle_since_at: int) -> bool:
     """Return whether every range has been counted since the cluster last changed, and within the last day."""
-    return _oldest(max(idle_since_at, now() - DAY_US)) is None
+    return _oldest_range(max(idle_since_at, now() - DAY_US)) is None
 
 
-def overdue() -> Span | None:
+def find_overdue_range() -> IdSpan | None:
     """Return a range that hasn't been counted since a node left or an admin requested an immediate repair.
 
     The range may have newer chunks on that node that don't appear in any tally yet.
     """
-    rows_of_moments = [*_departures(), *_repair_asked_at()]
-    present = now()
+    timestamp_rows = [*_departures(), *_repair_requested_at()]
+    current_time = now()
     causes = []
-    for moments in rows_of_moments:
+    for timestamps in timestamp_rows:
         # Ignore timestamps in the future, which come from a clock that was ahead.
-        causes += [at for at in moments if at and at <= present]
+        causes += [at for at in timestamps if at and at <= current_time]
     if not causes:
         return None
-    counted_before_last_cause = _oldest(max(causes))
-    return Span(*counted_before_last_cause) if counted_before_last_cause else None
+    counted_before_last_cause = _oldest_range(max(causes))
+    return IdSpan(*counted_before_last_cause) if counted_before_last_cause else None
 
 
-def recount(span: Span) -> Recount:
+def recount(span: IdSpan) -> RangeRecount:
     """Recount a range, splitting it if it has grown or merging it with the next if it has shrunk.
 
     This is read-only. The result lists the stored ranges and audit notes that were read, so that `store` can detect a
-    concurrent recount and delete only those notes. `cut` returns None if a span has no more than the given number of
-    rows.
+    concurrent recount and delete only those notes. `find_split_id` returns None if a span has no more than the given
+    number of rows.
     """
-    moment = now()
+    counted_at = now()
     # Reload the range, because it may have changed since the caller chose it.
-    span = _span(_range_from(span.after))
+    span = _to_span(_range_from(span.after))
     following = _range_from(span.last)
-    if following and following[0] == span.last and not cut(Span(span.after, following[1]), RANGE_ROWS):
-        span = Span(span.after, following[1])
+    if following and following[0] == span.last and not find_split_id(IdSpan(span.after, following[1]), RANGE_ROWS):
+        span = IdSpan(span.after, following[1])
     pieces = []
     rest = span
-    while cut(rest, 2 * RANGE_ROWS):
-        last = cut(rest, RANGE_ROWS)
+    while find_split_id(rest, 2 * RANGE_ROWS):
+        last = find_split_id(rest, RANGE_ROWS)
         if not last:
             break
-        pieces.append(Span(rest.after, last))
-        rest = Span(last, span.last)
+        pieces.append(IdSpan(rest.after, last))
+        rest = IdSpan(last, span.last)
     # `ALL` covers every ID. A cluster small enough to fit in one range stores no ranges and is counted on demand.
     counted = [tallies.count(piece) for piece in (*pieces, rest) if piece != ALL]
-    return Recount(span, _ranges_in(*span), _notes_in(*span), counted, moment)
+    return RangeRecount(span, _ranges_in(*span), _notes_in(*span), counted, counted_at)
 
 
-def store(done: Recount, factor: int) -> None:
+def store(result: RangeRecount, factor: int) -> None:
     """Replace a span's ranges and update the totals, unless another gateway has done so since the recount.
 
     `factor` is the configured replication factor. `holders` is a single string that lists the nodes with a good copy of
     a chunk.
     """
     _lock_cluster()
-    if _ranges_in(*done.span) != done.ranges:
+    if _ranges_in(*result.span) != result.ranges:
         return
-    before = {row[:2]: (row[2], Tally(*row[3:])) for row in _tallies_in(*done.span)}
+    before = {row[:2]: (row[2], ChunkTally(*row[3:])) for row in _tallies_in(*result.span)}
     after = {
-        (one.span.after, holders): (one.shortest_bytes.get(holders), tally)
-        for one in done.counted
-        for holders, tally in one.tallies.items()
+        (counted.span.after, holders): (counted.shortest_bytes.get(holders), tally)
+        for counted in result.counted
+        for holders, tally in counted.tallies.items()
     }
     _replace_tallies(before, after)
-    _forget_ranges(*done.span)
-    for one in done.counted:
-        prepared.insert_row(AuditRange, after_id=one.span.after, last_id=one.span.last, counted_at=done.counted_at)
-    _forget(done.notes)
+    _delete_ranges(*result.span)
+    for counted in result.counted:
+        prepared.insert_row(
+            AuditRange, after_id=counted.span.after, last_id=counted.span.last, counted_at=result.counted_at
+        )
+    _delete_notes(result.notes)
     # From now on, an upload with fewer copies than this adds an audit note. A small cluster has no ranges, so it needs
     # no notes.
-    _expect(wanted_copies(factor, tallies.staying_nodes()) if done.counted else 0)
+    _set_expected_copies(wanted_copies(factor, tallies.count_staying_nodes()) if result.counted else 0)
 
 
 def _replace_tallies(before: _Tallies, after: _Tallies) -> None:
     """Write the tally rows that changed, keyed by range and holders, and apply the differences to the totals."""
-    changes: defaultdict[str, Tally] = defaultdict(Tally)
+    changes: defaultdict[str, ChunkTally] = defaultdict(ChunkTally)
     for (after_id, holders), row in before.items() if before != after else ():
         if row != after.get((after_id, holders)):
-            _forget_tally(after_id, holders)
+            _delete_tally(after_id, holders)
             changes[holders] -= row[1]
-    with inserted_together(_new_tally):
+    with batch_inserts(_insert_tally):
         for (after_id, holders), row in after.items():
             if row != before.get((after_id, holders)):
-                _new_tally(after_id, holders, row[0], *vars(row[1]).values())
+                _insert_tally(after_id, holders, row[0], *vars(row[1]).values())
                 changes[holders] += row[1]
     for holders, change in changes.items():
-        if change != NOTHING:
+        if change != EMPTY_TALLY:
             _add_to_total(holders, *vars(change).values())
     if changes:
-        _forget_empty_totals()
+        _delete_empty_totals()
 
 
-def _forget(notes: Sequence[tuple[str, str]]) -> None:
+def _delete_notes(notes: Sequence[tuple[str, str]]) -> None:
     by_note: defaultdict[str, list[str]] = defaultdict(list)
     for note_id, chunk_id in notes:
         by_note[note_id].append(chunk_id)
     for note_id, chunk_ids in by_note.items():
-        _forget_notes(note_id, chunk_ids)
+        _delete_note_rows(note_id, chunk_ids)
 
 
-def _span(row: tuple[str, str] | None) -> Span:
-    return Span(*row) if row else ALL
+def _to_span(row: tuple[str, str] | None) -> IdSpan:
+    return IdSpan(*row) if row else ALL
 
 
 def _begins_in(after_id: Any, after: str, last: str) -> Any:
@@ -205,13 +207,13 @@ def _ranges() -> Any:
 
 @prepared.change
 def _add_to_total(holders: str, *change: int) -> Any:
-    sums = {getattr(TotalTally, name): getattr(TotalTally, name) + getattr(EXCLUDED, name) for name in SUMS}
-    query = TotalTally.insert(holders=holders, **dict(zip(SUMS, change, strict=True)))
+    sums = {getattr(TotalTally, name): getattr(TotalTally, name) + getattr(EXCLUDED, name) for name in TALLY_FIELDS}
+    query = TotalTally.insert(holders=holders, **dict(zip(TALLY_FIELDS, change, strict=True)))
     return query.on_conflict(conflict_target=[TotalTally.holders], update=sums)
 
 
 @prepared.row(tuple[str, str])
-def _range_of(chunk_id: str) -> Any:
+def _range_containing(chunk_id: str) -> Any:
     return _ranges().where(AuditRange.after_id < chunk_id).order_by(AuditRange.after_id.desc())
 
 
@@ -221,7 +223,7 @@ def _range_from(after: str) -> Any:
 
 
 @prepared.row(tuple[str, str])
-def _oldest(before: int) -> Any:
+def _oldest_range(before: int) -> Any:
     return _ranges().where(AuditRange.counted_at < before).order_by(AuditRange.counted_at)
 
 
@@ -233,23 +235,23 @@ def _ranges_in(after: str, last: str) -> Any:
 
 @prepared.rows(tuple[str, str, int | None, *tuple[int, ...]])
 def _tallies_in(after: str, last: str) -> Any:
-    columns = (getattr(RangeTally, name) for name in ("after_id", "holders", "shortest_bytes", *SUMS))
+    columns = (getattr(RangeTally, name) for name in ("after_id", "holders", "shortest_bytes", *TALLY_FIELDS))
     return RangeTally.select(*columns).where(_begins_in(RangeTally.after_id, after, last))
 
 
 @prepared.change
-def _new_tally(after_id: str, holders: str, shortest_bytes: int | None, *sums: int) -> Any:
-    named = dict(zip(SUMS, sums, strict=True))
+def _insert_tally(after_id: str, holders: str, shortest_bytes: int | None, *sums: int) -> Any:
+    named = dict(zip(TALLY_FIELDS, sums, strict=True))
     return RangeTally.insert(after_id=after_id, holders=holders, shortest_bytes=shortest_bytes, **named)
 
 
 @prepared.change
-def _forget_tally(after_id: str, holders: str) -> Any:
+def _delete_tally(after_id: str, holders: str) -> Any:
     return RangeTally.delete().where(RangeTally.after_id == after_id, RangeTally.holders == holders)
 
 
 @prepared.change
-def _new_note(chunk_id: str, note_id: str) -> Any:
+def _insert_note(chunk_id: str, note_id: str) -> Any:
     return AuditNote.insert(chunk_id=chunk_id, note_id=note_id)
 
 
@@ -259,23 +261,23 @@ def _notes_in(after: str, last: str) -> Any:
 
 
 @prepared.change
-def _forget_notes(note_id: str, ids: Sequence[str]) -> Any:
+def _delete_note_rows(note_id: str, ids: Sequence[str]) -> Any:
     return AuditNote.delete().where(AuditNote.chunk_id.in_(ids), AuditNote.note_id == note_id)
 
 
 @prepared.change
-def _expect(copies: int) -> Any:
+def _set_expected_copies(copies: int) -> Any:
     return Cluster.update(copies_expected=copies).where(Cluster.copies_expected != copies)
 
 
 @prepared.row(str | None)
-def _first_noted(after: str) -> Any:
+def _first_changed_chunk(after: str) -> Any:
     return AuditNote.select(fn.MIN(AuditNote.chunk_id)).where(AuditNote.chunk_id > after)
 
 
 @prepared.rows(int)
 def _lost_chunks() -> Any:
-    return TotalTally.select(TotalTally.chunks).where(TotalTally.holders == NOBODY)
+    return TotalTally.select(TotalTally.chunks).where(TotalTally.holders == NO_HOLDERS)
 
 
 @prepared.rows(tuple[int | None, int | None, int | None])
@@ -284,15 +286,15 @@ def _departures() -> Any:
 
 
 @prepared.rows(tuple[int])
-def _repair_asked_at() -> Any:
+def _repair_requested_at() -> Any:
     return Cluster.select(Cluster.repair_asked_at)
 
 
 @prepared.change
-def _forget_ranges(after: str, last: str) -> Any:
+def _delete_ranges(after: str, last: str) -> Any:
     return AuditRange.delete().where(_begins_in(AuditRange.after_id, after, last))
 
 
 @prepared.change
-def _forget_empty_totals() -> Any:
-    return TotalTally.delete().where(*(getattr(TotalTally, name) == 0 for name in SUMS))
+def _delete_empty_totals() -> Any:
+    return TotalTally.delete().where(*(getattr(TotalTally, name) == 0 for name in TALLY_FIELDS))

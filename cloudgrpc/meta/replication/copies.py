@@ -9,32 +9,32 @@ from peewee import SQL, fn
 
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.replication.placement import wanted_copies
-from cloudgrpc.core.replication.repair import Shortage
-from cloudgrpc.core.replication.spread import lacking
+from cloudgrpc.core.replication.repair import UnderReplicatedChunk
+from cloudgrpc.core.replication.spread import find_shortfall
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files.chunk_lists import Holder
+from cloudgrpc.meta.files.chunk_lists import ChunkReplica
 from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.replication import audit, spread
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
-from cloudgrpc.meta.replication.tallies import ALL, END, Span, staying_nodes
+from cloudgrpc.meta.replication.tallies import ALL, END, IdSpan, count_staying_nodes
 from cloudgrpc.meta.transfers.models import Receipt
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
     from cloudgrpc.core.replication.repair import CopyOrder
-    from cloudgrpc.core.replication.spread import Group, Lack, Member, Survey
-    from cloudgrpc.meta.replication.spread import Held
+    from cloudgrpc.core.replication.spread import ChunkGroup, CopyDeficit, CopyDistribution, ReplicaNode
+    from cloudgrpc.meta.replication.spread import ChunkLocations
 
 # This must match the condition of the partial index on bad copies exactly, or SQLite won't use the index.
 IS_BAD = Copy.state == SQL("'bad'")
 
 
 @dataclass(frozen=True)
-class Doubt:
+class SuspectCopy:
     """A bad copy that's worth rechecking: its node is online, and no online node has a good copy."""
 
     chunk_id: str
@@ -42,17 +42,17 @@ class Doubt:
     node_id: str
 
 
-def holders(chunk_ids: Sequence[str]) -> dict[str, list[Holder]]:
+def get_holders(chunk_ids: Sequence[str]) -> dict[str, list[ChunkReplica]]:
     """Return the nodes that store each chunk, good copies first. Copies marked for deletion are excluded."""
     query = (
         Copy.select(Copy.chunk, Copy.node, Copy.state)
         .where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state != "doomed"))
         .order_by(Copy.state.desc())
     )
-    found: dict[str, list[Holder]] = {chunk_id: [] for chunk_id in chunk_ids}
+    by_chunk: dict[str, list[ChunkReplica]] = {chunk_id: [] for chunk_id in chunk_ids}
     for chunk_id, node_id, state in rows(query):
-        found[chunk_id].append(Holder(node_id, state == "good"))
-    return found
+        by_chunk[chunk_id].append(ChunkReplica(node_id, state == "good"))
+    return by_chunk
 
 
 def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
@@ -66,12 +66,12 @@ def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
         .where((Copy.chunk == chunk_id) & (Copy.node == node_id) & (Copy.state == "good"))
         .execute()
     )
-    deleted_receipts = Receipt.delete().where((Receipt.chunk == chunk_id) & (Receipt.node_id == node_id)).execute()
+    deleted_acks = Receipt.delete().where((Receipt.chunk == chunk_id) & (Receipt.node_id == node_id)).execute()
     if changed:
-        audit.note([chunk_id])
-    if changed or deleted_receipts:
-        events.record(kinds.CopyBad(node_id=node_id, chunk_id=chunk_id, reason=reason))
-    return bool(changed or deleted_receipts)
+        audit.request_recount([chunk_id])
+    if changed or deleted_acks:
+        events.record(kinds.BadCopyFound(node_id=node_id, chunk_id=chunk_id, reason=reason))
+    return bool(changed or deleted_acks)
 
 
 def add_good(chunk_id: str, node_id: str) -> bool:
@@ -95,20 +95,22 @@ def add_good(chunk_id: str, node_id: str) -> bool:
         Copy.create(chunk=chunk_id, node=node_id, state="good", created_at=now())
     else:
         Copy.update(state="good", created_at=now()).where((Copy.chunk == chunk_id) & (Copy.node == node_id)).execute()
-    audit.note([chunk_id])
+    audit.request_recount([chunk_id])
     return True
 
 
-def report_made(orders: Sequence[CopyOrder]) -> None:
+def record_copy_events(orders: Sequence[CopyOrder]) -> None:
     """Record one event for each node that received copies in a batch."""
     for node_id in sorted({order.target for order in orders}):
-        its = [order for order in orders if order.target == node_id]
-        kind = kinds.CopiesMade if its[1:] else kinds.CopyMade
-        size = sum(order.length for order in its)
-        events.record(kind(node_id=node_id, chunk_id=its[0].chunk_id, copies=len(its), bytes=size))
+        node_orders = [order for order in orders if order.target == node_id]
+        kind = kinds.ChunksCopied if node_orders[1:] else kinds.ChunkCopied
+        size = sum(order.length for order in node_orders)
+        events.record(kind(node_id=node_id, chunk_id=node_orders[0].chunk_id, copies=len(node_orders), bytes=size))
 
 
-def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) -> list[Shortage]:
+def find_shortages(
+    survey: CopyDistribution, limit: int, waiting: Collection[str] = frozenset()
+) -> list[UnderReplicatedChunk]:
     """Return referenced chunks that have too few good copies, or whose copies could span more zones.
 
     Urgent chunks come first, then those with the fewest copies. Every chunk returned has a copy on an online node, and
@@ -117,30 +119,34 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
 
     A copy counts if its node isn't draining and is either online or only briefly offline.
     """
-    lacks = {group: lacking(group.holders, survey.members, survey.wanted) for group in survey.groups}
-    found = {group.holders: lack for group, lack in lacks.items() if lack}
-    ranks: dict[tuple[bool, int, int], list[Group]] = {}
-    for group, lack in lacks.items():
+    by_group = {group: find_shortfall(group.holders, survey.members, survey.wanted) for group in survey.groups}
+    by_holders = {group.holders: lack for group, lack in by_group.items() if lack}
+    ranks: dict[tuple[bool, int, int], list[ChunkGroup]] = {}
+    for group, lack in by_group.items():
         if lack:
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
     # A group is all the chunks with the same holders. For each rank, only search for chunks that fit on some node:
     # `-rank[2]` is the largest amount of free space on a node that could accept a copy.
-    chosen = spread.find([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
-    barred = _barred([one.chunk_id for one in chosen]) if chosen else {}
+    chosen = spread.find_chunks([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
+    barred = _find_barred_nodes([chunk.chunk_id for chunk in chosen]) if chosen else {}
     return [
-        _shortage(one, found[frozenset(one.holders)], survey.members, barred.get(one.chunk_id, frozenset()))
-        for one in chosen
-        if frozenset(one.holders) in found
+        _build_shortage(
+            chunk, by_holders[frozenset(chunk.holders)], survey.members, barred.get(chunk.chunk_id, frozenset())
+        )
+        for chunk in chosen
+        if frozenset(chunk.holders) in by_holders
     ]
 
 
-def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: frozenset[str]) -> Shortage:
+def _build_shortage(
+    chunk: ChunkLocations, lack: CopyDeficit, members: Mapping[str, ReplicaNode], barred: frozenset[str]
+) -> UnderReplicatedChunk:
     """Combine a chunk with its group's shortfall to build the input for repair planning.
 
     `barred` is the nodes that can't receive a new copy because they still have to delete their old one. `spread` is the
     number of missing copies that are only needed to cover more zones.
     """
-    return Shortage(
+    return UnderReplicatedChunk(
         chunk_id=chunk.chunk_id,
         length=chunk.length,
         checksum=chunk.checksum,
@@ -153,28 +159,28 @@ def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: fr
     )
 
 
-def next_bad(after: str, limit: int) -> Span | None:
+def find_next_bad_span(after: str, limit: int) -> IdSpan | None:
     """Return the span that covers the next `limit` bad copies, or None if there are no bad copies.
 
     Replacing a disk leaves millions of bad copies, so each run only examines some of them. The search wraps around at
     the end.
     """
     if ids := _bad_after(after, limit):
-        return Span(after, ids[-1] if len(ids) == limit else END)
-    return next_bad("", limit) if after else None
+        return IdSpan(after, ids[-1] if len(ids) == limit else END)
+    return find_next_bad_span("", limit) if after else None
 
 
-def doubts(limit: int, span: Span = ALL) -> list[Doubt]:
+def find_recheck_candidates(limit: int, span: IdSpan = ALL) -> list[SuspectCopy]:
     """Return bad copies that are worth rechecking because no online node has a good copy of the chunk.
 
     The order is random, so that copies that stay bad don't crowd out the rest.
     """
     other = Copy.alias()
-    its_node = Node.alias()
+    other_node = Node.alias()
     readable = (
         other.select()
-        .join(its_node, on=(its_node.node_id == other.node))
-        .where((other.chunk == Copy.chunk) & (other.state == "good") & its_node.is_online)
+        .join(other_node, on=(other_node.node_id == other.node))
+        .where((other.chunk == Copy.chunk) & (other.state == "good") & other_node.is_online)
     )
     query = (
         Copy.select(Copy.chunk, Chunk.checksum, Copy.node)
@@ -185,38 +191,38 @@ def doubts(limit: int, span: Span = ALL) -> list[Doubt]:
         .order_by(fn.RANDOM())
         .limit(limit)
     )
-    return records(Doubt, query)
+    return records(SuspectCopy, query)
 
 
-def needless_bad(factor: int, limit: int, span: Span = ALL) -> list[tuple[str, str]]:
+def find_replaced_bad(factor: int, limit: int, span: IdSpan = ALL) -> list[tuple[str, str]]:
     """Return (chunk ID, node ID) pairs for bad copies whose chunks have enough good copies again."""
     bad = Copy.select(Copy.chunk, Copy.node).where(_is_bad_in(span))
-    return rows(bad.where(_has_enough(factor)).limit(limit))
+    return rows(bad.where(_has_enough_copies(factor)).limit(limit))
 
 
-def drop_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
+def delete_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
     """Delete the rows for these bad copies, provided that their chunks still have enough good copies.
 
     If a node still has the file, its next inventory records it as a stray.
     """
-    has_enough = _has_enough(factor)
+    has_enough = _has_enough_copies(factor)
     for chunk_id, node_id in pairs:
         is_bad_copy = (Copy.chunk == chunk_id) & (Copy.node == node_id) & (Copy.state == "bad")
         Copy.delete().where(is_bad_copy & has_enough).execute()
 
 
-def _is_bad_in(span: Span) -> Any:
+def _is_bad_in(span: IdSpan) -> Any:
     return IS_BAD & (Copy.chunk > span.after) & (Copy.chunk <= span.last)
 
 
-def _has_enough(factor: int) -> Any:
+def _has_enough_copies(factor: int) -> Any:
     """Build the SQL condition that a copy's chunk has at least the target number of good copies."""
     good = Copy.alias()
     count = good.select(fn.COUNT(good.node)).where((good.chunk == Copy.chunk) & (good.state == "good"))
-    return count >= wanted_copies(factor, staying_nodes())
+    return count >= wanted_copies(factor, count_staying_nodes())
 
 
-def _barred(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
+def _find_barred_nodes(chunk_ids: Sequence[str]) -> dict[str, frozenset[str]]:
     """Map each chunk to the nodes that still have to delete their copy of it."""
     doomed = Copy.select(Copy.chunk, Copy.node).where(Copy.chunk.in_(list(chunk_ids)) & (Copy.state == "doomed"))
     strays = Stray.select(Stray.chunk_id, Stray.node).where(

@@ -87,7 +87,7 @@ class AuditRange(Table):
 
 
 class TallyColumns(Table):
-    """Columns for the fields of `core.replication.tally.Tally`. See that class for their meaning."""
+    """Columns for the fields of `core.replication.tally.ChunkTally`. See that class for their meaning."""
 
     chunks = BigIntegerField()
     size_bytes = BigIntegerField()

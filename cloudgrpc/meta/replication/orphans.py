@@ -21,8 +21,8 @@ from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.database.abandoned_timelines import deletable_before
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.meta.database.abandoned_timelines import deletion_cutoff
 from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -31,7 +31,7 @@ from cloudgrpc.meta.nodes.models import Node
 from cloudgrpc.meta.replication import audit
 from cloudgrpc.meta.replication.models import Chunk, Copy, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
-from cloudgrpc.meta.replication.tallies import END, staying_nodes, within
+from cloudgrpc.meta.replication.tallies import END, count_staying_nodes, within
 from cloudgrpc.meta.transfers.models import UploadChunk
 
 if TYPE_CHECKING:
@@ -41,11 +41,11 @@ if TYPE_CHECKING:
 BATCH = 400
 
 # If more copies than this are missing from a page, they're reported in a single event.
-NAMED = 10
+MAX_SEPARATE_EVENTS = 10
 
 
 @dataclass(frozen=True)
-class Findings:
+class InventoryFindings:
     """The result of comparing one page of a node's inventory (its list of files) with the database."""
 
     # The number of files that aren't in any table. A high number suggests that this is the wrong database.
@@ -55,7 +55,7 @@ class Findings:
 
 
 @dataclass(frozen=True)
-class Differences:
+class InventoryDifferences:
     """The chunk IDs that differ between one page of a node's inventory and the database."""
 
     # Good copies whose files are missing.
@@ -64,7 +64,7 @@ class Differences:
     new_strays: set[str]
     # Files that have no copy row, but whose chunks are referenced and under-replicated.
     rescued: set[str]
-    # See `Findings`.
+    # See `InventoryFindings`.
     unknown: int
 
     @property
@@ -85,33 +85,33 @@ class DueStray:
     keepers: tuple[str, ...]
 
 
-def doom_orphans(grace_us: int, limit: int) -> int:
+def mark_orphans_for_deletion(grace_us: int, limit: int) -> int:
     """Mark all copies of orphans past their grace period for deletion. Return the number of copies marked."""
-    if is_read_only() or not _is_any_older(grace_us):
+    if is_read_only() or not _has_orphan_older_than(grace_us):
         return 0
     due = [
         chunk.chunk_id
         for chunk in locked(
             Chunk.select(Chunk.chunk_id)
-            .where(Chunk.unreferenced_at < deletable_before(grace_us))
+            .where(Chunk.unreferenced_at < deletion_cutoff(grace_us))
             .where(fn.EXISTS(Copy.select().where((Copy.chunk == Chunk.chunk_id) & (Copy.state != "doomed"))))
             .limit(limit)
         )
     ]
     # Check the extents too, so that an incorrect `unreferenced_at` can't cause a chunk that a file needs to be deleted.
-    named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(due)))}
-    doomed = [chunk_id for chunk_id in due if chunk_id not in named]
-    return int(Copy.update(state="doomed").where(Copy.chunk.in_(doomed) & (Copy.state != "doomed")).execute())
+    referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(due)))}
+    deletable = [chunk_id for chunk_id in due if chunk_id not in referenced]
+    return int(Copy.update(state="doomed").where(Copy.chunk.in_(deletable) & (Copy.state != "doomed")).execute())
 
 
-def doomed_on(node_id: str, limit: int) -> list[str]:
+def list_pending_deletions(node_id: str, limit: int) -> list[str]:
     """Return the chunk IDs of the copies and strays that a node must delete.
 
     The list is empty while garbage collection is stopped on the node.
     """
     if not _is_collecting(node_id) or is_read_only():
         return []
-    return [*_doomed_copies(node_id, limit), *_doomed_strays(node_id, limit)][:limit]
+    return [*_copies_to_delete(node_id, limit), *_strays_to_delete(node_id, limit)][:limit]
 
 
 def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
@@ -126,7 +126,7 @@ def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
         events.record(kinds.ChunksCollected(node_id=node_id, chunks=len(chunk_ids)))
 
 
-def forget_bare_chunks(grace_us: int, limit: int) -> int:
+def prune_chunk_rows(grace_us: int, limit: int) -> int:
     """Delete the rows for unreferenced chunks that have no copies. Return the number deleted.
 
     A crashed upload may have sent copies that were never recorded. When the node's next inventory finds those files,
@@ -134,11 +134,11 @@ def forget_bare_chunks(grace_us: int, limit: int) -> int:
     inventory at least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways
     have been offline for a long time.
     """
-    return forget_bare(True, 2 * grace_us, limit) if _is_any_older(2 * grace_us) else 0
+    return prune_matching_chunk_rows(True, 2 * grace_us, limit) if _has_orphan_older_than(2 * grace_us) else 0
 
 
-def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
-    """Like `forget_bare_chunks`, but for chunks that match a condition, with `age_us` instead of two grace periods."""
+def prune_matching_chunk_rows(chunks: Any, age_us: int, limit: int) -> int:
+    """Like `prune_chunk_rows`, but for chunks that match a condition, with `age_us` instead of two grace periods."""
     if is_read_only():
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
@@ -150,11 +150,11 @@ def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
         .where(~fn.EXISTS(Stray.select().where(Stray.chunk_id == Chunk.chunk_id)))
         .limit(limit)
     ]
-    named = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(unused)))}
-    return int(Chunk.delete().where(Chunk.chunk_id.in_([one for one in unused if one not in named])).execute())
+    referenced = {chunk_id for (chunk_id,) in rows(Extent.select(Extent.chunk).where(Extent.chunk.in_(unused)))}
+    return int(Chunk.delete().where(Chunk.chunk_id.in_([one for one in unused if one not in referenced])).execute())
 
 
-def forgotten(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
+def find_unknown_or_expired(chunk_ids: Sequence[str], grace_us: int) -> set[str]:
     """Return the given chunks (up to `BATCH`) that are unknown or are orphans past their grace period.
 
     This is read-only.
@@ -175,7 +175,9 @@ def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
     return now(), last or ""
 
 
-def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Differences:
+def find_differences(
+    node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int
+) -> InventoryDifferences:
     """Compare one page of a node's inventory with the database, in both directions. This is read-only.
 
     The page covers the IDs after `span[0]` up to `span[1]`, or to the end if `span[1]` is "". `listed` is the IDs of
@@ -187,7 +189,7 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
 
     Raises: NodeUnknown if the node was removed in the meantime.
     """
-    if not _is_known(node_id):
+    if not _node_exists(node_id):
         raise NodeUnknown(node_id=node_id)
     on_node = set(listed)
     page = (node_id, span[0], span[1] or END)
@@ -196,43 +198,47 @@ def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], list
     # Reread the copies after reading the upload chunks. That way, a chunk whose upload is committed in between appears
     # in at least one of the results.
     unrecorded = on_node - copies
-    unrecorded -= _among(UploadChunk.chunk_id, unrecorded)
-    unrecorded -= _among(Copy.chunk, unrecorded, Copy.node == node_id)
-    good = _good_copies(unrecorded)
-    rescued = {one for one in _among(Extent.chunk, unrecorded) if good.get(one, 0) < wanted and not strays.get(one)}
+    unrecorded -= _filter_ids(UploadChunk.chunk_id, unrecorded)
+    unrecorded -= _filter_ids(Copy.chunk, unrecorded, Copy.node == node_id)
+    good = _count_good_copies(unrecorded)
+    rescued = {
+        one for one in _filter_ids(Extent.chunk, unrecorded) if good.get(one, 0) < wanted and not strays.get(one)
+    }
     absent = copies - on_node
-    return Differences(
-        missing=sorted(_among(Copy.chunk, absent, _was_good(node_id, listed_at))) if absent else [],
+    return InventoryDifferences(
+        missing=sorted(_filter_ids(Copy.chunk, absent, _was_good(node_id, listed_at))) if absent else [],
         strays_gone=strays.keys() - on_node,
         new_strays=unrecorded - rescued - strays.keys(),
         rescued=rescued,
-        unknown=len(unrecorded - _among(Chunk.chunk_id, unrecorded)),
+        unknown=len(unrecorded - _filter_ids(Chunk.chunk_id, unrecorded)),
     )
 
 
-def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Findings:
-    """Compare one inventory page with the database using `differences`, and record the result.
+def record_differences(
+    node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int
+) -> InventoryFindings:
+    """Compare one inventory page with the database using `find_differences`, and record the result.
 
     Most files with no copy row become strays. However, if the chunk is referenced and under-replicated, its file is
     recorded as a bad copy instead, unless it's marked for deletion. Bad copies are tried before any data is considered
     lost, and repair replaces them.
     """
-    found = differences(node_id, listed, span, listed_at, wanted)
-    moment = now()
-    for batch in _batches(found.rescued):
+    diff = find_differences(node_id, listed, span, listed_at, wanted)
+    timestamp = now()
+    for batch in _batches(diff.rescued):
         Copy.insert_many(
-            [{"chunk": one, "node": node_id, "state": "bad", "created_at": moment} for one in batch]
+            [{"chunk": chunk_id, "node": node_id, "state": "bad", "created_at": timestamp} for chunk_id in batch]
         ).on_conflict_ignore().execute()
-    for batch in _batches(found.rescued | found.strays_gone):
+    for batch in _batches(diff.rescued | diff.strays_gone):
         Stray.delete().where((Stray.node == node_id) & Stray.chunk_id.in_(batch)).execute()
-    for batch in _batches(found.new_strays):
+    for batch in _batches(diff.new_strays):
         Stray.insert_many(
-            [{"node": node_id, "chunk_id": one, "first_seen_at": moment} for one in batch]
+            [{"node": node_id, "chunk_id": chunk_id, "first_seen_at": timestamp} for chunk_id in batch]
         ).on_conflict_ignore().execute()
-    return Findings(found.unknown, _record_missing(node_id, set(found.missing), listed_at))
+    return InventoryFindings(diff.unknown, _record_missing(node_id, set(diff.missing), listed_at))
 
 
-def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
+def find_due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
     """Return the strays on a node whose grace period has expired.
 
     The list is empty while garbage collection is stopped on the node. Strays whose chunks have too few good copies are
@@ -243,12 +249,12 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
     """
     if not _has_strays(node_id) or not _is_collecting(node_id):
         return []
-    wanted = wanted_copies(factor, staying_nodes())
+    wanted = wanted_copies(factor, count_staying_nodes())
     is_needed = fn.EXISTS(Extent.select().where(Extent.chunk == Stray.chunk_id))
     keepers_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
     query = (
         Stray.select(Stray.chunk_id, is_needed)
-        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < deletable_before(grace_us)))
+        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < deletion_cutoff(grace_us)))
         .where(~is_needed | (keepers_count >= wanted))
     )
     due = []
@@ -262,7 +268,7 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
     return due
 
 
-def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[str], factor: int) -> bool:
+def mark_stray_for_deletion(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[str], factor: int) -> bool:
     """Recheck that a stray can be deleted, and mark it for deletion. Return False if it must be kept.
 
     A stray is kept if it has become a copy, belongs to an upload in progress, or is still in its grace period. It's
@@ -274,7 +280,7 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
     if (
         stray is None
         or stray.doomed_at is not None
-        or stray.first_seen_at >= deletable_before(grace_us)
+        or stray.first_seen_at >= deletion_cutoff(grace_us)
         or is_read_only()
     ):
         return False
@@ -288,13 +294,13 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
             keeper
             for (keeper,) in rows(Copy.select(Copy.node).where((Copy.chunk == chunk_id) & (Copy.state == "good")))
         }
-        if len(keepers & set(verified)) < wanted_copies(factor, staying_nodes()):
+        if len(keepers & set(verified)) < wanted_copies(factor, count_staying_nodes()):
             return False
     Stray.update(doomed_at=now()).where((Stray.node == node_id) & (Stray.chunk_id == chunk_id)).execute()
     return True
 
 
-def _is_any_older(age_us: int) -> bool:
+def _has_orphan_older_than(age_us: int) -> bool:
     """Return whether any chunk has been unreferenced for this long. Most runs stop at this check."""
     return _has_unreferenced(confirmed_now() - age_us)
 
@@ -307,15 +313,15 @@ def _was_good(node_id: str, listed_at: int) -> Any:
 
 
 def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
-    """Mark copies as bad if they haven't changed since `differences` read them. Return the number marked."""
+    """Mark copies as bad if they haven't changed since `find_differences` read them. Return the number marked."""
     missing: list[str] = []
     for batch in _batches(ids):
         query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _was_good(node_id, listed_at))
-        still = [chunk_id for (chunk_id,) in rows(locked(query.order_by(Copy.chunk)))]
-        Copy.update(state="bad").where(Copy.chunk.in_(still), Copy.node == node_id).execute()
-        missing += still
-    audit.note(missing)
-    if len(missing) > NAMED:
+        unchanged = [chunk_id for (chunk_id,) in rows(locked(query.order_by(Copy.chunk)))]
+        Copy.update(state="bad").where(Copy.chunk.in_(unchanged), Copy.node == node_id).execute()
+        missing += unchanged
+    audit.request_recount(missing)
+    if len(missing) > MAX_SEPARATE_EVENTS:
         events.record(kinds.CopiesMissing(node_id=node_id, chunk_id=missing[0], copies=len(missing)))
     else:
         for chunk_id in missing:
@@ -327,16 +333,16 @@ def _is_referenced(chunk_id: str) -> bool:
     return Extent.get_or_none(Extent.chunk == chunk_id) is not None
 
 
-def _good_copies(ids: set[str]) -> dict[str, int]:
+def _count_good_copies(ids: set[str]) -> dict[str, int]:
     """Return the number of good copies of each chunk that has any."""
     counts = Copy.select(Copy.chunk, fn.COUNT(Copy.node)).where(Copy.state == "good").group_by(Copy.chunk)
     return dict(pair for batch in _batches(ids) for pair in rows(counts.where(Copy.chunk.in_(batch))))
 
 
-def _among(column: Any, ids: set[str], condition: Any = True) -> set[str]:
+def _filter_ids(column: Any, ids: set[str], condition: Any = True) -> set[str]:
     """Return the given IDs that appear in `column`, considering only rows that match `condition`."""
     query = column.model.select(column).where(condition)
-    return {found for batch in _batches(ids) for (found,) in rows(query.where(column.in_(batch)))}
+    return {chunk_id for batch in _batches(ids) for (chunk_id,) in rows(query.where(column.in_(batch)))}
 
 
 def _batches(ids: set[str]) -> Iterator[list[str]]:
@@ -375,17 +381,17 @@ def _has_strays(node_id: str) -> Any:
 
 
 @prepared.rows(str)
-def _doomed_copies(node_id: str, limit: int) -> Any:
+def _copies_to_delete(node_id: str, limit: int) -> Any:
     return Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD).limit(limit)
 
 
 @prepared.rows(str)
-def _doomed_strays(node_id: str, limit: int) -> Any:
+def _strays_to_delete(node_id: str, limit: int) -> Any:
     return Stray.select(Stray.chunk_id).where((Stray.node == node_id) & Stray.doomed_at.is_null(False)).limit(limit)
 
 
 @prepared.exists
-def _is_known(node_id: str) -> Any:
+def _node_exists(node_id: str) -> Any:
     return Node.select(Node.node_id).where(Node.node_id == node_id)
 
 

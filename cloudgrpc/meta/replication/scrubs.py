@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.database.node_backups import is_piece
 from cloudgrpc.core.replication import scrub
-from cloudgrpc.core.replication.scrub import Claim, ProofResult, Trust
+from cloudgrpc.core.replication.scrub import ExpectedChunk, NodeProofHistory, ProofResult
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.meta.database.restore_mode import is_read_only
 from cloudgrpc.meta.db import locked, now
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Pass:
+class ScrubPass:
     """A scrub pass on a node that should start or continue now."""
 
     node_id: str
@@ -41,8 +41,8 @@ class Pass:
 
 
 @dataclass(frozen=True)
-class Noted:
-    """The result of `note`. `bad` is the number of newly discovered bad copies.
+class ScrubBatchResult:
+    """The result of `record_progress`. `bad` is the number of newly discovered bad copies.
 
     `is_going_on` is False if the pass was restarted or finished in the meantime.
     """
@@ -51,32 +51,32 @@ class Noted:
     is_going_on: bool
 
 
-def due(span_us: float) -> list[Pass]:
+def find_due_passes(span_us: float) -> list[ScrubPass]:
     """Return the passes on online nodes that should start or continue now.
 
     `span_us` is the period over which every chunk is read once.
     """
-    moment = now()
-    nodes = [node for node in all_nodes() if node.is_online and _is_due(node, moment, span_us)]
+    timestamp = now()
+    nodes = [node for node in all_nodes() if node.is_online and _is_due(node, timestamp, span_us)]
     return [
-        Pass(node.node_id, node.scrub_began_at or 0, node.scrub_after, node.scrub_asked_at is not None)
+        ScrubPass(node.node_id, node.scrub_began_at or 0, node.scrub_after, node.scrub_asked_at is not None)
         for node in nodes
     ]
 
 
-def begin(node_id: str) -> int | None:
+def start_pass(node_id: str) -> int | None:
     """Start a pass unless one is already running. Return its start time, or None if the node doesn't exist."""
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return None
-    moment: int = node.scrub_began_at or now()
+    timestamp: int = node.scrub_began_at or now()
     if node.scrub_began_at is not None:
-        return moment
-    Node.update(scrub_began_at=moment, scrub_after="", scrub_bad=0).where(Node.node_id == node_id).execute()
-    return moment
+        return timestamp
+    Node.update(scrub_began_at=timestamp, scrub_after="", scrub_bad=0).where(Node.node_id == node_id).execute()
+    return timestamp
 
 
-def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
+def list_claims(node_id: str, after: str, limit: int) -> list[ExpectedChunk]:
     """Return the node's next good copies in chunk ID order, with their checksums and lengths.
 
     Chunks with no checksum are skipped, because they come from crashed uploads that may never have sent them.
@@ -88,67 +88,67 @@ def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
         .order_by(Copy.chunk)
         .limit(limit)
     )
-    return records(Claim, query)
+    return records(ExpectedChunk, query)
 
 
-def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> Noted:
+def record_progress(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> ScrubBatchResult:
     """Record that a pass has read up to `after`, along with the bad copies it found and the reason for each.
 
     `began_at` identifies the pass. If that pass has since been restarted or finished, only the bad copies are recorded.
     """
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
-    found = sum(_note_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
+    new_bad = sum(_record_bad(chunk_id, node_id, reason) for chunk_id, reason in bad)
     if node is not None:
         # Never move the position backwards, because another gateway may have continued this pass concurrently.
-        Node.update(scrub_after=max(after, node.scrub_after), scrub_bad=Node.scrub_bad + found).where(
+        Node.update(scrub_after=max(after, node.scrub_after), scrub_bad=Node.scrub_bad + new_bad).where(
             Node.node_id == node_id
         ).execute()
-    return Noted(found, node is not None)
+    return ScrubBatchResult(new_bad, node is not None)
 
 
-def _note_bad(chunk_id: str, node_id: str, reason: str) -> bool:
+def _record_bad(chunk_id: str, node_id: str, reason: str) -> bool:
     """Record a bad copy. Return False if it was already known to be bad."""
     if not is_piece(chunk_id):
         return copies.mark_bad(chunk_id, node_id, reason)
     # Backup pieces have no rows to mark.
-    events.record(kinds.CopyBad(node_id=node_id, chunk_id=chunk_id, reason=reason))
+    events.record(kinds.BadCopyFound(node_id=node_id, chunk_id=chunk_id, reason=reason))
     return True
 
 
-def end(node_id: str, began_at: int) -> bool:
+def finish_pass(node_id: str, began_at: int) -> bool:
     """Record that a pass has read every chunk. Return False if the pass is no longer running."""
     node = locked(Node.select().where((Node.node_id == node_id) & (Node.scrub_began_at == began_at))).first()
     if node is None:
         return False
-    moment = now()
-    Node.update(scrub_after="", scrub_began_at=None, scrub_asked_at=None, scrubbed_at=moment).where(
+    timestamp = now()
+    Node.update(scrub_after="", scrub_began_at=None, scrub_asked_at=None, scrubbed_at=timestamp).where(
         Node.node_id == node_id
     ).execute()
-    seconds = (moment - began_at) // 1_000_000
+    seconds = (timestamp - began_at) // 1_000_000
     chunks = Copy.select().where(Copy.node == node_id).count()
-    events.record(kinds.ScrubDone(node_id=node_id, bad=node.scrub_bad, chunks=chunks, seconds=seconds))
+    events.record(kinds.ScrubFinished(node_id=node_id, bad=node.scrub_bad, chunks=chunks, seconds=seconds))
     return True
 
 
-def ask(node_id: str, operator: str) -> list[str]:
+def request_pass(node_id: str, operator: str) -> list[str]:
     """Start a new pass at an admin's request, on one node or on all nodes if `node_id` is "".
 
     Return the node IDs. Raises: NodeUnknown.
     """
-    condition = Node.node_id == tree.without_nul(node_id) if node_id else True
+    condition = Node.node_id == tree.replace_nul(node_id) if node_id else True
     node_ids = [node.node_id for node in locked(Node.select().where(condition).order_by(Node.node_id))]
     if node_id and not node_ids:
         raise NodeUnknown(node_id=node_id)
-    moment = now()
-    for one in node_ids:
-        Node.update(scrub_asked_at=moment, scrub_began_at=moment, scrub_after="", scrub_bad=0).where(
-            Node.node_id == one
+    timestamp = now()
+    for target_id in node_ids:
+        Node.update(scrub_asked_at=timestamp, scrub_began_at=timestamp, scrub_after="", scrub_bad=0).where(
+            Node.node_id == target_id
         ).execute()
-        events.record(kinds.ScrubAsked(node_id=one), operator=operator)
+        events.record(kinds.ScrubRequested(node_id=target_id), operator=operator)
     return node_ids
 
 
-def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "") -> bool:
+def record_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "") -> bool:
     """Record the result of a proof, and return whether it counts as a failure.
 
     A failed proof marks the copy as bad, and `reason` says why it failed. A failure is ignored if the copy was marked
@@ -161,22 +161,22 @@ def note_proof(node_id: str, chunk_id: str, result: ProofResult, reason: str = "
     if has_failed and not copies.mark_bad(chunk_id, node_id, f"detected during read-back: {reason}"):
         return False
     update_row(Node.node_id, node_id, proved_at=now())
-    set_trust(node, _trust_in(node).after(result))
+    set_trust(node, _get_trust(node).after(result))
     return has_failed
 
 
-def note_nothing_to_prove(node_id: str) -> None:
+def record_nothing_to_prove(node_id: str) -> None:
     """Record that a node has no copy to read back. Put it on probation if it has been untrusted long enough."""
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is None:
         return
-    moment = now()
-    update_row(Node.node_id, node_id, proved_at=moment)
-    if node.distrusted_at is not None and moment - node.distrusted_at >= scrub.PROBATION_AFTER_US:
-        set_trust(node, _trust_in(node).on_probation())
+    timestamp = now()
+    update_row(Node.node_id, node_id, proved_at=timestamp)
+    if node.distrusted_at is not None and timestamp - node.distrusted_at >= scrub.PROBATION_AFTER_US:
+        set_trust(node, _get_trust(node).start_probation())
 
 
-def note_loss(node_id: str) -> None:
+def record_loss(node_id: str) -> None:
     """Record a failed proof for a node whose own file list is missing many copies.
 
     Nothing is recorded after a restore, when missing copies are expected.
@@ -185,10 +185,10 @@ def note_loss(node_id: str) -> None:
         return
     node = locked(Node.select().where(Node.node_id == node_id)).first()
     if node is not None:
-        set_trust(node, _trust_in(node).after(ProofResult.LOST))
+        set_trust(node, _get_trust(node).after(ProofResult.LOST))
 
 
-def set_trust(node: Node, trust: Trust, operator: str = "") -> None:
+def set_trust(node: Node, trust: NodeProofHistory, operator: str = "") -> None:
     """Save a node's trust, and record an event if it becomes trusted or untrusted. Its row must be locked."""
     since_at = (node.distrusted_at or now()) if trust.is_distrusted else None
     update_row(
@@ -204,9 +204,11 @@ def set_trust(node: Node, trust: Trust, operator: str = "") -> None:
         events.record(kind(node_id=node.node_id), operator=operator)
 
 
-def _trust_in(node: Node) -> Trust:
+def _get_trust(node: Node) -> NodeProofHistory:
     is_distrusted = node.distrusted_at is not None
-    return Trust(proofs=node.proofs, owed=node.proofs_owed, lost=node.proofs_lost, is_distrusted=is_distrusted)
+    return NodeProofHistory(
+        proofs=node.proofs, owed=node.proofs_owed, lost=node.proofs_lost, is_distrusted=is_distrusted
+    )
 
 
 def _is_due(node: NodeState, moment: int, span_us: float) -> bool:

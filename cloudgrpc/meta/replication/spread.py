@@ -1,7 +1,7 @@
 """Find out how copies are distributed across the nodes, and mark surplus copies for deletion.
 
-Chunks whose good copies are on the same set of nodes form a group. `look` builds the groups from the audit totals.
-`find` then returns a group's individual chunks by searching the ranges that contain any.
+Chunks whose good copies are on the same set of nodes form a group. `take_survey` builds the groups from the audit
+totals. `find_chunks` then returns a group's individual chunks by searching the ranges that contain any.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from peewee import SQL, fn
 from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.core.nodes import absences
 from cloudgrpc.core.replication.placement import wanted_copies, zone_key
-from cloudgrpc.core.replication.spread import Group, Member, Survey
+from cloudgrpc.core.replication.spread import ChunkGroup, CopyDistribution, ReplicaNode
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked, rows
 from cloudgrpc.meta.events import events
@@ -30,14 +30,14 @@ if TYPE_CHECKING:
 
 # The maximum number of ranges that one search takes chunks from, because the audit has to recount each of them
 # afterwards.
-RANGES = 32
+MAX_RANGES_PER_SEARCH = 32
 
 # This must exactly match the condition of the partial index on copies that aren't good, or SQLite won't use the index.
 NOT_GOOD = Copy.state != SQL("'good'")
 
 
 @dataclass(frozen=True)
-class Held:
+class ChunkLocations:
     """A chunk and the nodes with good copies of it."""
 
     chunk_id: str
@@ -47,7 +47,7 @@ class Held:
 
 
 @dataclass(frozen=True)
-class Spare:
+class SurplusCopy:
     """A surplus copy. `verified` is the nodes whose copies of the chunk have just been read and found intact."""
 
     chunk_id: str
@@ -55,36 +55,42 @@ class Spare:
     verified: Collection[str]
 
 
-def look(factor: int, delay_us: int, takers: Collection[str] | None = None) -> Survey:
+def take_survey(factor: int, delay_us: int, takers: Collection[str] | None = None) -> CopyDistribution:
     """Return the distribution of all copies.
 
     A node's copies still count until it has been offline for `delay_us`. `takers` is the nodes that accept new copies,
     or None for all online, writable nodes.
     """
-    members = all_members(delay_us, takers)
+    members = load_members(delay_us, takers)
     wanted = wanted_copies(factor, sum(member.is_staying for member in members.values()))
-    found = sorted(tallies.totals().tallies.items())
-    return Survey([Group(key, one.chunks, one.size_bytes) for key, one in found if key and one.chunks], members, wanted)
+    totals = sorted(tallies.get_totals().tallies.items())
+    return CopyDistribution(
+        [ChunkGroup(key, tally.chunks, tally.size_bytes) for key, tally in totals if key and tally.chunks],
+        members,
+        wanted,
+    )
 
 
-def find(wanted: Iterable[tuple[Sequence[Group], int]], limit: int, skipped: Collection[str] = ()) -> list[Held]:
+def find_chunks(
+    wanted: Iterable[tuple[Sequence[ChunkGroup], int]], limit: int, skipped: Collection[str] = ()
+) -> list[ChunkLocations]:
     """Return up to `limit` referenced chunks from the given groups.
 
     Each item in `wanted` pairs a list of groups with a maximum chunk length. The tallies only indicate where to search;
     the chunks and their holders are read from their own rows.
     """
-    found: list[Held] = []
-    fruitful: set[tallies.Span] = set()
-    for span, held in _search(wanted):
-        if new := [one for one in held if one.chunk_id not in skipped]:
-            found += new
-            fruitful.add(span)
-        if len(found) >= limit or len(fruitful) >= RANGES:
+    chunks: list[ChunkLocations] = []
+    matched_spans: set[tallies.IdSpan] = set()
+    for span, span_chunks in _search(wanted):
+        if new := [chunk for chunk in span_chunks if chunk.chunk_id not in skipped]:
+            chunks += new
+            matched_spans.add(span)
+        if len(chunks) >= limit or len(matched_spans) >= MAX_RANGES_PER_SEARCH:
             break
-    return found[:limit]
+    return chunks[:limit]
 
 
-def unneeded_on(node_id: str, limit: int) -> list[Held]:
+def find_unreferenced_on(node_id: str, limit: int) -> list[ChunkLocations]:
     """Return unreferenced chunks with a copy on this node, which will be deleted after the grace period.
 
     Only chunks that have a good copy on some node are returned, each with all the nodes that have one. Chunks with no
@@ -93,26 +99,26 @@ def unneeded_on(node_id: str, limit: int) -> list[Held]:
     copy_here = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state != "doomed"))
     good = Copy.alias()
     some_good = good.select(SQL("1")).where((good.chunk == Chunk.chunk_id) & (good.state == "good"))
-    query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.holders_of_chunk()).where(
+    query = Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.chunk_holders_sql()).where(
         Chunk.unreferenced_at.is_null(False)
         & (Chunk.checksum != "")
         & fn.EXISTS(copy_here.where(Copy.chunk == Chunk.chunk_id))
         & fn.EXISTS(some_good)
     )
     return [
-        Held(chunk_id, length, checksum, tuple(found.split(",")))
-        for chunk_id, length, checksum, found in rows(query.limit(limit))
+        ChunkLocations(chunk_id, length, checksum, tuple(holders.split(",")))
+        for chunk_id, length, checksum, holders in rows(query.limit(limit))
     ]
 
 
-def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
+def mark_surplus_for_deletion(spares: Sequence[SurplusCopy], factor: int) -> list[str]:
     """Recheck surplus copies, mark the unneeded ones for deletion, and return their chunk IDs.
 
     Enough verified copies must remain: the target number, or one if no file needs the chunk. Copies on offline nodes
     are kept, because they can't be deleted now and may be needed by the time the node returns. A bad copy is only
     marked for deletion if no file needs its chunk. Otherwise, repair replaces it.
     """
-    given_up: Counter[str] = Counter()
+    marked_by_node: Counter[str] = Counter()
     chunk_ids = []
     staying = {node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.draining_at.is_null()))}
     wanted = wanted_copies(factor, len(staying))
@@ -135,27 +141,28 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
         good = {node_id for node_id, state in states.items() if state == "good"}
         # A node may have gone offline since its copy was read.
         keepers = (good & staying & online & trusted & set(spare.verified)) - {spare.node_id}
-        # `may_go` is the nodes whose copy can be marked for deletion, and `enough` is how many keepers must remain.
-        may_go, enough = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
-        if spare.node_id not in may_go & online or len(keepers) < enough:
+        # `deletable` is the nodes whose copy can be marked for deletion, and `min_keepers` is how many keepers must
+        # remain.
+        deletable, min_keepers = (good, wanted) if is_needed.get(spare.chunk_id, True) else (states.keys(), 1)
+        if spare.node_id not in deletable & online or len(keepers) < min_keepers:
             continue
         Copy.update(state="doomed").where((Copy.chunk == spare.chunk_id) & (Copy.node == spare.node_id)).execute()
         del states[spare.node_id]
-        given_up[spare.node_id] += 1
+        marked_by_node[spare.node_id] += 1
         chunk_ids.append(spare.chunk_id)
-    audit.note(chunk_ids)
-    for node_id, count in sorted(given_up.items()):
-        events.record(kinds.CopiesGivenUp(node_id=node_id, copies=count))
+    audit.request_recount(chunk_ids)
+    for node_id, count in sorted(marked_by_node.items()):
+        events.record(kinds.CopiesMarkedForDeletion(node_id=node_id, copies=count))
     return chunk_ids
 
 
-def all_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dict[str, Member]:
-    """Return all nodes, keyed by ID. See `look` for the arguments."""
-    repair_asked_at = _repair_asked_at()
-    return {node.node_id: _member(node, delay_us, repair_asked_at, takers) for node in all_nodes()}
+def load_members(delay_us: int = 0, takers: Collection[str] | None = None) -> dict[str, ReplicaNode]:
+    """Return all nodes, keyed by ID. See `take_survey` for the arguments."""
+    repair_asked_at = _repair_requested_at()
+    return {node.node_id: _build_member(node, delay_us, repair_asked_at, takers) for node in all_nodes()}
 
 
-def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> Member:
+def _build_member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collection[str] | None) -> ReplicaNode:
     """Build the description of a node that repair and rebalancing base their decisions on.
 
     An offline node's copies still count for `delay_us`, unless an admin has requested an immediate repair since it went
@@ -170,13 +177,13 @@ def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collec
     is_trusted = node.distrusted_at is None
     is_relied_on = is_staying and is_trusted
     is_often_away = absences.is_often_away(node.absence_ended_at, node.read_at)
-    return Member(
+    return ReplicaNode(
         node_id=node.node_id,
         zone=zone_key(node.node_id, node.failure_zone),
         is_online=node.is_online,
         is_staying=is_staying,
         counts=is_relied_on and (node.is_online or has_left_within(delay_us)),
-        takes=node.is_online and not node.barred and (takers is None or node.node_id in takers),
+        takes=node.is_online and not node.exclusion_reason and (takers is None or node.node_id in takers),
         free_bytes=max(0, node.capacity_bytes - node.used_bytes),
         used_bytes=node.used_bytes,
         capacity_bytes=node.capacity_bytes,
@@ -187,38 +194,40 @@ def _member(node: NodeState, delay_us: int, repair_asked_at: int, takers: Collec
     )
 
 
-def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tallies.Span, list[Held]]]:
+def _search(
+    wanted: Iterable[tuple[Sequence[ChunkGroup], int]],
+) -> Iterator[tuple[tallies.IdSpan, list[ChunkLocations]]]:
     """Yield the chunks in the given groups, one range at a time.
 
     Each item in `wanted` pairs a list of groups with a maximum chunk length. The stored tallies only indicate which
     ranges to read. They may be out of date, so each chunk's holders are reread and compared with the groups.
     """
-    for groups, longest in wanted:
+    for groups, max_length in wanted:
         keys = {group.key for group in groups}
         seen = set()
-        for found in (span for group in groups for span in tallies.spans_with(group.key, longest)):
-            if found in seen:
+        for candidate in (span for group in groups for span in tallies.find_spans(group.key, max_length)):
+            if candidate in seen:
                 continue
-            seen.add(found)
-            for span in tallies.parts(found):
-                held = [
-                    Held(chunk_id, length, checksum, tuple(key.split(",")))
-                    for chunk_id, length, checksum, joined in _needed_in(*span)
-                    if length <= longest
-                    if (key := tallies.in_order(joined)) in keys
+            seen.add(candidate)
+            for span in tallies.split_span(candidate):
+                chunks = [
+                    ChunkLocations(chunk_id, length, checksum, tuple(key.split(",")))
+                    for chunk_id, length, checksum, joined in _referenced_chunks_in(*span)
+                    if length <= max_length
+                    if (key := tallies.sort_holders(joined)) in keys
                 ]
-                yield span, held
+                yield span, chunks
 
 
 @prepared.rows(tuple[str, int, str, str | None])
-def _needed_in(after: str, last: str) -> Any:
+def _referenced_chunks_in(after: str, last: str) -> Any:
     return (
-        Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.holders_of_chunk())
+        Chunk.select(Chunk.chunk_id, Chunk.length, Chunk.checksum, tallies.chunk_holders_sql())
         .where(tallies.within(Chunk.chunk_id, after, last), Chunk.unreferenced_at.is_null())
         .order_by(Chunk.chunk_id)
     )
 
 
 @prepared.number
-def _repair_asked_at() -> Any:
+def _repair_requested_at() -> Any:
     return Cluster.select(fn.COALESCE(fn.MAX(Cluster.repair_asked_at), 0))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from peewee import SQL, Case, fn
 
-from cloudgrpc.core.replication.tally import NOBODY, NOTHING, SUMS, Tally
+from cloudgrpc.core.replication.tally import EMPTY_TALLY, NO_HOLDERS, TALLY_FIELDS, ChunkTally
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.files.models import Entry, Extent, Version
@@ -22,53 +22,53 @@ if TYPE_CHECKING:
 # A sentinel that sorts after every ID.
 END = "z" * 33
 
-RANGES_AT_ONCE = 16
+RANGES_PER_PAGE = 16
 
 # The batch size for reading a cluster that has no ranges yet, since its rows might not all fit in memory.
 ROWS_AT_ONCE = 10_000
 
 
-class Span(NamedTuple):
+class IdSpan(NamedTuple):
     """The IDs after `after`, up to and including `last`."""
 
     after: str
     last: str
 
 
-ALL = Span("", END)
+ALL = IdSpan("", END)
 
 
 @dataclass(frozen=True)
-class Counted:
+class SpanTallies:
     """The counts for a span. Both mappings are keyed by holders."""
 
-    span: Span
-    tallies: dict[str, Tally]
+    span: IdSpan
+    tallies: dict[str, ChunkTally]
     # The length of the shortest referenced chunk.
     shortest_bytes: dict[str, int]
 
 
 @dataclass(frozen=True)
-class Totals:
+class AuditTotals:
     """The tallies for the whole cluster, keyed by holders, and when the oldest range in them was counted."""
 
-    tallies: dict[str, Tally]
+    tallies: dict[str, ChunkTally]
     counted_at: int
 
 
-def totals() -> Totals:
+def get_totals() -> AuditTotals:
     """Return the stored totals, or count them now if there aren't any, as in a small cluster."""
-    oldest_at = _oldest_count()
+    oldest_at = _oldest_counted_at()
     if oldest_at is None:
-        sums: defaultdict[str, Tally] = defaultdict(Tally)
-        for part in parts(ALL):
+        sums: defaultdict[str, ChunkTally] = defaultdict(ChunkTally)
+        for part in split_span(ALL):
             for holders, tally in count(part).tallies.items():
                 sums[holders] += tally
-        return Totals(dict(sums), now())
-    return Totals({row[0]: Tally(*row[1:]) for row in _totals()}, oldest_at)
+        return AuditTotals(dict(sums), now())
+    return AuditTotals({row[0]: ChunkTally(*row[1:]) for row in _totals()}, oldest_at)
 
 
-def count(span: Span) -> Counted:
+def count(span: IdSpan) -> SpanTallies:
     """Count a span by reading its chunk and entry rows.
 
     The totals are grouped by holders (the nodes with a good copy). A referenced chunk is live if it's used by the
@@ -77,73 +77,73 @@ def count(span: Span) -> Counted:
     """
     newest = _newest_in(*span)
     files = [folder_id for folder_id, kind in _entries_in(*span) if kind == "file"]
-    live_folders = _live({*files, *(folder_id for _, folder_id in newest)})
+    live_folders = _find_live_folders({*files, *(folder_id for _, folder_id in newest)})
     live = {chunk_id for chunk_id, folder_id in newest if folder_id in live_folders}
     previews = set(_previews_in(*span))
     sums: defaultdict[str, Counter[str]] = defaultdict(Counter)
     shortest: dict[str, int] = {}
     for chunk_id, length, saved_bytes, is_sealed, joined, unused_copies in _chunks_in(*span):
-        holders = in_order(joined)
-        its = sums[holders]
+        holders = sort_holders(joined)
+        counter = sums[holders]
         if unused_copies is not None:
-            its["deleted_bytes"] += length * unused_copies
+            counter["deleted_bytes"] += length * unused_copies
             continue
         shortest[holders] = min(length, shortest.get(holders, length))
-        its["chunks"] += 1
-        its["size_bytes"] += length
-        its["saved_bytes"] += saved_bytes
+        counter["chunks"] += 1
+        counter["size_bytes"] += length
+        counter["saved_bytes"] += saved_bytes
         if chunk_id in previews:
-            its["previews"] += 1
+            counter["previews"] += 1
         if chunk_id not in live:
-            its["history_bytes"] += length
+            counter["history_bytes"] += length
         if not is_sealed:
-            its.update(unsealed=1, bytes_unsealed=length)
+            counter.update(unsealed=1, bytes_unsealed=length)
     # Files have no holders, so the file count goes in the tally with the empty key.
-    sums[NOBODY]["files"] = sum(folder_id in live_folders for folder_id in files)
-    tallies = {holders: replace(NOTHING, **its) for holders, its in sums.items() if its.total()}
-    return Counted(span, tallies, shortest)
+    sums[NO_HOLDERS]["files"] = sum(folder_id in live_folders for folder_id in files)
+    tallies = {holders: replace(EMPTY_TALLY, **counter) for holders, counter in sums.items() if counter.total()}
+    return SpanTallies(span, tallies, shortest)
 
 
-def cut(span: Span, rows: int) -> str | None:
+def find_split_id(span: IdSpan, rows: int) -> str | None:
     """Return the ID at which a span first reaches `rows` rows in any table, or None if no table has more."""
     pairs = [query(*span, rows - 1) for query in _ROWS_AFTER]
     return min((pair[0] for pair in pairs if pair[1:] and pair[0] != span.last), default=None)
 
 
-def parts(span: Span) -> Iterator[Span]:
+def split_span(span: IdSpan) -> Iterator[IdSpan]:
     """Yield a single range unchanged, or split the full ID space into parts that fit in memory."""
     if span == ALL:
-        while last := cut(span, ROWS_AT_ONCE):
-            yield Span(span.after, last)
-            span = Span(last, span.last)
+        while last := find_split_id(span, ROWS_AT_ONCE):
+            yield IdSpan(span.after, last)
+            span = IdSpan(last, span.last)
     yield span
 
 
-def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
+def find_spans(holders: str, max_bytes: int, first: str = "") -> Iterator[IdSpan]:
     """Yield the spans that, when last counted, had referenced chunks of up to `max_bytes` with these holders."""
     if not _has_ranges():
         yield ALL
         return
     while page := _ranges_with(holders, max_bytes, first):
-        yield from (Span(*row) for row in page)
+        yield from (IdSpan(*row) for row in page)
         first = page[-1][1]
 
 
 @prepared.number
-def staying_nodes() -> Any:
+def count_staying_nodes() -> Any:
     """Return the number of nodes that aren't draining, including offline nodes."""
     return Node.select(fn.COUNT(Node.node_id)).where(Node.draining_at.is_null())
 
 
-def holders_of_chunk() -> Any:
+def chunk_holders_sql() -> Any:
     """Build an SQL expression that joins the IDs of the nodes with a good copy of a `Chunk`, in any order."""
     joined = fn.STRING_AGG(Copy.node, SQL("','")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
-    return Copy.select(fn.COALESCE(joined, NOBODY)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
+    return Copy.select(fn.COALESCE(joined, NO_HOLDERS)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
 
 
 @lru_cache(maxsize=1 << 16)
-def in_order(holders: str) -> str:
-    """Sort the result of `holders_of_chunk`, so that a group has the same key on any engine and in any locale."""
+def sort_holders(holders: str) -> str:
+    """Sort the result of `chunk_holders_sql`, so that a group has the same key on any engine and in any locale."""
     return ",".join(sorted(holders.split(",")))
 
 
@@ -152,18 +152,18 @@ def within(column: Any, after: str, last: str) -> Any:
     return (column > after) & (column <= last)
 
 
-def _live(folder_ids: Iterable[str | None]) -> set[str]:
+def _find_live_folders(folder_ids: Iterable[str | None]) -> set[str]:
     """Return these folders and their ancestors, excluding any that are deleted or inside a deleted folder."""
     children: defaultdict[str | None, list[str]] = defaultdict(list)
     seen = set[str]()
-    todo = {one for one in folder_ids if one}
+    todo = {folder_id for folder_id in folder_ids if folder_id}
     while todo:
         seen |= todo
-        read = _parents(sorted(todo))
-        found = [(entry_id, parent_id) for entry_id, parent_id, deleted_at in read if deleted_at is None]
-        for entry_id, parent_id in found:
+        parent_rows = _parents(sorted(todo))
+        undeleted = [(entry_id, parent_id) for entry_id, parent_id, deleted_at in parent_rows if deleted_at is None]
+        for entry_id, parent_id in undeleted:
             children[parent_id].append(entry_id)
-        todo = {parent_id for _, parent_id in found if parent_id} - seen
+        todo = {parent_id for _, parent_id in undeleted if parent_id} - seen
     live = children[None]
     # Breadth-first traversal: the list grows during the loop, so the loop visits the whole tree.
     for entry_id in live:
@@ -176,7 +176,7 @@ def _live(folder_ids: Iterable[str | None]) -> set[str]:
 def _chunks_in(after: str, last: str) -> Any:
     on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
     unused_copies = Case(None, [(Chunk.unreferenced_at.is_null(False), on_disk)])
-    columns = Chunk.chunk_id, Chunk.length, Chunk.saved_bytes, Chunk.is_sealed, holders_of_chunk(), unused_copies
+    columns = Chunk.chunk_id, Chunk.length, Chunk.saved_bytes, Chunk.is_sealed, chunk_holders_sql(), unused_copies
     return Chunk.select(*columns).where(within(Chunk.chunk_id, after, last))
 
 
@@ -185,8 +185,8 @@ def _newest_in(after: str, last: str) -> Any:
     """Return each extent's chunk, along with its file's folder if the extent belongs to the latest version."""
     if_newest = Case(None, [(Entry.version_id == Version.version_id, Entry.parent)])
     folder = Entry.select(if_newest).where(Entry.entry_id == Version.entry)
-    of_version = Version.select(folder).where(Version.version_id == Extent.version)
-    return Extent.select(Extent.chunk, of_version).where(within(Extent.chunk, after, last))
+    version_folder = Version.select(folder).where(Version.version_id == Extent.version)
+    return Extent.select(Extent.chunk, version_folder).where(within(Extent.chunk, after, last))
 
 
 @prepared.rows(tuple[str, str])
@@ -197,11 +197,11 @@ def _ranges_with(holders: str, max_bytes: int, first: str) -> Any:
         .where(RangeTally.holders == holders, RangeTally.after_id >= first)
         .where(RangeTally.shortest_bytes <= max_bytes)
         .order_by(RangeTally.after_id)
-        .limit(RANGES_AT_ONCE)
+        .limit(RANGES_PER_PAGE)
     )
 
 
-def _rows_after(column: Any) -> prepared.Query[[str, str, int], list[str]]:
+def _rows_after(column: Any) -> prepared.PreparedQuery[[str, str, int], list[str]]:
     @prepared.rows(str)
     def build(after: str, last: str, skipped: int) -> Any:
         return column.model.select(column).where(within(column, after, last)).order_by(column).limit(2).offset(skipped)
@@ -214,7 +214,7 @@ _ROWS_AFTER = [_rows_after(column) for column in (Chunk.chunk_id, Extent.chunk, 
 
 @prepared.rows(tuple[str, *tuple[int, ...]])
 def _totals() -> Any:
-    return TotalTally.select(TotalTally.holders, *(getattr(TotalTally, name) for name in SUMS))
+    return TotalTally.select(TotalTally.holders, *(getattr(TotalTally, name) for name in TALLY_FIELDS))
 
 
 # SQLite only uses the partial index if the condition has no bound parameters.
@@ -235,7 +235,7 @@ def _parents(ids: Sequence[str]) -> Any:
 
 
 @prepared.row(int | None)
-def _oldest_count() -> Any:
+def _oldest_counted_at() -> Any:
     return AuditRange.select(fn.MIN(AuditRange.counted_at))
 
 

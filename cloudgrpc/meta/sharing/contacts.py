@@ -12,17 +12,17 @@ from typing import Any
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.sharing import ended_shares
+from cloudgrpc.meta.sharing import share_tombstones
 from cloudgrpc.meta.sharing.models import Contact, Share
 
 
-def consent(email: str, owner_email: str) -> str:
+def get_consent(email: str, owner_email: str) -> str:
     """Return the recipient's response to this owner's shares, or WAITING if they haven't responded."""
-    answer = Contact.select(Contact.consent).where(_is_contact(email, owner_email)).scalar()
-    return str(answer or WAITING)
+    response = Contact.select(Contact.consent).where(_is_contact(email, owner_email)).scalar()
+    return str(response or WAITING)
 
 
-def blocked(email: str) -> list[str]:
+def list_blocked(email: str) -> list[str]:
     """Return the addresses that a person has blocked, in alphabetical order."""
     query = Contact.select(Contact.other_email).where(Contact.email == email, Contact.consent == BLOCKED)
     return sorted(address for (address,) in rows(query))
@@ -47,11 +47,11 @@ def set_consent(email: str, owner_email: str, answer: str) -> None:
     # Accepted shares reach the recipient's sync apps, so each one needs a tombstone when it ends.
     if answer == ACCEPTED:
         # This must run before the update, because afterwards the condition matches nothing.
-        ended_shares.watch(not_accepted)
+        share_tombstones.watch(not_accepted)
     Share.update(consent=answer).where(not_accepted).execute()
 
 
-def follow(old_email: str, new_email: str) -> None:
+def change_email(old_email: str, new_email: str) -> None:
     """Move an account's responses, and other people's responses to it, to its new email address.
 
     The account's shares must already have been moved.
@@ -61,26 +61,26 @@ def follow(old_email: str, new_email: str) -> None:
     Contact.update(email=new_email).where(Contact.email == old_email).execute()
 
     # Other people's responses move too, but an existing block on the new address stays in place.
-    answers_about_account = Contact.select(Contact.email, Contact.consent).where(Contact.other_email == old_email)
-    for receiver_email, answer in rows(answers_about_account):
-        if consent(receiver_email, new_email) != BLOCKED:
-            set_consent(receiver_email, new_email, answer)
+    responses_to_account = Contact.select(Contact.email, Contact.consent).where(Contact.other_email == old_email)
+    for recipient_email, response in rows(responses_to_account):
+        if get_consent(recipient_email, new_email) != BLOCKED:
+            set_consent(recipient_email, new_email, response)
     Contact.delete().where(Contact.other_email == old_email).execute()
 
     # The new address may have pending shares, so apply the account's responses to them.
-    own_answers = Contact.select(Contact.other_email, Contact.consent).where(Contact.email == new_email)
-    for owner_email, answer in rows(own_answers):
-        set_consent(new_email, owner_email, answer)
+    own_responses = Contact.select(Contact.other_email, Contact.consent).where(Contact.email == new_email)
+    for owner_email, response in rows(own_responses):
+        set_consent(new_email, owner_email, response)
 
 
-def forget(email: str) -> None:
+def delete_for_account(email: str) -> None:
     """Delete a removed account's responses, and other people's acceptance of its shares.
 
     Blocks on its address are kept. Otherwise the user could clear them by signing up again.
     """
-    is_own_answer = Contact.email == email
+    is_own_response = Contact.email == email
     accepts_account = (Contact.other_email == email) & (Contact.consent == ACCEPTED)
-    Contact.delete().where(is_own_answer | accepts_account).execute()
+    Contact.delete().where(is_own_response | accepts_account).execute()
 
 
 def _is_contact(email: str, owner_email: str) -> Any:

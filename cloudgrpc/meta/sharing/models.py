@@ -45,7 +45,7 @@ class Share(Table):
     link_id = TextField(default="")
 
     # When a rewind last hid the shared file's previous versions. Versions replaced before then are hidden. See
-    # `shared_versions.hide_older`.
+    # `shared_versions.hide_previous`.
     versions_since_at = BigIntegerField(default=0)
 
     class Meta:

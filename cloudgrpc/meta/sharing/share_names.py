@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 from peewee import fn
 
 from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.core.files.paths import free_name, loose_key, name_key, without_controls
+from cloudgrpc.core.files.paths import find_free_name, loose_key, name_key, replace_control_chars
 from cloudgrpc.core.sharing.consent import ACCEPTED
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -25,7 +25,7 @@ from cloudgrpc.meta.sharing.models import Contact, Share, ShareName
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-SHARED = "shared"
+DEFAULT_FOLDER_NAME = "shared"
 RESERVED_US = 180 * DAY_US
 
 
@@ -42,12 +42,12 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
     `wanted` is the name to try first. The recipient's first share also creates a row with "" as the owner and entry,
     which reserves the name of the folder containing all their shares.
     """
-    if not _renewed(email, "", ""):
+    if not _renew(email, "", ""):
         _insert(email, "", "", _free_folder_name(email, avoids_trash=True))
     owner = owner_folder(owner_email)
-    if before := _renewed(email, owner, entry_id):
-        return before
-    name = _unique(name_key(wanted), lambda name: _taken(email, owner, key=loose_key(name)))
+    if previous_name := _renew(email, owner, entry_id):
+        return previous_name
+    name = _make_unique(name_key(wanted), lambda name: _is_taken(email, owner, key=loose_key(name)))
     _insert(email, owner, entry_id, name)
     return name
 
@@ -63,26 +63,26 @@ def folder_name(email: str) -> str:
     return row[0] if row else ""
 
 
-def give_up_folder_name(email: str) -> None:
+def release_folder_name(email: str) -> None:
     """Rename a recipient's shares folder, because they want to use its current name for something else."""
     ShareName.update(name=_free_folder_name(email, avoids_trash=True, also=folder_name(email))).where(
-        _is(email, "", "")
+        _matches(email, "", "")
     ).execute()
 
 
-def follow(account_id: str, before: str, email: str) -> None:
+def change_email(account_id: str, before: str, email: str) -> None:
     """Move share names to an account's new email address. Call this after moving its shares.
 
     The names of the shares it owns stay reserved under the old address, which someone else could take over.
     """
-    forget(email)
+    release_all(email)
     ShareName.update(email=email).where(ShareName.email == before).execute()
     affected = _with_owners(Share.name).where((Share.email == email) | (Share.account == account_id))
-    for share_id, receiver, owner_email, entry_id, name in rows(affected):
-        Share.update(name=reserve(receiver, owner_email, entry_id, name)).where(Share.share_id == share_id).execute()
+    for share_id, recipient, owner_email, entry_id, name in rows(affected):
+        Share.update(name=reserve(recipient, owner_email, entry_id, name)).where(Share.share_id == share_id).execute()
 
 
-def forget(email: str) -> None:
+def release_all(email: str) -> None:
     """Release the names of all shares that an email address has received."""
     ShareName.delete().where(ShareName.email == email).execute()
 
@@ -93,9 +93,9 @@ def expire(limit: int) -> int:
     A name is released if it has no share at two consecutive checks, which are `RESERVED_US` apart. A row with no
     `entry_id` is the recipient's shares folder, which is in use as long as they have any shares.
     """
-    due = _due(confirmed_now(), limit)
+    due = _due_names(confirmed_now(), limit)
     for email, owner, entry_id in due:
-        is_due = _is(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
+        is_due = _matches(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
         shares = Share.select().where(Share.email == email)
         if entry_id:
             shares = shares.join(Account).where(Share.entry == entry_id, fn.REPLACE(Account.email, "/", "_") == owner)
@@ -112,13 +112,13 @@ def expire(limit: int) -> int:
 def replace_controls() -> None:
     """Replace control characters in share names, as `names.replace_controls` does for entries."""
     for share_id, email, owner_email, entry_id, old_name in rows(_with_owners(Share.name)):
-        if without_controls(old_name) != old_name:
-            ShareName.delete().where(_is(email, owner_folder(owner_email), entry_id)).execute()
-            name = reserve(email, owner_email, entry_id, without_controls(old_name))
+        if replace_control_chars(old_name) != old_name:
+            ShareName.delete().where(_matches(email, owner_folder(owner_email), entry_id)).execute()
+            name = reserve(email, owner_email, entry_id, replace_control_chars(old_name))
             Share.update(name=name).where(Share.share_id == share_id).execute()
 
 
-def name_older_shares() -> None:
+def name_legacy_shares() -> None:
     """Store the share names that version 0.2 computed on every listing.
 
     This runs after a migration, or after restoring a backup made by that version. Version 0.2 numbered only the shares
@@ -127,25 +127,25 @@ def name_older_shares() -> None:
     query = _with_owners(Entry.name, Share.until_at, Account.root_id).switch(Share).join(Entry).where(Share.name == "")
     unnamed = rows(query)
     ancestry = Ancestry()
-    moment = now()
-    ancestry.learn(row[3] for row in unnamed)
+    current_time = now()
+    ancestry.load(row[3] for row in unnamed)
 
     def is_hidden(row: tuple[Any, ...]) -> bool:
         *_, entry_id, _, until_at, root_id = row
-        return (until_at is not None and until_at <= moment) or ancestry.names_below(entry_id, root_id) is None
+        return (until_at is not None and until_at <= current_time) or ancestry.relative_names(entry_id, root_id) is None
 
     for email in {row[1] for row in unnamed}:
         _insert(email, "", "", _free_folder_name(email, avoids_trash=False))
-    given: set[tuple[str, str, str]] = set()
-    for share_id, email, owner_email, entry_id, wanted, *_ in sorted(unnamed, key=is_hidden):
-        name = _give_exactly(email, owner_folder(owner_email), entry_id, name_key(wanted), given)
+    assigned: set[tuple[str, str, str]] = set()
+    for share_id, email, owner_email, entry_id, preferred_name, *_ in sorted(unnamed, key=is_hidden):
+        name = _reserve_exact(email, owner_folder(owner_email), entry_id, name_key(preferred_name), assigned)
         Share.update(name=name).where(Share.share_id == share_id).execute()
 
 
-def _give_exactly(email: str, owner: str, entry_id: str, wanted: str, given: set[tuple[str, str, str]]) -> str:
+def _reserve_exact(email: str, owner: str, entry_id: str, wanted: str, assigned: set[tuple[str, str, str]]) -> str:
     """Reserve a name like `reserve`, but allow names that differ only in the type of space character."""
-    name = _unique(wanted, lambda name: (email, owner, name) in given)
-    given.add((email, owner, name))
+    name = _make_unique(wanted, lambda name: (email, owner, name) in assigned)
+    assigned.add((email, owner, name))
     _insert(email, owner, entry_id, name)
     return name
 
@@ -160,16 +160,16 @@ def _free_folder_name(email: str, *, avoids_trash: bool, also: str = "") -> str:
 
     def is_taken(name: str) -> bool:
         trashed = Entry.select(Entry.entry_id).where(Entry.trashed_from_id == root_id, Entry.name_key == name)
-        return name == also or tree.live_child(root_id, name) is not None or (avoids_trash and trashed.exists())
+        return name == also or tree.find_live_child(root_id, name) is not None or (avoids_trash and trashed.exists())
 
-    return _unique(SHARED, is_taken) if root_id else SHARED
-
-
-def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
-    return free_name(name, is_taken) if is_taken(name) else name
+    return _make_unique(DEFAULT_FOLDER_NAME, is_taken) if root_id else DEFAULT_FOLDER_NAME
 
 
-def _renewed(email: str, owner: str, entry_id: str) -> str:
+def _make_unique(name: str, is_taken: Callable[[str], bool]) -> str:
+    return find_free_name(name, is_taken) if is_taken(name) else name
+
+
+def _renew(email: str, owner: str, entry_id: str) -> str:
     """Return the reserved name, or "" if there is none. Mark it as in use so that `expire` keeps it."""
     row = _name(email, owner, entry_id)
     if row is None:
@@ -177,7 +177,7 @@ def _renewed(email: str, owner: str, entry_id: str) -> str:
     name, is_unused = row
     # Only write to the row if it's marked unused. Otherwise, owners who share with the same person would block each
     # other.
-    if is_unused and not ShareName.update(is_unused=False).where(_is(email, owner, entry_id)).execute():
+    if is_unused and not ShareName.update(is_unused=False).where(_matches(email, owner, entry_id)).execute():
         return ""
     return str(name)
 
@@ -188,7 +188,7 @@ def _insert(email: str, owner: str, entry_id: str, name: str) -> None:
     ).on_conflict_ignore().execute()
 
 
-def _is(email: str, owner: str, entry_id: str) -> Any:
+def _matches(email: str, owner: str, entry_id: str) -> Any:
     return (ShareName.email == email) & (ShareName.owner == owner) & (ShareName.entry_id == entry_id)
 
 
@@ -199,16 +199,16 @@ def _with_owners(*columns: Any) -> Any:
 
 @prepared.row(tuple[str, int])
 def _name(email: str, owner: str, entry_id: str) -> Any:
-    return ShareName.select(ShareName.name, ShareName.is_unused).where(_is(email, owner, entry_id))
+    return ShareName.select(ShareName.name, ShareName.is_unused).where(_matches(email, owner, entry_id))
 
 
 @prepared.exists
-def _taken(email: str, owner: str, key: str) -> Any:
+def _is_taken(email: str, owner: str, key: str) -> Any:
     query = ShareName.select(ShareName.name)
     return query.where(ShareName.email == email, ShareName.owner == owner, ShareName.loose_key == key)
 
 
 @prepared.rows(tuple[str, str, str])
-def _due(moment: int, limit: int) -> Any:
+def _due_names(moment: int, limit: int) -> Any:
     query = ShareName.select(ShareName.email, ShareName.owner, ShareName.entry_id)
     return query.where(ShareName.check_at <= moment).order_by(ShareName.check_at).limit(limit)

@@ -13,14 +13,14 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
 @dataclass(frozen=True)
-class Origin:
+class TrashOrigin:
     """The folder an item was deleted from. `names` is the path to it from the nearest folder that still exists."""
 
-    nearest: Reached
+    nearest: AccessibleEntry
     names: tuple[str, ...] = ()
 
     @property
@@ -28,33 +28,33 @@ class Origin:
         return "/".join([self.nearest.seen_path, *self.names])
 
 
-def deleted_by(person: Person) -> Any:
+def deleted_by(person: Principal) -> Any:
     """Return the SQL condition for entries that the person moved to other people's trash."""
     # The last two conditions must be written exactly as in the partial index.
     return (Entry.deleted_by == person.account_id) & SQL("deleted_by <> ''") & Entry.trashed_at.is_null(False)
 
 
-def owner_ids(person: Person) -> list[str]:
-    return [one for (one,) in rows(Entry.select(Entry.account).distinct().where(deleted_by(person)))]
+def owner_ids(person: Principal) -> list[str]:
+    return [owner_id for (owner_id,) in rows(Entry.select(Entry.account).distinct().where(deleted_by(person)))]
 
 
-def origin(person: Person, folder_id: str) -> Origin | None:
+def find_origin(person: Principal, folder_id: str) -> TrashOrigin | None:
     """Return the folder that the person deleted an item from, or None if they can no longer edit it.
 
     The folder still counts if they later deleted it too. In that case, the search moves on to the folder it was deleted
     from, collecting names along the way until it reaches a live folder.
     """
     names: tuple[str, ...] = ()
-    for _ in range(tree.MAX_STEPS):
+    for _ in range(tree.MAX_RECURSION_DEPTH):
         try:
-            folder = tree.reach_folder(person, folder_id)
+            folder = tree.resolve_folder(person, folder_id)
         except Missing:
-            way = tree.way_from_top(folder_id)
-            top = Entry.get_or_none(Entry.entry_id == way[0][0], deleted_by(person)) if way else None
+            path = tree.get_path_entries(folder_id)
+            top = Entry.get_or_none(Entry.entry_id == path[0][0], deleted_by(person)) if path else None
             if top is None:
                 break
             folder_id = top.trashed_from_id or ""
-            names = (*(name for _, name in way), *names)
+            names = (*(name for _, name in path), *names)
         else:
-            return Origin(folder, names) if folder.permission == "write" else None
+            return TrashOrigin(folder, names) if folder.permission == "write" else None
     return None

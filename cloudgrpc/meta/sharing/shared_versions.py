@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import Case
 
-from cloudgrpc.core.files.retention import first_since
+from cloudgrpc.core.files.retention import first_current_since
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
@@ -23,42 +23,42 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
 
 
-def first_number(person: Person, file: Reached) -> int:
+def first_visible_number(person: Principal, file: AccessibleEntry) -> int:
     """Return the lowest version number that the person can see, or 0 for the owner, who can see them all."""
     if file.is_own:
         return 0
-    moment = now()
+    current_time = now()
     # The entry IDs from the root of the owner's drive down to the file.
     path_ids = file.path_ids
-    entered_at = dict(_entered(path_ids))
+    entered_at = dict(_entered_times(path_ids))
 
     # The person may have several shares along this path. Use the one that has included the file the longest.
     shared_since = []
-    for shared_id, given_at in _given(person.email, moment, path_ids):
+    for shared_id, shared_at in _share_start_times(person.email, current_time, path_ids):
         ids_below_share = path_ids[path_ids.index(shared_id) + 1 :]
         moves_into_share = [entered_at.get(entry_id, 0) for entry_id in ids_below_share]
-        shared_since.append(max([given_at, *moves_into_share]))
-    return first_since(_versions(file.entry_id), min(shared_since, default=moment))
+        shared_since.append(max([shared_at, *moves_into_share]))
+    return first_current_since(_versions(file.entry_id), min(shared_since, default=current_time))
 
 
-def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
+def record_move(entry_id: str, from_id: str | None, to: AccessibleEntry) -> None:
     """Update `Entry.entered_at` when an entry moves from folder `from_id` into `to`, if `to` is in a share.
 
     Members of the enclosing shares can't see versions that were replaced before that time.
     """
     if from_id == to.entry_id:
         return
-    shared_above_target = _shared(to.path_ids)
+    shared_above_target = _shared_ids(to.path_ids)
     if not shared_above_target:
         return
-    old_path_ids = [folder_id for folder_id, _ in tree.way_from_top(from_id or "")]
+    old_path_ids = [folder_id for folder_id, _ in tree.get_path_entries(from_id or "")]
     if set(shared_above_target) <= set(old_path_ids):
         # The same members already had access, so the move hides nothing new. It mustn't reveal anything either, so the
         # entry inherits the latest timestamp of the folders it's leaving.
-        entered_at = max(moment for _, moment in _entered([entry_id, *old_path_ids]))
+        entered_at = max(timestamp for _, timestamp in _entered_times([entry_id, *old_path_ids]))
     else:
         entered_at = now()
     prepared.update_row(Entry.entry_id, entry_id, entered_at=entered_at)
@@ -66,27 +66,27 @@ def note_move(entry_id: str, from_id: str | None, to: Reached) -> None:
 
 def has_entered_since(file_id: str, moment: int) -> bool:
     """Return whether a file, or a folder containing it, has been moved into a share since the given time."""
-    way = [entry_id for entry_id, _ in tree.way_from_top(file_id)]
-    return any(entered_at >= moment for _, entered_at in _entered(way))
+    path_ids = [entry_id for entry_id, _ in tree.get_path_entries(file_id)]
+    return any(entered_at >= moment for _, entered_at in _entered_times(path_ids))
 
 
-def hide_older(file_id: str) -> None:
+def hide_previous(file_id: str) -> None:
     """Hide a file's previous versions from all share members."""
-    moment = now()
-    prepared.update_row(Entry.entry_id, file_id, entered_at=moment)
+    current_time = now()
+    prepared.update_row(Entry.entry_id, file_id, entered_at=current_time)
 
     # `entered_at` only affects shares of the file's ancestor folders, not shares of the file itself.
-    if _shared([file_id]):
-        Share.update(versions_since_at=moment).where(Share.entry == file_id).execute()
+    if _shared_ids([file_id]):
+        Share.update(versions_since_at=current_time).where(Share.entry == file_id).execute()
 
 
 @prepared.rows(tuple[str, int])
-def _entered(ids: Sequence[str]) -> Any:
+def _entered_times(ids: Sequence[str]) -> Any:
     return Entry.select(Entry.entry_id, Entry.entered_at).where(Entry.entry_id.in_(ids))
 
 
 @prepared.rows(tuple[str, int])
-def _given(email: str, moment: int, ids: Sequence[str]) -> Any:
+def _share_start_times(email: str, moment: int, ids: Sequence[str]) -> Any:
     """Select the entries in `ids` that are shared with `email`, each with the time its share counts from."""
     is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
     since_at = Case(None, [(Share.versions_since_at > Share.created_at, Share.versions_since_at)], Share.created_at)
@@ -94,7 +94,7 @@ def _given(email: str, moment: int, ids: Sequence[str]) -> Any:
 
 
 @prepared.rows(str)
-def _shared(ids: Sequence[str]) -> Any:
+def _shared_ids(ids: Sequence[str]) -> Any:
     """Select the entries in `ids` that are shared with anyone."""
     return Share.select(Share.entry).where(Share.entry.in_(ids)).distinct()
 

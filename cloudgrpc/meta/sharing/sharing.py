@@ -1,4 +1,4 @@
-"""Create, list and remove shares. Permissions are enforced by `tree.reach` on every access."""
+"""Create, list and remove shares. Permissions are enforced by `tree.resolve_entry` on every access."""
 
 from __future__ import annotations
 
@@ -8,40 +8,40 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, fn
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core import faults
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.accounts.mail_order import WITHOUT_STORAGE, Rank
-from cloudgrpc.core.accounts.notices import Shared
+from cloudgrpc.core import field_errors
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.accounts.email_priority import WITHOUT_STORAGE, EmailPriority
+from cloudgrpc.core.accounts.notifications import ShareReceived
 from cloudgrpc.core.accounts.rate_limit import per_day
-from cloudgrpc.core.database.revocations import Kind
-from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.core.paging import count_fitting
 from cloudgrpc.core.sharing.consent import ACCEPTED, BLOCKED, WAITING
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.accounts import mail_budget, notices, quota, rate_limits
+from cloudgrpc.meta.accounts import email_budget, notifications, quota, rate_limits
 from cloudgrpc.meta.accounts.models import Account
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.database import revocations
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import stamps, tree
+from cloudgrpc.meta.files import change_tokens, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.changes import reach_to_change, record
+from cloudgrpc.meta.files.changes import lock_entry, record
 from cloudgrpc.meta.files.models import Entry, Version
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import records
-from cloudgrpc.meta.sharing import contacts, ended_shares, share_names
+from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones
 from cloudgrpc.meta.sharing.models import Share
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.tree import Person, Reached
-    from cloudgrpc.meta.sharing.ended_shares import Ended
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
 
 # A pagination cursor: the creation time and ID of the last share on a page. The next page starts after it.
-Place = tuple[int, str]
+Cursor = tuple[int, str]
 
 MAX_BLOCKED = 10_000
 
@@ -57,7 +57,7 @@ class Terms:
 
 
 @dataclass(frozen=True)
-class WithMe:
+class IncomingShare:
     """A share as its recipient sees it."""
 
     share_id: str
@@ -75,7 +75,7 @@ class WithMe:
 
 
 @dataclass(frozen=True)
-class Mine:
+class OutgoingShare:
     """A share as its owner sees it."""
 
     share_id: str
@@ -110,45 +110,47 @@ class _ShareRow:
     root_id: str
 
 
-def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
+def share(person: Principal, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
     """Share an entry and everything in it, or update and resume an existing share. Return the share ID.
 
     With `notify`, email the recipient if the share is new.
 
     Raises: Missing, OwnerOnly, InvalidField (for the root folder, or an expiry time in the past), TooManyShares.
     """
-    entry = _to_share(person, entry_id, terms)
-    share_id, is_new = give(person, entry, email, terms)
+    entry = _get_shareable_entry(person, entry_id, terms)
+    share_id, is_new = create_or_update(person, entry, email, terms)
     if notify and is_new:
         _notify(person, entry, email)
     return share_id
 
 
-def share_with_all(person: Person, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
+def share_with_all(person: Principal, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
     """Share an entry with every address, or with none of them if any fails.
 
     With `notify`, email each new recipient. Return the recipients who weren't emailed because the sender reached their
     daily limit.
     """
-    entry = _to_share(person, entry_id, terms)
-    new = [email for email in emails if give(person, entry, email, terms)[1]]
-    return [email for email in new if notify and not _notify(person, entry, email)]
+    entry = _get_shareable_entry(person, entry_id, terms)
+    new_emails = [email for email in emails if create_or_update(person, entry, email, terms)[1]]
+    return [email for email in new_emails if notify and not _notify(person, entry, email)]
 
 
-def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: str = "") -> tuple[str, bool]:
+def create_or_update(
+    person: Principal, entry: AccessibleEntry, email: str, terms: Terms, *, link_id: str = ""
+) -> tuple[str, bool]:
     """Create or update a share, and return its ID and whether it's new. The owner's drive must be locked.
 
     `link_id` is the invitation link that the recipient used, if any.
 
     Raises: TooManyShares.
     """
-    is_it = (Share.entry == entry.entry_id) & (Share.email == email)
-    for expired in records(_ShareRow, _shares().where(is_it & (Share.until_at <= now()))):
+    condition = (Share.entry == entry.entry_id) & (Share.email == email)
+    for expired in records(_ShareRow, _select_shares().where(condition & (Share.until_at <= now()))):
         _expire(expired)
-    existing = Share.get_or_none(is_it)
+    existing = Share.get_or_none(condition)
     share_id: str = existing.share_id if existing else new_id()
     if existing is None:
-        _check_count(entry)
+        _check_share_limit(entry)
         Share.create(
             share_id=share_id,
             entry=entry.entry_id,
@@ -157,7 +159,7 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
             permission=terms.permission,
             created_at=now(),
             until_at=terms.until_at,
-            consent=contacts.consent(email, entry.owner_email),
+            consent=contacts.get_consent(email, entry.owner_email),
             name=share_names.reserve(email, entry.owner_email, entry.entry_id, entry.name),
             link_id=link_id,
         )
@@ -170,13 +172,13 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
         # Record a revocation so that restoring a backup doesn't bring back the old terms.
-        revocations.note(Kind.SHARE, share_id)
+        revocations.record(RevocationKind.SHARE, share_id)
     # An accepted share reaches the recipient's sync apps, so it needs a tombstone when it ends.
-    ended_shares.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
+    share_tombstones.watch((Share.share_id == share_id) & (Share.consent == ACCEPTED))
     # By sharing with someone directly, the owner also accepts that person's shares, unless the owner has blocked them.
-    if not link_id and contacts.consent(entry.owner_email, email) == WAITING:
+    if not link_id and contacts.get_consent(entry.owner_email, email) == WAITING:
         contacts.set_consent(entry.owner_email, email, ACCEPTED)
-    event = (kinds.ShareChanged if existing else kinds.Shared)(
+    event = (kinds.ShareChanged if existing else kinds.EntryShared)(
         path=entry.path,
         entry_id=entry.entry_id,
         email=email,
@@ -188,32 +190,32 @@ def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: s
     return share_id, existing is None
 
 
-def unshare(person: Person, share_id: str) -> str:
+def unshare(person: Principal, share_id: str) -> str:
     """End a share that the person gave or received, and return its owner's ID. Raises: ShareUnknown.
 
     A receiver who leaves a share gets no tombstone for it, so their sync apps delete their copies.
     """
-    found = Share.get_or_none(Share.share_id == share_id)
-    if found is not None:
+    row = Share.get_or_none(Share.share_id == share_id)
+    if row is not None:
         # Without this lock, an upload could check the share just before it's removed and still commit afterwards.
-        tree.lock([found.account_id])
-        if found.account_id != person.account_id:
-            left = find_with_me(person, share_id)
-            ended_shares.remove(person.email, left.owner_email, left.share_name)
-    if found is None or not _end(person, Share.share_id == share_id):
+        tree.lock([row.account_id])
+        if row.account_id != person.account_id:
+            received = find_received(person, share_id)
+            share_tombstones.remove(person.email, received.owner_email, received.share_name)
+    if row is None or not _delete_shares(person, Share.share_id == share_id):
         raise ShareUnknown(what=f"Share {share_id}")
-    return str(found.account_id)
+    return str(row.account_id)
 
 
-def unshare_with(person: Person, entry_id: str, email: str) -> None:
+def unshare_with(person: Principal, entry_id: str, email: str) -> None:
     """Stop sharing one of the person's own entries with `email`. Raises: ShareUnknown."""
     tree.lock([person.account_id])
-    is_it = (Share.entry == entry_id) & (Share.email == email) & (Share.account == person.account_id)
-    if not _end(person, is_it):
+    condition = (Share.entry == entry_id) & (Share.email == email) & (Share.account == person.account_id)
+    if not _delete_shares(person, condition):
         raise ShareUnknown(what=f"A share of {entry_id} with {email}")
 
 
-def answer(person: Person, owner_email: str, verb: str) -> str | None:
+def respond(person: Principal, owner_email: str, verb: str) -> str | None:
     """Accept, decline, block or unblock what an owner shares. Raises: ShareUnknown, InvalidField.
 
     Declining ends the waiting shares, and blocking ends all. The owner is not told about a block.
@@ -221,43 +223,49 @@ def answer(person: Person, owner_email: str, verb: str) -> str | None:
     """
     owner_id: str | None = Account.select(Account.account_id).where(Account.email == owner_email).scalar()
     tree.lock([owner_id] if owner_id else [])
-    theirs = contacts.shares_from(person.email, owner_email)
-    before = contacts.consent(person.email, owner_email)
-    waiting = theirs & (Share.consent == WAITING)
+    from_owner = contacts.shares_from(person.email, owner_email)
+    old_consent = contacts.get_consent(person.email, owner_email)
+    waiting = from_owner & (Share.consent == WAITING)
     # Accepting is idempotent, because the client may not have received the first response.
-    is_repeated = (verb, before) == ("accept", ACCEPTED)
-    if verb in {"accept", "decline"} and not is_repeated and not Share.select().where(waiting).exists():
+    is_retry = (verb, old_consent) == ("accept", ACCEPTED)
+    if verb in {"accept", "decline"} and not is_retry and not Share.select().where(waiting).exists():
         raise ShareUnknown(what=f"A pending share from {owner_email}")
-    if verb == "block" and len(contacts.blocked(person.email)) >= MAX_BLOCKED:
+    if verb == "block" and len(contacts.list_blocked(person.email)) >= MAX_BLOCKED:
         raise InvalidField(
             field="owner_email",
             reason=f"can't be blocked because you've reached the limit of {MAX_BLOCKED} blocked people",
         )
     has_removed_shares = False
     if verb in {"decline", "block"}:
-        has_removed_shares = _end(person, waiting if verb == "decline" else theirs & (Share.consent != BLOCKED))
+        has_removed_shares = _delete_shares(
+            person, waiting if verb == "decline" else from_owner & (Share.consent != BLOCKED)
+        )
     if verb == "block":
-        ended_shares.remove(person.email, owner_email)
+        share_tombstones.remove(person.email, owner_email)
         contacts.set_consent(person.email, owner_email, BLOCKED)
-    elif verb == "accept" or (verb, before) == ("unblock", BLOCKED):
+    elif verb == "accept" or (verb, old_consent) == ("unblock", BLOCKED):
         contacts.set_consent(person.email, owner_email, ACCEPTED if verb == "accept" else WAITING)
     # Record a revocation so that restoring a backup doesn't undo a block or an unblock.
-    if (contacts.consent(person.email, owner_email) == BLOCKED) != (before == BLOCKED):
-        revocations.note(Kind.BLOCK_LIST, person.account_id)
+    if (contacts.get_consent(person.email, owner_email) == BLOCKED) != (old_consent == BLOCKED):
+        revocations.record(RevocationKind.BLOCK_LIST, person.account_id)
     return owner_id if has_removed_shares else None
 
 
-def ended(person: Person) -> list[Ended]:
-    return ended_shares.of(person, stamps.received(person))
+def list_ended(person: Principal) -> list[ShareTombstone]:
+    return share_tombstones.list_for(person, change_tokens.list_received_shares(person))
 
 
-def remove_ended(person: Person, owner_email: str, name: str) -> None:
+def remove_ended(person: Principal, owner_email: str, name: str) -> None:
     """Remove an ended share's tombstone, if there is one, so the person's devices delete their copies."""
-    if (share_names.owner_folder(owner_email), name) in {(one.owner, one.name) for one in ended(person)}:
-        ended_shares.remove(person.email, owner_email, name)
+    if (share_names.owner_folder(owner_email), name) in {
+        (tombstone.owner, tombstone.name) for tombstone in list_ended(person)
+    }:
+        share_tombstones.remove(person.email, owner_email, name)
 
 
-def with_me(person: Person, after: Place | None, limit: int, consent: str = "") -> tuple[list[WithMe], Place | None]:
+def list_received(
+    person: Principal, after: Cursor | None, limit: int, consent: str = ""
+) -> tuple[list[IncomingShare], Cursor | None]:
     """Return a page of the shares the person has received, newest first, and the next page's cursor.
 
     The cursor is None on the last page. A page may be short, because it omits entries in the trash and shares from
@@ -265,82 +273,98 @@ def with_me(person: Person, after: Place | None, limit: int, consent: str = "") 
     """
     if tree.is_confined(person):
         return [], None
-    found = records(_ShareRow, _page(_with_me(person, consent), after, limit))
+    share_rows = records(_ShareRow, _paginate(_select_received(person, consent), after, limit))
     ancestry = Ancestry()
-    ancestry.learn(row.entry_id for row in found)
-    live = [_view(row) for row in found[:limit] if ancestry.names_below(row.entry_id, row.root_id) is not None]
-    return live, _next_place(found, limit, limit)
+    ancestry.load(row.entry_id for row in share_rows)
+    live = [
+        _to_received_share(row)
+        for row in share_rows[:limit]
+        if ancestry.relative_names(row.entry_id, row.root_id) is not None
+    ]
+    return live, _next_cursor(share_rows, limit, limit)
 
 
-def find_with_me(person: Person, share_id: str) -> WithMe:
+def find_received(person: Principal, share_id: str) -> IncomingShare:
     """Return a share that the person received. Raises: ShareUnknown."""
-    row = next(iter(records(_ShareRow, _with_me(person).where(Share.share_id == share_id))), None)
+    row = next(iter(records(_ShareRow, _select_received(person).where(Share.share_id == share_id))), None)
     ancestry = Ancestry()
-    ancestry.learn([row.entry_id] if row else [])
-    if row is None or tree.is_confined(person) or ancestry.names_below(row.entry_id, row.root_id) is None:
+    ancestry.load([row.entry_id] if row else [])
+    if row is None or tree.is_confined(person) or ancestry.relative_names(row.entry_id, row.root_id) is None:
         raise ShareUnknown(what=f"Share {share_id}")
-    return _view(row)
+    return _to_received_share(row)
 
 
-def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tuple[list[Mine], Place | None]:
+def list_owned(
+    person: Principal, entry_id: str, after: Cursor | None, limit: int
+) -> tuple[list[OutgoingShare], Cursor | None]:
     """Return a page of the shares the person owns, newest first, and the next page's cursor.
 
     The cursor is None on the last page. `entry_id` selects the shares of one entry; pass "" for all shares.
 
     Raises: Missing or OwnerOnly if the entry doesn't belong to the person.
     """
-    wanted = (Share.account == person.account_id) & _is_active()
+    condition = (Share.account == person.account_id) & _is_active()
     if entry_id:
-        if tree.trashed_top(person, entry_id) is None:
-            tree.reach(person, entry_id).check_own()
-        wanted &= Share.entry == entry_id
-    found = records(_ShareRow, _page(_shares().where(wanted), after, limit))
+        if tree.find_trashed_root(person, entry_id) is None:
+            tree.resolve_entry(person, entry_id).check_own()
+        condition &= Share.entry == entry_id
+    share_rows = records(_ShareRow, _paginate(_select_shares().where(condition), after, limit))
     ancestry = Ancestry()
-    ancestry.learn(row.entry_id for row in found)
+    ancestry.load(row.entry_id for row in share_rows)
     views = []
-    for row in found[:limit]:
-        names = ancestry.names_below(row.entry_id, person.root_id)
+    for row in share_rows[:limit]:
+        names = ancestry.relative_names(row.entry_id, person.root_id)
         path = "" if names is None else f"/{'/'.join(names)}"
         terms = Terms(row.permission, row.until_at)
         is_folder = row.kind == "folder"
         is_suspended = bool(row.is_suspended)
-        views.append(Mine(row.share_id, row.entry_id, path, is_folder, row.email, terms, row.created_at, is_suspended))
-    count = how_many_fit(len(view.path.encode()) for view in views)
-    return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_place(found, limit, count)
+        views.append(
+            OutgoingShare(row.share_id, row.entry_id, path, is_folder, row.email, terms, row.created_at, is_suspended)
+        )
+    count = count_fitting(len(view.path.encode()) for view in views)
+    return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_cursor(
+        share_rows, limit, count
+    )
 
 
-def end_expired(limit: int) -> int:
+def delete_expired(limit: int) -> int:
     """Delete up to `limit` expired shares, and return how many were deleted."""
-    return sum(_expire(row) for row in _due(confirmed_now(), limit))
+    return sum(_expire(row) for row in _expired_shares(confirmed_now(), limit))
 
 
-def has_members(entry: Reached) -> bool:
+def has_members(entry: AccessibleEntry) -> bool:
     """Return whether an entry is shared with anyone, either directly or through an ancestor folder."""
     return not entry.is_own or bool(Share.select().where(Share.entry.in_(entry.path_ids), _is_active()).exists())
 
 
-def _to_share(person: Person, entry_id: str, terms: Terms) -> Reached:
-    entry = reach_to_change(person, entry_id).check_own()
+def _get_shareable_entry(person: Principal, entry_id: str, terms: Terms) -> AccessibleEntry:
+    entry = lock_entry(person, entry_id).check_own()
     if entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share files or folders inside it instead")
     if terms.until_at is not None and terms.until_at <= now():
-        raise InvalidField(field="until", reason=faults.NotInFuture())
+        raise InvalidField(field="until", reason=field_errors.NotInFuture())
     return entry
 
 
-def _notify(person: Person, entry: Reached, email: str) -> bool:
+def _notify(person: Principal, entry: AccessibleEntry, email: str) -> bool:
     """Queue an email about a new share. Return False if the sender has reached their daily limit.
 
     The limit depends on the sender's seniority: whether the account has storage, how old it is and whether it has paid.
     A recipient who has blocked the sender isn't emailed, and the return value doesn't reveal this.
     """
-    earned = mail_budget.seniority(person.email) or WITHOUT_STORAGE
-    if not earned.share_mails or rate_limits.take([per_day(f"share mails of {person.account_id}", earned.share_mails)]):
+    seniority = email_budget.get_seniority(person.email) or WITHOUT_STORAGE
+    if not seniority.share_mails or rate_limits.take(
+        [per_day(f"share mails of {person.account_id}", seniority.share_mails)]
+    ):
         return False
-    if (consent := contacts.consent(email, person.email)) != BLOCKED:
+    if (consent := contacts.get_consent(email, person.email)) != BLOCKED:
         # Omit the entry's name for unknown senders, who could use it to send a message of their own.
-        name = entry.name if earned.is_established or consent == ACCEPTED else ""
-        notices.add(email, Shared(owner=person.email, name=name), None if earned.is_established else Rank.STRANGER)
+        name = entry.name if seniority.is_established or consent == ACCEPTED else ""
+        notifications.add(
+            email,
+            ShareReceived(owner=person.email, name=name),
+            None if seniority.is_established else EmailPriority.STRANGER,
+        )
     return True
 
 
@@ -348,7 +372,7 @@ def _is_active() -> Any:
     return Share.until_at.is_null() | (Share.until_at > now())
 
 
-def _shares() -> Any:
+def _select_shares() -> Any:
     """Return a query for the fields of `_ShareRow`."""
     return (
         Share.select(
@@ -375,32 +399,32 @@ def _shares() -> Any:
     )
 
 
-def _with_me(person: Person, consent: str = "") -> Any:
+def _select_received(person: Principal, consent: str = "") -> Any:
     """Return a query for the active shares that the person received from open, enabled accounts."""
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
     is_wanted = Share.consent == consent if consent else Share.consent != BLOCKED
-    return _shares().where(Share.email == person.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
+    return _select_shares().where(Share.email == person.email, is_wanted, _is_active(), ~Share.is_suspended, is_open)
 
 
-def _page(query: Any, after: Place | None, limit: int) -> Any:
+def _paginate(query: Any, after: Cursor | None, limit: int) -> Any:
     """Sort and paginate a query. Fetch one row more than `limit`, to detect whether there's another page."""
     if after is not None:
-        made_at, share_id = after
+        cursor_at, share_id = after
         # `created_at <= made_at` is redundant, but the database can't use an index without it.
-        behind = (Share.created_at <= made_at) & ((Share.created_at < made_at) | (Share.share_id < share_id))
-        query = query.where(behind)
+        after_cursor = (Share.created_at <= cursor_at) & ((Share.created_at < cursor_at) | (Share.share_id < share_id))
+        query = query.where(after_cursor)
     return query.order_by(Share.created_at.desc(), Share.share_id.desc()).limit(limit + 1)
 
 
-def _next_place(found: list[_ShareRow], limit: int, count: int) -> Place | None:
+def _next_cursor(share_rows: list[_ShareRow], limit: int, count: int) -> Cursor | None:
     """Return the cursor for the page after the first `count` rows, or None if there are no more rows."""
-    if len(found) <= min(limit, count):
+    if len(share_rows) <= min(limit, count):
         return None
-    return found[count - 1].created_at, found[count - 1].share_id
+    return share_rows[count - 1].created_at, share_rows[count - 1].share_id
 
 
-def _view(row: _ShareRow) -> WithMe:
-    return WithMe(
+def _to_received_share(row: _ShareRow) -> IncomingShare:
+    return IncomingShare(
         share_id=row.share_id,
         entry_id=row.entry_id,
         name=row.name,
@@ -414,27 +438,27 @@ def _view(row: _ShareRow) -> WithMe:
     )
 
 
-def _end(person: Person, which: Any) -> bool:
+def _delete_shares(person: Principal, which: Any) -> bool:
     """Delete the unexpired shares that match `which`, and return whether there were any.
 
     `person` is the owner or the recipient. Each deletion is recorded as a revocation, so that restoring a backup
     doesn't bring the share back.
     """
-    found = records(_ShareRow, _shares().where(which & _is_active()))
-    deleted = [row for row in found if Share.delete().where(Share.share_id == row.share_id).execute()]
+    share_rows = records(_ShareRow, _select_shares().where(which & _is_active()))
+    deleted = [row for row in share_rows if Share.delete().where(Share.share_id == row.share_id).execute()]
     for row in deleted:
-        revocations.note(Kind.SHARE, row.share_id)
-        event = kinds.ShareEnded(path=tree.visible_path(row.entry_id), entry_id=row.entry_id, email=row.email)
+        revocations.record(RevocationKind.SHARE, row.share_id)
+        event = kinds.SharingStopped(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.email)
         record(event, person, row.account_id, f"shared:{row.owner_email}/{row.share_name}")
     return bool(deleted)
 
 
-def _check_count(entry: Reached) -> None:
+def _check_share_limit(entry: AccessibleEntry) -> None:
     """Check that the owner can create another share.
 
     Raises: TooManyShares, which can also be caused by a very large number of ended shares.
     """
-    limit = quota.limit_of(entry.owner_id, items.SHARES)
+    limit = quota.get_item_limit(entry.owner_id, item_limits.SHARES)
     is_full = Share.select().where(Share.account == entry.owner_id).count() >= limit
     if is_full or share_names.count(entry.owner_email) >= 2 * limit:
         raise TooManyShares(most=limit)
@@ -444,11 +468,11 @@ def _expire(row: _ShareRow) -> bool:
     """Delete an expired share. Return False if it has been removed or extended in the meantime."""
     if not Share.delete().where((Share.share_id == row.share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
-    expired = kinds.ShareExpired(path=tree.visible_path(row.entry_id), entry_id=row.entry_id, email=row.email)
+    expired = kinds.ShareExpired(path=tree.get_owner_path(row.entry_id), entry_id=row.entry_id, email=row.email)
     events.record(expired, account_id=row.account_id, by="")
     return True
 
 
 @prepared.rows(_ShareRow)
-def _due(moment: int, limit: int) -> Any:
-    return _shares().where(Share.until_at <= moment).order_by(Share.until_at).limit(limit)
+def _expired_shares(moment: int, limit: int) -> Any:
+    return _select_shares().where(Share.until_at <= moment).order_by(Share.until_at).limit(limit)

@@ -11,19 +11,19 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.contents import Holders
+from cloudgrpc.meta.files.contents import VersionFinder
 from cloudgrpc.meta.files.models import IS_CONTENT, Extent
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.prepared import update_row
-from cloudgrpc.meta.transfers import beginning, committing
+from cloudgrpc.meta.transfers import upload_commit, upload_start
 from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import Answer, Stored, only
+from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.meta.files.contents import Holder
-    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.files.contents import CandidateVersion
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 # The maximum number of versions to compare that match a file's size and modification time, and again that match only
@@ -32,7 +32,7 @@ MAX_COMPARED = 100
 
 
 @dataclass(frozen=True)
-class Wanted:
+class RequestedContent:
     """The content of a local file."""
 
     size_bytes: int
@@ -41,68 +41,77 @@ class Wanted:
     digest: str = ""
 
 
-def find(person: Person, wanted: Sequence[Wanted]) -> list[str]:
+def find(person: Principal, wanted: Sequence[RequestedContent]) -> list[str]:
     """For each item, return the ID of a version that the person can copy the content from, or ""."""
-    holders = Holders(person)
+    holders = VersionFinder(person)
     return [
-        next((its.version_id for its in _alike(holders, one) if _is_source(holders, its, one.digest)), "")
-        for one in wanted
+        next(
+            (
+                candidate.version_id
+                for candidate in _find_candidates(holders, item)
+                if _is_usable_source(holders, candidate, item.digest)
+            ),
+            "",
+        )
+        for item in wanted
     ]
 
 
-def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, limits: Limits) -> Answer | None:
+def commit(
+    request: UploadRequest, version_id: str, digest: str, lease_us: int, limits: DriveLimits
+) -> UploadResult | None:
     """Commit an upload using a version returned by `find`. Return None if the data has to be sent after all.
 
-    Raises: the same errors as `beginning.begin_all` and `committing.commit_all`.
+    Raises: the same errors as `upload_start.begin_all` and `upload_commit.commit_all`.
     """
     person = request.person
-    if request.link_id or not tree.reach(person, request.parent_id, "Folder").is_own:
+    if request.link_id or not tree.resolve_entry(person, request.parent_id, "Folder").is_own:
         return None
     # The lock stops the source from being deleted in the meantime.
     tree.lock([person.account_id])
-    holders = Holders(person)
-    source = holders.by_id([version_id]).get(version_id)
-    if source is None or not _is_source(holders, source, digest):
+    holders = VersionFinder(person)
+    source = holders.find_by_id([version_id]).get(version_id)
+    if source is None or not _is_usable_source(holders, source, digest):
         return None
     upload_id = new_id()
-    begun = beginning.begin(upload_id, request, [], lease_us, limits)
-    if isinstance(begun, Answer):
-        return begun
+    result = upload_start.begin(upload_id, request, [], lease_us, limits)
+    if isinstance(result, UploadResult):
+        return result
     # The shared chunks are encrypted with the source's data key, so use that instead of the upload's new key.
     update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
     # No chunks were sent, so no acknowledgements are needed. If the source's digest was only reported by a client, the
     # copy's is marked that way too.
-    sent = committing.Sent(
+    sent = upload_commit.StoredUpload(
         upload_id,
         stored=[],
         digest=digest,
         quorum=0,
-        checksums=sealing.listed_digest(holders.owners_key, source.wrapped_key, source.checksums),
+        checksums=sealing.decrypt_digest_or_empty(holders.owners_key, source.wrapped_key, source.checksums),
         claimed_by=source.claimed_by,
-        shared=_chunks_of(version_id),
+        shared=_load_chunks(version_id),
     )
-    return only(committing.commit_all([sent], limits.keep_versions))
+    return unwrap_single(upload_commit.commit_all([sent], limits.keep_versions))
 
 
-def _alike(holders: Holders, wanted: Wanted) -> Iterator[Holder]:
+def _find_candidates(holders: VersionFinder, wanted: RequestedContent) -> Iterator[CandidateVersion]:
     if wanted.modified_ns is not None:
-        yield from holders.of_size(wanted.size_bytes, MAX_COMPARED, wanted.modified_ns)
-    yield from holders.of_size(wanted.size_bytes, MAX_COMPARED)
+        yield from holders.find_by_size(wanted.size_bytes, MAX_COMPARED, wanted.modified_ns)
+    yield from holders.find_by_size(wanted.size_bytes, MAX_COMPARED)
 
 
-def _is_source(holders: Holders, holder: Holder, digest: str) -> bool:
+def _is_usable_source(holders: VersionFinder, holder: CandidateVersion, digest: str) -> bool:
     """Return whether copying this version is as good as uploading the file.
 
     Unreadable versions don't qualify, because people upload a file again to replace one that can't be read.
     """
-    if holder.is_unreachable or (sealing.seals_new() and not holder.wrapped_key):
+    if holder.is_unreachable or (sealing.is_encryption_enabled() and not holder.wrapped_key):
         return False
-    known = holders.digest(holder)
-    return known != "" and digest in {"", known}
+    known_digest = holders.get_digest(holder)
+    return known_digest != "" and digest in {"", known_digest}
 
 
-def _chunks_of(version_id: str) -> list[Stored]:
-    return [Stored(chunk_id, length, "", ()) for chunk_id, length in _extents(version_id)]
+def _load_chunks(version_id: str) -> list[StoredChunk]:
+    return [StoredChunk(chunk_id, length, "", ()) for chunk_id, length in _extents(version_id)]
 
 
 @prepared.rows(tuple[str, int])

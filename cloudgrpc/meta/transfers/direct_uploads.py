@@ -6,39 +6,39 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.errors import UploadEnded
 from cloudgrpc.meta import prepared
-from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.models import UploadChunk
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.transfers.uploads import Stored
+    from cloudgrpc.meta.transfers.uploads import StoredChunk
 
 
-def unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
+def find_unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
     """Return the positions of the given chunks that haven't been acknowledged yet, by chunk ID.
 
     Raises: UploadEnded if a chunk wasn't planned for this upload.
     """
     positions = {}
     for chunk_id in chunk_ids:
-        its_upload_id, position, length = _chunk(chunk_id) or ("", 0, None)
-        if its_upload_id != upload_id:
+        chunk_upload_id, position, length = _chunk(chunk_id) or ("", 0, None)
+        if chunk_upload_id != upload_id:
             raise UploadEnded
         if length is None:
             positions[chunk_id] = position
     return positions
 
 
-def record_receipts(upload_id: str, stored: Sequence[Stored], lease_us: int) -> None:
+def record_acknowledgements(upload_id: str, stored: Sequence[StoredChunk], lease_us: int) -> None:
     """Record new chunks and renew the lease, leaving recorded chunks unchanged. Raises: UploadEnded."""
     # Renewing the lease also locks the upload's row.
-    uploads.receive(upload_id, [], [], lease_us)
-    new = unrecorded(upload_id, [one.chunk_id for one in stored])
-    recorded = [one for one in stored if one.chunk_id in new]
-    uploads.receive(upload_id, recorded, [], lease_us)
-    unused.note_receipts((one.chunk_id, node_id) for one in recorded for node_id in one.node_ids)
+    uploads.record_progress(upload_id, [], [], lease_us)
+    new = find_unrecorded(upload_id, [chunk.chunk_id for chunk in stored])
+    recorded = [chunk for chunk in stored if chunk.chunk_id in new]
+    uploads.record_progress(upload_id, recorded, [], lease_us)
+    unused_chunks.record_acknowledgements((chunk.chunk_id, node_id) for chunk in recorded for node_id in chunk.node_ids)
 
 
 @prepared.row(tuple[str, int, int | None])

@@ -23,11 +23,11 @@ if TYPE_CHECKING:
 
 # A row is timestamped before its transaction commits, so a backup may be missing rows up to this much older than the
 # backup itself.
-COMMIT_US = MINUTE_US
+COMMIT_MARGIN_US = MINUTE_US
 
 
 @dataclass(frozen=True)
-class Requirement:
+class DurabilityRequirement:
     """The requirements for a version to be durable.
 
     Each chunk must have `copies` good copies on trusted online nodes. `remote_node_ids` lists the online nodes that
@@ -38,9 +38,9 @@ class Requirement:
     remote_node_ids: Sequence[str]
 
 
-def durable(version_ids: Sequence[str], required: Requirement) -> set[str]:
+def find_durable(version_ids: Sequence[str], required: DurabilityRequirement) -> set[str]:
     """Return the given versions that are fully replicated and could be recovered from the nodes."""
-    backed_up_before = _backed_up_at(required.remote_node_ids) - COMMIT_US
+    backed_up_before = _backed_up_at(required.remote_node_ids) - COMMIT_MARGIN_US
     query = (
         Version.select(Version.version_id)
         .join(Entry)
@@ -48,13 +48,13 @@ def durable(version_ids: Sequence[str], required: Requirement) -> set[str]:
             Version.version_id.in_(version_ids),
             Version.created_at < backed_up_before,
             Entry.created_at < backed_up_before,
-            ~fn.EXISTS(_endangered_extents(required, backed_up_before)),
+            ~fn.EXISTS(_at_risk_extents(required, backed_up_before)),
         )
     )
     return set(query.scalars())
 
 
-def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
+def _at_risk_extents(required: DurabilityRequirement, backed_up_before: int) -> Any:
     """Return a subquery for the outer version's extents that might not survive losing the server."""
     good_copies = (
         Copy.select(fn.COUNT(Copy.node))
@@ -69,14 +69,14 @@ def _endangered_extents(required: Requirement, backed_up_before: int) -> Any:
     # made.
     is_newer_than_backup = Chunk.created_at >= backed_up_before
 
-    is_endangered = is_newer_than_backup | lacks_copies | lacks_remote_copy
+    is_at_risk = is_newer_than_backup | lacks_copies | lacks_remote_copy
     extents = Extent.select(Extent.position).join(Chunk)
-    return extents.where(Extent.version == Version.version_id, IS_CONTENT, is_endangered)
+    return extents.where(Extent.version == Version.version_id, IS_CONTENT, is_at_risk)
 
 
 def _backed_up_at(remote_node_ids: Sequence[str]) -> int:
     """Return the time up to which the nodes have every change, or 0 if a restore would need this machine."""
-    series = node_backups.series()
+    series = node_backups.get_series()
     if not series.base or series.base.failure or not series.is_elsewhere:
         return 0
     # A future timestamp came from a wrong clock, so it doesn't tell us which versions the nodes know about.

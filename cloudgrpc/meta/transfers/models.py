@@ -106,7 +106,7 @@ class UploadChunk(Table):
 
 
 class UploadPart(Table):
-    """A part of an open multipart upload. See `core.transfers.multipart.Part` for the columns."""
+    """A part of an open multipart upload. See `core.transfers.multipart.PartAttempt` for the columns."""
 
     upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
     first_slot = IntegerField()

@@ -16,42 +16,42 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, fn
 
-from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts import item_limits
 from cloudgrpc.core.transfers import multipart as rules
-from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
+from cloudgrpc.core.transfers.chunking import DIRECT_THRESHOLD_BYTES
 from cloudgrpc.core.transfers.content import ids_digest
-from cloudgrpc.core.transfers.multipart import Part
+from cloudgrpc.core.transfers.multipart import PartAttempt
 from cloudgrpc.errors import CloudError, TooManyParts, UploadBusy, UploadEnded, UploadUnknown
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.files.chunk_lists import Holder, Piece
+from cloudgrpc.meta.files.chunk_lists import ChunkReplica, VersionChunk
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes.models import Node
-from cloudgrpc.meta.replication import unused
-from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.replication import unused_chunks
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
 from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
 from cloudgrpc.meta.transfers.upload_targets import find_target
-from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, attempt, only
+from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, result_or_error, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.core.transfers.content import Content
-    from cloudgrpc.core.transfers.multipart import Cut
-    from cloudgrpc.meta.files.tree import Limits, Person
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.core.transfers.content import ContentDigest
+    from cloudgrpc.core.transfers.multipart import ChunkSlice
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
+    from cloudgrpc.meta.transfers.uploads import UploadResult
 
 # The number of the special part that stores chunks assembled from other parts.
-JOINED = -1
+ASSEMBLED_PART = -1
 
 
 @dataclass(frozen=True)
-class Multipart:
+class MultipartUpload:
     """A multipart upload with its fully received parts, in order."""
 
     upload_id: str
@@ -60,60 +60,66 @@ class Multipart:
     name: str
     # 0 if the file size is unknown.
     announced_bytes: int
-    parts: Sequence[Part]
+    parts: Sequence[PartAttempt]
     # None until the upload is finished.
-    answer: Answer | None
-    seal: Seal | None = field(repr=False, compare=False)
+    answer: UploadResult | None
+    seal: ContentCipher | None = field(repr=False, compare=False)
 
 
 @dataclass(frozen=True)
-class Layout:
+class MultipartLayout:
     """Where the data for each chunk of the final file is stored."""
 
-    joined: Part
+    joined: PartAttempt
     # One item per position: the stored chunk, or None if it still has to be assembled.
-    ready: list[Piece | None]
+    ready: list[VersionChunk | None]
     # One item per position: the byte ranges that make up the chunk.
-    cuts: list[list[Cut]]
+    cuts: list[list[ChunkSlice]]
     # The stored chunks, by slot.
-    pieces: dict[int, Piece]
+    pieces: dict[int, VersionChunk]
 
 
-def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> None:
+def begin(name: str, request: UploadRequest, lease_us: int, limits: DriveLimits) -> None:
     """Open an upload under the client's chosen `name`, unless it's already open.
 
     An earlier upload with the same name is replaced if it has finished, expired or lost its target.
     `request.size_bytes` is 0 if the size is unknown.
 
-    Raises: the same errors as `beginning.begin`.
+    Raises: the same errors as `upload_start.begin`.
     """
     request = replace(request, request_id=_request_id(name))
-    named = _named(request.person, name)
-    earlier = _by_name(*named)
-    tree.lock([tree.reach(request.person, request.parent_id).owner_id, *([earlier.account_id] if earlier else [])])
-    if earlier := _by_name(*named):
+    lookup_key = _lookup_key(request.person, name)
+    earlier = _find_by_name(*lookup_key)
+    tree.lock(
+        [tree.resolve_entry(request.person, request.parent_id).owner_id, *([earlier.account_id] if earlier else [])]
+    )
+    if earlier := _find_by_name(*lookup_key):
         if earlier.state == "open" and earlier.lease_until_at > now() and _has_target(request.person, earlier):
             return
-        uploads.abandon(earlier.upload_id)
+        uploads.abort(earlier.upload_id)
         prepared.update_row(Upload.upload_id, earlier.upload_id, request_id=None)
     upload_id = new_id()
-    only(beginning.begin_all([beginning.PlannedUpload(upload_id, request, is_resumable=True)], lease_us, limits))
+    unwrap_single(
+        upload_start.begin_all([upload_start.PlannedUpload(upload_id, request, is_resumable=True)], lease_us, limits)
+    )
     prepared.update_row(Upload.upload_id, upload_id, next_slot=0, announced_bytes=request.size_bytes)
 
 
-def find(person: Person, name: str) -> Multipart:
+def find(person: Principal, name: str) -> MultipartUpload:
     """Return one of the person's uploads, finished or not. Raises: UploadUnknown, MasterKeyMissing, KeyDamaged."""
-    row = _by_name(*_named(person, name))
+    row = _find_by_name(*_lookup_key(person, name))
     if row is None or (row.state == "open" and row.lease_until_at <= now()):
         raise UploadUnknown(upload_id=name)
-    whole = [part for part in _parts(row.upload_id) if part.is_whole]
-    seal = sealing.seal_of(row.owners_key, row.wrapped_key)
-    return Multipart(row.upload_id, row.parent_id, row.name, row.announced_bytes, whole, row.answer(), seal)
+    complete_parts = [part for part in _parts(row.upload_id) if part.is_whole]
+    seal = sealing.get_seal(row.owners_key, row.wrapped_key)
+    return MultipartUpload(
+        row.upload_id, row.parent_id, row.name, row.announced_bytes, complete_parts, row.answer(), seal
+    )
 
 
 def begin_part(
-    person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, keep: int
-) -> tuple[Part, Piece | None]:
+    person: Principal, upload: MultipartUpload, number: int, name: str, size_bytes: int, *, keep: int
+) -> tuple[PartAttempt, VersionChunk | None]:
     """Reserve quota and slots for a part, and return the part and its lead.
 
     This cancels any attempt to upload the same part that's still in progress.
@@ -127,26 +133,26 @@ def begin_part(
     """
     row = _lock(upload.upload_id)
     parts = _parts(row.upload_id)
-    # The client hasn't noticed that `set_aside` dropped its earlier parts.
+    # The client hasn't noticed that `reset_over_quota` dropped its earlier parts.
     if row.refused_bytes and number > 1 and not parts:
         raise UploadEnded
     running = [part for part in parts if part.number == number and not part.is_whole]
-    _drop(row.upload_id, running)
+    _drop_parts(row.upload_id, running)
     others = [part for part in parts if part not in running]
     # Other people's parts must not use up the owner's limit.
-    count_parts = _parts_of_owner if row.actor_id == row.account_id else _parts_of_drive
-    if count_parts(row.account_id) >= (limit := quota.limit_of(row.account_id, items.PARTS)):
-        raise TooManyParts(most=limit, owner=quota.whose(row.account_id, row.actor_id))
+    count_parts = _parts_of_owner if row.actor_id == row.account_id else _count_drive_parts
+    if count_parts(row.account_id) >= (limit := quota.get_item_limit(row.account_id, item_limits.PARTS)):
+        raise TooManyParts(most=limit, owner=quota.get_owner_for_error(row.account_id, row.actor_id))
     start_bytes = rules.guess_start(number, size_bytes, others)
     slot = rules.lead_slot(start_bytes, size_bytes, others)
-    lead = None if slot is None else _pieces(upload, range(slot, slot + 1)).get(slot)
-    part = Part(number, name, size_bytes, start_bytes, lead.chunk_id if lead else "", row.next_slot or 0)
+    lead = None if slot is None else _load_pieces(upload, range(slot, slot + 1)).get(slot)
+    part = PartAttempt(number, name, size_bytes, start_bytes, lead.chunk_id if lead else "", row.next_slot or 0)
     _reserve(person, row, [*others, part], keep)
-    _add(row.upload_id, part)
+    _add_part(row.upload_id, part)
     return part, lead and replace(lead, position=part.positions.start)
 
 
-def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
+def reset_over_quota(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
     """Drop all the parts of an upload that exceeds the quota, and release its reservation.
 
     The upload stays open and records the size at which it was rejected: its parts plus `refused_part_bytes`. Its next
@@ -156,8 +162,8 @@ def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
     """
     row = _lock(upload_id)
     parts = _all_parts(upload_id)
-    refused_bytes = max(row.refused_bytes, rules.held_bytes(_parts(upload_id)) + refused_part_bytes)
-    _drop(upload_id, parts)
+    refused_bytes = max(row.refused_bytes, rules.required_bytes(_parts(upload_id)) + refused_part_bytes)
+    _drop_parts(upload_id, parts)
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(
         Upload.upload_id,
@@ -169,13 +175,13 @@ def set_aside(upload_id: str, refused_part_bytes: int, lease_us: int) -> None:
     )
 
 
-def check_part(upload_id: str, part: Part) -> None:
+def check_part(upload_id: str, part: PartAttempt) -> None:
     """Check that a part hasn't been dropped by a newer attempt. Raises: UploadEnded."""
     if not UploadPart.select().where(_is_part(upload_id, part)).exists():
         raise UploadEnded
 
 
-def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep: int) -> None:
+def finish_part(person: Principal, upload_id: str, part: PartAttempt, *, is_whole: bool, keep: int) -> None:
     """Finish an attempt to upload a part.
 
     A fully received part replaces any earlier part with the same number. An incomplete part is dropped.
@@ -190,48 +196,48 @@ def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep
         dropped = [other for other in parts if other.number == part.number and other.is_whole]
     else:
         dropped = [part]
-    _drop(upload_id, dropped)
+    _drop_parts(upload_id, dropped)
     # If the part has just been dropped, this updates no rows.
     UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
     remaining = [other for other in parts if other not in dropped]
     _reserve(person, row, remaining, keep)
 
 
-def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
+def plan_layout(upload: MultipartUpload, parts: Sequence[PartAttempt], quorum: int) -> MultipartLayout:
     """Plan the chunks of the file made from these parts, and find the ones that are already stored.
 
     Chunks are recorded by slot, a number that's unique within the upload. A chunk that doesn't exactly match a stored
-    one has to be assembled from byte ranges of others, and is stored in the special `JOINED` part. Chunks assembled
-    after an earlier call are reused. A stored chunk is only usable if it has `quorum` copies.
+    one has to be assembled from byte ranges of others, and is stored in the special `ASSEMBLED_PART` part. Chunks
+    assembled after an earlier call are reused. A stored chunk is only usable if it has `quorum` copies.
 
     Raises: UploadEnded, UploadBusy if a part has been replaced.
     """
     row = _lock(upload.upload_id)
-    present = _all_parts(row.upload_id)
-    stored = _pieces(upload, range(unused.LAST_POSITION))
-    if not set(parts) <= set(present):
+    existing_parts = _all_parts(row.upload_id)
+    stored = _load_pieces(upload, range(unused_chunks.LAST_POSITION))
+    if not set(parts) <= set(existing_parts):
         raise UploadBusy
 
     # Keyed by slot, like all the dictionaries below.
-    pieces: dict[int, Piece] = {}
+    pieces: dict[int, VersionChunk] = {}
     for part in parts:
-        pieces |= _of_part(part, stored)
+        pieces |= _pieces_for_part(part, stored)
 
     # Name the assembled part after its source chunks, so that a retry only finds it if they haven't changed.
     name = ids_digest(piece.chunk_id for piece in pieces.values()).hex()
-    joined = next((part for part in present if part.number == JOINED and part.name == name), None)
+    joined = next((part for part in existing_parts if part.number == ASSEMBLED_PART and part.name == name), None)
     if joined is None:
-        _drop(row.upload_id, [part for part in present if part.number == JOINED])
+        _drop_parts(row.upload_id, [part for part in existing_parts if part.number == ASSEMBLED_PART])
         size_bytes = sum(part.size_bytes for part in parts)
-        joined = Part(JOINED, name, size_bytes, start_bytes=0, lead_id="", first_slot=row.next_slot or 0)
-        _add(row.upload_id, joined)
-    pieces |= _of_part(joined, stored)
+        joined = PartAttempt(ASSEMBLED_PART, name, size_bytes, start_bytes=0, lead_id="", first_slot=row.next_slot or 0)
+        _add_part(row.upload_id, joined)
+    pieces |= _pieces_for_part(joined, stored)
 
     usable = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
     # A file this large can be downloaded with tickets, which require uncompressed chunks. It can only have compressed
     # chunks if the client declared a smaller size.
-    if joined.size_bytes > DIRECT_BYTES:
-        for slot in _compressed(row.upload_id):
+    if joined.size_bytes > DIRECT_THRESHOLD_BYTES:
+        for slot in _compressed_slots(row.upload_id):
             usable.pop(slot, None)
 
     # A chunk is ready if it was already assembled in an earlier attempt, or if a part has a chunk with exactly its
@@ -241,71 +247,73 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     for slot, chunk in zip(joined.slots, arranged, strict=True):
         in_part = None if chunk.ready_slot is None else usable.get(chunk.ready_slot)
         ready.append(usable.get(slot) or in_part)
-    return Layout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
+    return MultipartLayout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
 
 
 def finish(
-    upload: Multipart,
-    parts: Sequence[Part],
+    upload: MultipartUpload,
+    parts: Sequence[PartAttempt],
     request: UploadRequest,
-    content: Content,
+    content: ContentDigest,
     *,
     quorum: int,
     lease_us: int,
-    limits: Limits,
-) -> Answer:
+    limits: DriveLimits,
+) -> UploadResult:
     """Commit the given parts as the newest version of the requested file, and drop all other parts.
 
-    Raises: the same errors as `lay_out`, `beginning.begin` and `committing.commit`. UploadBusy if `content` covers
-    different chunks.
+    Raises: the same errors as `plan_layout`, `upload_start.begin` and `upload_commit.commit`. UploadBusy if `content`
+    covers different chunks.
     """
-    owner_id = tree.reach(request.person, request.parent_id).owner_id
-    tree.lock([owner_id, unused.owner_of(upload.upload_id).account_id])
+    owner_id = tree.resolve_entry(request.person, request.parent_id).owner_id
+    tree.lock([owner_id, unused_chunks.get_upload_owner(upload.upload_id).account_id])
     row = _lock(upload.upload_id)
-    layout = lay_out(upload, parts, quorum)
+    layout = plan_layout(upload, parts, quorum)
     chunks = [piece for piece in layout.ready if piece]
-    if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
+    if len(chunks) < len(layout.ready) or not content.covers_chunks(piece.chunk_id for piece in chunks):
         raise UploadBusy
     # A regular upload to the final target takes over the quota, chunks, data key and request ID. The request ID lets a
     # client that retries get the original response.
     quota.unreserve(row.account_id, row.size_bytes)
     prepared.update_row(Upload.upload_id, row.upload_id, state="abandoned", request_id=None)
     final_id = new_id()
-    beginning.begin(final_id, replace(request, size_bytes=layout.joined.size_bytes), [], lease_us, limits)
+    upload_start.begin(final_id, replace(request, size_bytes=layout.joined.size_bytes), [], lease_us, limits)
     # The chunks are already encrypted, with a key that may be wrapped for a different drive.
-    wrapped_key = row.wrapped_key and sealing.rewrapped(row.wrapped_key, row.owners_key, sealing.account_key(owner_id))
+    wrapped_key = row.wrapped_key and sealing.rewrap_data_key(
+        row.wrapped_key, row.owners_key, sealing.account_key(owner_id)
+    )
     prepared.update_row(
         Upload.upload_id, final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True
     )
     for piece in chunks:
         prepared.update_row(UploadChunk.chunk_id, piece.chunk_id, upload=final_id, position=piece.position)
-    unused.discard(row.upload_id)
+    unused_chunks.discard(row.upload_id)
     Upload.delete().where(Upload.upload_id == row.upload_id).execute()
-    return committing.commit(final_id, [], content.digest, quorum, limits.keep_versions, checksums=content.checksums)
+    return upload_commit.commit(final_id, [], content.digest, quorum, limits.keep_versions, checksums=content.checksums)
 
 
-def _has_target(person: Person, row: UploadRow) -> bool:
-    return not isinstance(attempt(find_target, person, row.parent_id, row.name), CloudError)
+def _has_target(person: Principal, row: UploadRow) -> bool:
+    return not isinstance(result_or_error(find_target, person, row.parent_id, row.name), CloudError)
 
 
 def _request_id(name: str) -> str:
     return f"\N{SECTION SIGN}parts {name}"
 
 
-def _named(person: Person, name: str) -> tuple[str, str]:
+def _lookup_key(person: Principal, name: str) -> tuple[str, str]:
     request_id = UploadRequest(person, "", "", 0, "", _request_id(name)).stored_request_id
     return person.account_id, request_id
 
 
 def _lock(upload_id: str) -> UploadRow:
     uploads.lock_drive(upload_id)
-    row = _open(upload_id, now())
+    row = _lock_open_upload(upload_id, now())
     if row is None:
         raise UploadEnded
     return row
 
 
-def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -> None:
+def _reserve(person: Principal, row: UploadRow, parts: Sequence[PartAttempt], keep: int) -> None:
     """Resize the upload's quota reservation to fit these parts.
 
     The reservation is the largest of the declared size, the size at which the upload was previously rejected, and the
@@ -314,7 +322,7 @@ def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -
 
     Raises: QuotaExceeded, and the same errors as `find_target`.
     """
-    size_bytes = max(row.announced_bytes, row.refused_bytes, rules.held_bytes(parts))
+    size_bytes = max(row.announced_bytes, row.refused_bytes, rules.required_bytes(parts))
     if size_bytes < row.size_bytes:
         quota.unreserve(row.account_id, row.size_bytes - size_bytes)
         prepared.update_row(
@@ -327,8 +335,8 @@ def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -
         if target.owner_id != row.account_id:
             raise UploadEnded
         request = UploadRequest(person, row.parent_id, row.name, size_bytes, "", "")
-        claim = only(quota.reserve([beginning.claim_for(request, target, keep)]))
-        credited_id = beginning.credited_id(target, claim)
+        claim = unwrap_single(quota.reserve([upload_start.claim_for(request, target, keep)]))
+        credited_id = upload_start.credited_id(target, claim)
         prepared.update_row(
             Upload.upload_id,
             row.upload_id,
@@ -338,65 +346,67 @@ def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -
         )
 
 
-def _parts(upload_id: str) -> list[Part]:
-    return [part for part in _all_parts(upload_id) if part.number != JOINED]
+def _parts(upload_id: str) -> list[PartAttempt]:
+    return [part for part in _all_parts(upload_id) if part.number != ASSEMBLED_PART]
 
 
-def _add(upload_id: str, part: Part) -> None:
-    if part.slots.stop >= unused.LAST_POSITION or part.positions.stop >= unused.LAST_POSITION:
+def _add_part(upload_id: str, part: PartAttempt) -> None:
+    if part.slots.stop >= unused_chunks.LAST_POSITION or part.positions.stop >= unused_chunks.LAST_POSITION:
         raise UploadEnded
     UploadPart.insert(upload=upload_id, **asdict(part)).execute()
     # Even an empty part needs its own slot.
     prepared.update_row(Upload.upload_id, upload_id, next_slot=part.slots.stop + 1)
 
 
-def _drop(upload_id: str, parts: Sequence[Part]) -> None:
+def _drop_parts(upload_id: str, parts: Sequence[PartAttempt]) -> None:
     for part in parts:
-        unused.discard(upload_id, part.first_slot, part.slots.stop - 1)
+        unused_chunks.discard(upload_id, part.first_slot, part.slots.stop - 1)
         UploadPart.delete().where(_is_part(upload_id, part)).execute()
 
 
-def _is_part(upload_id: str, part: Part) -> Any:
+def _is_part(upload_id: str, part: PartAttempt) -> Any:
     return (UploadPart.upload == upload_id) & (UploadPart.first_slot == part.first_slot)
 
 
-def _pieces(upload: Multipart, slots: range) -> dict[int, Piece]:
+def _load_pieces(upload: MultipartUpload, slots: range) -> dict[int, VersionChunk]:
     """Return the stored chunks by slot, with each chunk's position set to its slot."""
-    found: dict[int, Piece] = {}
-    for slot, chunk_id, length, checksum, node_id in _stored(upload.upload_id, first=slots.start, stop=slots.stop):
-        holders = found[slot].holders if slot in found else ()
-        holders += (Holder(node_id, is_good=True),) if node_id else ()
-        found[slot] = Piece(slot, chunk_id, length, checksum, holders, upload.seal)
-    return found
+    pieces: dict[int, VersionChunk] = {}
+    for slot, chunk_id, length, checksum, node_id in _stored_chunks(
+        upload.upload_id, first=slots.start, stop=slots.stop
+    ):
+        holders = pieces[slot].holders if slot in pieces else ()
+        holders += (ChunkReplica(node_id, is_good=True),) if node_id else ()
+        pieces[slot] = VersionChunk(slot, chunk_id, length, checksum, holders, upload.seal)
+    return pieces
 
 
-def _of_part(part: Part, stored: dict[int, Piece]) -> dict[int, Piece]:
-    places = zip(part.slots, part.positions, strict=True)
-    return {slot: replace(stored[slot], position=position) for slot, position in places if slot in stored}
+def _pieces_for_part(part: PartAttempt, stored: dict[int, VersionChunk]) -> dict[int, VersionChunk]:
+    slot_positions = zip(part.slots, part.positions, strict=True)
+    return {slot: replace(stored[slot], position=position) for slot, position in slot_positions if slot in stored}
 
 
-_IN_PARTS = Upload.next_slot.is_null(False)
+_IS_MULTIPART = Upload.next_slot.is_null(False)
 _IS_OPEN = Upload.state == SQL("'open'")
 
 
 @prepared.row(UploadRow)
-def _by_name(actor_id: str, request_id: str) -> Any:
-    return uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id == request_id, _IN_PARTS)
+def _find_by_name(actor_id: str, request_id: str) -> Any:
+    return uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id == request_id, _IS_MULTIPART)
 
 
 @prepared.row(UploadRow)
-def _open(upload_id: str, moment: int) -> Any:
+def _lock_open_upload(upload_id: str, moment: int) -> Any:
     return locked(uploads.select_rows().where(Upload.upload_id == upload_id, _IS_OPEN, Upload.lease_until_at > moment))
 
 
-@prepared.rows(Part)
+@prepared.rows(PartAttempt)
 def _all_parts(upload_id: str) -> Any:
-    query = UploadPart.select(*(getattr(UploadPart, one.name) for one in fields(Part)))
+    query = UploadPart.select(*(getattr(UploadPart, part_field.name) for part_field in fields(PartAttempt)))
     return query.where(UploadPart.upload == upload_id).order_by(UploadPart.number)
 
 
 @prepared.number
-def _parts_of_drive(owner_id: str) -> Any:
+def _count_drive_parts(owner_id: str) -> Any:
     return _count_parts(owner_id)
 
 
@@ -410,7 +420,7 @@ def _count_parts(owner_id: str) -> Any:
 
 
 @prepared.rows(tuple[int, str, int, str, str | None])
-def _stored(upload_id: str, first: int, stop: int) -> Any:
+def _stored_chunks(upload_id: str, first: int, stop: int) -> Any:
     return (
         UploadChunk.select(
             UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Node.node_id
@@ -427,5 +437,5 @@ def _stored(upload_id: str, first: int, stop: int) -> Any:
 
 
 @prepared.rows(int)
-def _compressed(upload_id: str) -> Any:
+def _compressed_slots(upload_id: str) -> Any:
     return UploadChunk.select(UploadChunk.position).where(UploadChunk.upload == upload_id, UploadChunk.saved_bytes > 0)

@@ -15,7 +15,7 @@ from cloudgrpc.core import event_kinds as kinds
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.db import locked
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import upload_queries
 from cloudgrpc.meta.transfers.models import Upload, UploadChunk, UploadPart
 
@@ -53,11 +53,11 @@ def abort(upload_id: str) -> Upload | None:
         return None
     # Clear the `request_id` so that a retry can reuse it.
     Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
-    unused.discard(upload_id)
-    upload_queries.forget_tail(upload_id)
+    unused_chunks.discard(upload_id)
+    upload_queries.delete_tail(upload_id)
     UploadPart.delete().where(UploadPart.upload == upload_id).execute()
     actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
-    events.record(kinds.UploadAbandoned(name=upload.name), account_id=upload.account_id, actor_id=actor_id)
+    events.record(kinds.UploadAborted(name=upload.name), account_id=upload.account_id, actor_id=actor_id)
     return upload
 
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @prepared.change
-def new_upload(
+def insert_upload(
     *,
     upload_id: str,
     account: str,
@@ -48,12 +48,12 @@ def new_upload(
 
 
 @prepared.change
-def plan(upload_id: str, chunk_id: str, position: int) -> Any:
+def insert_planned_chunk(upload_id: str, chunk_id: str, position: int) -> Any:
     return UploadChunk.insert(chunk_id=chunk_id, upload=upload_id, position=position, length=None, checksum="")
 
 
 @prepared.change
-def renew(upload_id: str, moment: int, lease_until_at: int) -> Any:
+def renew_lease(upload_id: str, moment: int, lease_until_at: int) -> Any:
     query = Upload.update(lease_until_at=lease_until_at)
     return query.where((Upload.upload_id == upload_id) & (Upload.state == "open") & (Upload.lease_until_at > moment))
 
@@ -65,23 +65,23 @@ def fill(upload_id: str, chunk_id: str, length: int, checksum: str, saved_bytes:
 
 
 @prepared.change
-def receipt(chunk_id: str, node_id: str) -> Any:
+def insert_ack(chunk_id: str, node_id: str) -> Any:
     return Receipt.insert(chunk=chunk_id, node_id=node_id)
 
 
 @prepared.rows(str)
-def owners(ids: Sequence[str]) -> Any:
+def find_owner_ids(ids: Sequence[str]) -> Any:
     return Upload.select(Upload.account).distinct().where(Upload.upload_id.in_(ids))
 
 
-def receipts_of_chunk() -> Any:
+def count_chunk_acks() -> Any:
     """Return a query that counts a chunk's acknowledgements, ignoring those from removed nodes."""
-    its_node = Receipt.select(fn.COUNT(Receipt.node_id)).join(Node, on=(Node.node_id == Receipt.node_id))
-    return its_node.where(Receipt.chunk == UploadChunk.chunk_id)
+    query = Receipt.select(fn.COUNT(Receipt.node_id)).join(Node, on=(Node.node_id == Receipt.node_id))
+    return query.where(Receipt.chunk == UploadChunk.chunk_id)
 
 
 @prepared.change
-def new_file(
+def insert_file(
     entry_id: str, account: str, parent: str, version_id: str, *, moment: int, name: str, name_key: str, sort_key: str
 ) -> Any:
     values = {"entry_id": entry_id, "account": account, "parent": parent, "version_id": version_id}
@@ -90,43 +90,45 @@ def new_file(
 
 
 @prepared.number
-def next_number(entry_id: str) -> Any:
+def next_version_number(entry_id: str) -> Any:
     return Version.select(fn.COALESCE(fn.MAX(Version.number), 0) + 1).where(Version.entry == entry_id)
 
 
 @prepared.row(tuple[int | None, str, int])
-def newest_mode(entry_id: str) -> Any:
+def get_latest_mode(entry_id: str) -> Any:
     query = Version.select(Version.mode, Version.link_target, Version.is_foreign)
     return query.join(Entry, on=(Entry.version_id == Version.version_id)).where(Entry.entry_id == entry_id)
 
 
 @prepared.change
-def new_chunk(chunk_id: str, length: int, checksum: str, saved_bytes: int, created_at: int, *, is_sealed: bool) -> Any:
+def insert_chunk(
+    chunk_id: str, length: int, checksum: str, saved_bytes: int, created_at: int, *, is_sealed: bool
+) -> Any:
     return Chunk.insert(**locals())
 
 
 @prepared.change
-def new_copy(chunk_id: str, node_id: str, moment: int) -> Any:
+def insert_copy(chunk_id: str, node_id: str, moment: int) -> Any:
     return Copy.insert(chunk=chunk_id, node=node_id, state="good", created_at=moment)
 
 
 @prepared.change
-def new_extent(version_id: str, position: int, chunk_id: str, length: int) -> Any:
+def insert_extent(version_id: str, position: int, chunk_id: str, length: int) -> Any:
     return Extent.insert(version=version_id, position=position, chunk=chunk_id, length=length)
 
 
 @prepared.change
-def forget_tail(upload_id: str) -> Any:
+def delete_tail(upload_id: str) -> Any:
     return UploadTail.delete().where(UploadTail.upload == upload_id)
 
 
 @prepared.change
-def forget_chunks_of_all(ids: Sequence[str]) -> Any:
+def delete_upload_chunks(ids: Sequence[str]) -> Any:
     return UploadChunk.delete().where(UploadChunk.upload.in_(ids))
 
 
 @prepared.change
-def committed(upload_id: str, entry_id: str, chunks_stored: int, digest: str, version: int) -> Any:
+def mark_committed(upload_id: str, entry_id: str, chunks_stored: int, digest: str, version: int) -> Any:
     return Upload.update(
         state="committed", entry_id=entry_id, chunks_stored=chunks_stored, digest=digest, version=version
     ).where(Upload.upload_id == upload_id)

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import ReportedContent
 from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadEnded, UploadUnfinished, UploadUnknown
@@ -15,29 +15,29 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files.chunk_lists import Holder, Piece
-from cloudgrpc.meta.files.digests import sender_id
-from cloudgrpc.meta.files.tree import key_id_of
-from cloudgrpc.meta.links.visits import Guest
-from cloudgrpc.meta.replication import unused
-from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.files.chunk_lists import ChunkReplica, VersionChunk
+from cloudgrpc.meta.files.digests import uploader_id
+from cloudgrpc.meta.files.tree import get_key_id
+from cloudgrpc.meta.links.visits import VisitorPrincipal
+from cloudgrpc.meta.replication import unused_chunks
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk, UploadPart
-from cloudgrpc.meta.transfers.upload_queries import forget_tail, receipts_of_chunk
+from cloudgrpc.meta.transfers.upload_queries import count_chunk_acks, delete_tail
 from cloudgrpc.meta.transfers.upload_targets import find_target
-from cloudgrpc.meta.transfers.uploads import UploadRow, only
+from cloudgrpc.meta.transfers.uploads import UploadRow, unwrap_single
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.core.transfers.content import Content
-    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.core.transfers.content import ContentDigest
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
     from cloudgrpc.meta.models import Columns
-    from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
+    from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadResult
 
 
 @dataclass(frozen=True)
-class Span:
+class ChunkSpan:
     """A range of consecutive chunks."""
 
     first: int
@@ -45,7 +45,7 @@ class Span:
 
 
 @dataclass(frozen=True)
-class Origin:
+class UploadOrigin:
     """Who is sending a listed upload, and how. The defaults describe a user's resumable upload to their own drive."""
 
     # Only set if someone else is sending the file.
@@ -70,16 +70,16 @@ class Session:
     ends_at: int
     expected_version: int | None
     # The chunks that a quorum of nodes has acknowledged.
-    stored: tuple[Span, ...]
+    stored: tuple[ChunkSpan, ...]
     stored_bytes: int
     # None until the upload has finished.
-    answer: Answer | None
+    answer: UploadResult | None
     # The owner's wrapped key and the upload's wrapped key.
     keys: tuple[str, str] = field(repr=False, compare=False)
     # Encrypts the chunks, or None if they're stored unencrypted. Only set by `find`.
-    seal: Seal | None = field(default=None, repr=False, compare=False)
-    # Only set by `page`, when it lists the whole drive.
-    origin: Origin = field(default_factory=Origin)
+    seal: ContentCipher | None = field(default=None, repr=False, compare=False)
+    # Only set by `list_unfinished`, when it lists the whole drive.
+    origin: UploadOrigin = field(default_factory=UploadOrigin)
 
     @property
     def chunk_count(self) -> int:
@@ -97,7 +97,7 @@ def begin(
     request: UploadRequest,
     fingerprint: str,
     lease_us: int,
-    limits: Limits,
+    limits: DriveLimits,
     *,
     quorum: int,
     is_resumed: bool = False,
@@ -107,28 +107,28 @@ def begin(
     With `is_resumed`, an unfinished upload of the same file to the same destination is also reused if its fingerprint
     matches.
 
-    Raises: the same errors as `beginning.begin`, and RequestIdReused if the earlier upload had different data or wasn't
-    resumable.
+    Raises: the same errors as `upload_start.begin`, and RequestIdReused if the earlier upload had different data or
+    wasn't resumable.
     """
-    only(beginning.lock_drives([request]))
-    # `look_back` loads the earlier uploads for a list of requests, and returns a lookup function for them.
-    earlier = beginning.look_back([request])(request)
+    unwrap_single(upload_start.lock_drives([request]))
+    # `load_earlier_uploads` loads the earlier uploads for a list of requests, and returns a lookup function for them.
+    earlier = upload_start.load_earlier_uploads([request])(request)
     if earlier is not None:
         if not earlier.is_resumable:
             raise RequestIdReused
         if earlier.state == "committed" or earlier.lease_until_at > now():
             return find(request.person, earlier.upload_id, quorum)
-        uploads.abandon(earlier.upload_id)
-    same = _find_same(request, fingerprint) if is_resumed and fingerprint else None
-    if same:
-        _set_attributes(same, request.attributes)
-        return find(request.person, same, quorum)
-    wanted = beginning.PlannedUpload(upload_id, request, is_resumable=True, fingerprint=fingerprint)
-    only(beginning.begin_all([wanted], lease_us, limits))
+        uploads.abort(earlier.upload_id)
+    resumable_id = _find_resumable(request, fingerprint) if is_resumed and fingerprint else None
+    if resumable_id:
+        _set_attributes(resumable_id, request.attributes)
+        return find(request.person, resumable_id, quorum)
+    planned = upload_start.PlannedUpload(upload_id, request, is_resumable=True, fingerprint=fingerprint)
+    unwrap_single(upload_start.begin_all([planned], lease_us, limits))
     return find(request.person, upload_id, quorum)
 
 
-def find(person: Person, upload_id: str, quorum: int) -> Session:
+def find(person: Principal, upload_id: str, quorum: int) -> Session:
     """Return one of the user's own uploads, whether or not it has finished.
 
     A chunk counts as stored once it has `quorum` acknowledgements.
@@ -136,39 +136,43 @@ def find(person: Person, upload_id: str, quorum: int) -> Session:
     Raises: UploadUnknown, UploadEnded, MasterKeyMissing, KeyDamaged.
     """
     session = _load(_find, person, upload_id, quorum)
-    return session if session.answer else replace(session, seal=sealing.seal_of(*session.keys))
+    return session if session.answer else replace(session, seal=sealing.get_seal(*session.keys))
 
 
-def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
-    """Return the size and `Seal` of an open upload, if the user can still write to its folder.
+def find_writable(person: Principal, upload_id: str) -> tuple[int, ContentCipher | None]:
+    """Return the size and `ContentCipher` of an open upload, if the user can still write to its folder.
 
     This doesn't read any chunks.
 
     Raises: the same errors as `find`, and Missing (the folder), ReadOnlyShare, NameTaken (by a folder).
     """
-    row = _find(upload_id, actor_id=person.account_id, key_id=key_id_of(person))
+    row = _find(upload_id, actor_id=person.account_id, key_id=get_key_id(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
     find_target(person, row.parent_id, row.name)
     if row.state != "open" or row.lease_until_at <= now():
         raise UploadEnded
-    return row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key)
+    return row.size_bytes, sealing.get_seal(row.owners_key, row.wrapped_key)
 
 
-def page(person: Person, after: str, limit: int, quorum: int, *, whole_drive: bool = False) -> list[Session]:
+def list_unfinished(
+    person: Principal, after: str, limit: int, quorum: int, *, whole_drive: bool = False
+) -> list[Session]:
     """Return up to `limit` of the user's unfinished uploads, ordered by ID and starting after `after`.
 
     With `whole_drive`, include all other uploads that reserve the user's quota, unless the request uses an access key.
     """
-    found = _page(actor_id=person.account_id, key_id=key_id_of(person), after=after, moment=now(), limit=limit)
+    rows = _list_for_sender(
+        actor_id=person.account_id, key_id=get_key_id(person), after=after, moment=now(), limit=limit
+    )
     if not whole_drive or person.key:
-        return [_session(row, quorum) for row in found]
-    found += _page_of_drive(owner_id=person.account_id, after=after, limit=limit)
-    by_id = {row.upload_id: row for row in found}
-    return [_listed(person, by_id[upload_id], quorum) for upload_id in sorted(by_id)[:limit]]
+        return [_to_session(row, quorum) for row in rows]
+    rows += _list_for_drive(owner_id=person.account_id, after=after, limit=limit)
+    by_id = {row.upload_id: row for row in rows}
+    return [_to_listed_session(person, by_id[upload_id], quorum) for upload_id in sorted(by_id)[:limit]]
 
 
-def check_finishable(person: Person, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
+def check_finishable(person: Principal, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
     """Run every check that doesn't need to read the content, and return the upload.
 
     Unless it's None, `expected_version` overrides the value given when the upload started.
@@ -183,45 +187,45 @@ def check_finishable(person: Person, upload_id: str, quorum: int, expected_versi
     return session
 
 
-def pieces(upload_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:
+def list_chunks(upload_id: str, after: int, limit: int, seal: ContentCipher | None = None) -> list[VersionChunk]:
     """Return up to `limit` stored chunks in order, starting after position `after` (-1 for the beginning).
 
     `seal` is the upload's `Session.seal`.
 
     Raises: UploadEnded, or UploadBusy if one of the chunks is being resent.
     """
-    found: dict[int, Piece] = {}
-    for position, chunk_id, length, checksum, node_id in _pieces(upload_id, after, last=after + limit):
-        known = found[position].holders if position in found else ()
-        holders = (*known, Holder(node_id, is_good=True))
-        found[position] = Piece(position, chunk_id, length, checksum, holders, seal)
-    if not found:
+    by_position: dict[int, VersionChunk] = {}
+    for position, chunk_id, length, checksum, node_id in _list_chunk_rows(upload_id, after, last=after + limit):
+        known = by_position[position].holders if position in by_position else ()
+        holders = (*known, ChunkReplica(node_id, is_good=True))
+        by_position[position] = VersionChunk(position, chunk_id, length, checksum, holders, seal)
+    if not by_position:
         raise UploadEnded
-    if list(found) != list(range(after + 1, after + 1 + len(found))):
+    if list(by_position) != list(range(after + 1, after + 1 + len(by_position))):
         raise UploadBusy
-    return list(found.values())
+    return list(by_position.values())
 
 
-def lose(upload_id: str, position: int, lease_us: int) -> None:
+def discard_lost_chunk(upload_id: str, position: int, lease_us: int) -> None:
     """Remove a chunk that has no good copy from an upload, so that the client resends it.
 
     Raises: UploadEnded.
     """
-    uploads.receive(upload_id, [], [], lease_us)
-    unused.discard(upload_id, position, position)
+    uploads.record_progress(upload_id, [], [], lease_us)
+    unused_chunks.discard(upload_id, position, position)
 
 
 def finish(
-    person: Person,
+    person: Principal,
     upload_id: str,
-    content: Content | ReportedContent,
+    content: ContentDigest | ReportedContent,
     checksum: str,
     expected_version: int | None = None,
     *,
     quorum: int,
     keep: int,
-    attributes: Attributes = NO_ATTRIBUTES,
-) -> Answer:
+    attributes: FileAttributes = NO_ATTRIBUTES,
+) -> UploadResult:
     """Commit the upload as the file's latest version, provided that its chunks match `content`.
 
     If the upload has already finished, return the original result. `checksum` is the client's digest of the content, or
@@ -236,65 +240,69 @@ def finish(
     if session.answer is None:
         session.check_complete()
         _check_target(person, session, expected_version)
-        if not content.is_of(_ids(upload_id)):
+        if not content.covers_chunks(_list_chunk_ids(upload_id)):
             raise UploadBusy
         _set_attributes(upload_id, attributes)
-        forget_tail(upload_id)
+        delete_tail(upload_id)
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
     # The gateway hasn't seen the bytes of a direct upload, so the digest is stored as the sender's claim until the
     # gateway has verified it.
-    claimed_by = sender_id(person) if isinstance(content, ReportedContent) else ""
-    return session.answer or committing.commit(
+    claimed_by = uploader_id(person) if isinstance(content, ReportedContent) else ""
+    return session.answer or upload_commit.commit(
         upload_id, [], digest, quorum, keep, expected_version=expected_version, claimed_by=claimed_by
     )
 
 
-def cancel(person: Person, upload_id: str) -> None:
+def cancel(person: Principal, upload_id: str) -> None:
     """Abort an unfinished upload that belongs to the user or reserves their quota.
 
     Raises: UploadUnknown, or UploadEnded if the upload has already ended.
     """
     uploads.lock_drive(upload_id)
-    is_owner = person.key is None and not isinstance(person, Guest) and _in_drive(upload_id, owner_id=person.account_id)
+    is_owner = (
+        person.key is None
+        and not isinstance(person, VisitorPrincipal)
+        and _is_open_in_drive(upload_id, owner_id=person.account_id)
+    )
     if not is_owner:
         _load(_find_locked, person, upload_id, 1)
-    if not uploads.abandon(upload_id):
+    if not uploads.abort(upload_id):
         raise UploadEnded
 
 
-def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
+def _to_listed_session(person: Principal, row: UploadRow, quorum: int) -> Session:
     """Describe an upload, including its origin, for the owner's list of uploads that reserve their quota.
 
     Multipart uploads have `next_slot` set. Their chunks don't have final positions yet, so only the number of bytes is
     reported.
     """
     is_own = row.actor_id == person.account_id
-    origin = Origin(
-        sender_email="" if is_own else "".join(_email(row.actor_id)),
+    origin = UploadOrigin(
+        sender_email="" if is_own else "".join(_get_email(row.actor_id)),
         is_through_link=bool(row.link_id),
         is_single_stream=not row.is_resumable or row.next_slot is not None or bool(row.link_id),
         is_in_other_drive=row.account_id != person.account_id,
     )
     # A fingerprint describes a file on the sender's device.
-    session = replace(_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
+    session = replace(_to_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
     if row.next_slot is None:
         return session
-    return replace(session, stored=(), stored_bytes=_bytes_of_parts(row.upload_id))
+    return replace(session, stored=(), stored_bytes=_sum_part_bytes(row.upload_id))
 
 
-def _set_attributes(upload_id: str, attributes: Attributes) -> None:
+def _set_attributes(upload_id: str, attributes: FileAttributes) -> None:
     columns: Columns = {Upload.modified_ns: attributes.modified_ns, Upload.mode: attributes.mode}
-    if given := {column: value for column, value in columns.items() if value is not None}:
-        Upload.update(given).where(Upload.upload_id == upload_id).execute()
+    if changes := {column: value for column, value in columns.items() if value is not None}:
+        Upload.update(changes).where(Upload.upload_id == upload_id).execute()
 
 
-def _find_same(request: UploadRequest, fingerprint: str) -> str | None:
+def _find_resumable(request: UploadRequest, fingerprint: str) -> str | None:
     """Return the ID of the most recent unfinished upload that `begin` can resume, or None."""
-    return _same(
+    return _find_by_fingerprint(
         actor_id=request.person.account_id,
-        key_id=key_id_of(request.person),
+        key_id=get_key_id(request.person),
         moment=now(),
         fingerprint=fingerprint,
         name=request.name,
@@ -303,36 +311,38 @@ def _find_same(request: UploadRequest, fingerprint: str) -> str | None:
     )
 
 
-def _check_target(person: Person, session: Session, expected_version: int | None) -> None:
+def _check_target(person: Principal, session: Session, expected_version: int | None) -> None:
     # A visitor's upload never replaces a file. The commit picks an unused name for it.
-    if isinstance(person, Guest):
+    if isinstance(person, VisitorPrincipal):
         return
     target = find_target(person, session.parent_id, session.name)
     target.check_version(session.expected_version if expected_version is None else expected_version)
 
 
-def _load(query: Callable[[str, str, str], UploadRow | None], person: Person, upload_id: str, quorum: int) -> Session:
-    row = query(upload_id, person.account_id, key_id_of(person))
+def _load(
+    query: Callable[[str, str, str], UploadRow | None], person: Principal, upload_id: str, quorum: int
+) -> Session:
+    row = query(upload_id, person.account_id, get_key_id(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
     # A visitor uses the owner's account, but must only have access to uploads made through the same link.
-    if isinstance(person, Guest) and row.link_id != person.link_id:
+    if isinstance(person, VisitorPrincipal) and row.link_id != person.link_id:
         raise UploadUnknown(upload_id=upload_id)
-    session = _session(row, quorum)
+    session = _to_session(row, quorum)
     if session.answer is None and (row.state != "open" or session.ends_at <= now()):
         raise UploadEnded
     return session
 
 
-def _session(row: UploadRow, quorum: int) -> Session:
+def _to_session(row: UploadRow, quorum: int) -> Session:
     """Convert an upload's row to a `Session`, with the chunk ranges that have `quorum` acknowledgements.
 
     A finished upload no longer has chunk rows, and counts as fully stored.
     """
     answer = row.answer()
     count = chunk_count(row.size_bytes)
-    whole = [(0, count, row.size_bytes)] if count else []
-    spans = whole if answer else _spans(row.upload_id, quorum)
+    full_range = [(0, count, row.size_bytes)] if count else []
+    spans = full_range if answer else _stored_ranges(row.upload_id, quorum)
     return Session(
         upload_id=row.upload_id,
         parent_id=row.parent_id,
@@ -342,7 +352,7 @@ def _session(row: UploadRow, quorum: int) -> Session:
         created_at=row.created_at,
         ends_at=row.lease_until_at,
         expected_version=row.expected_version,
-        stored=tuple(Span(first, count) for first, count, _ in spans),
+        stored=tuple(ChunkSpan(first, count) for first, count, _ in spans),
         stored_bytes=sum(int(length) for _, _, length in spans),
         answer=answer,
         keys=(row.owners_key, row.wrapped_key),
@@ -351,13 +361,13 @@ def _session(row: UploadRow, quorum: int) -> Session:
 
 def _is_visible(key_id: str, actor_id: str) -> Any:
     """Return a condition that matches the user's uploads. An access key only sees the uploads it started."""
-    is_of_key = Upload.key_id == fn.COALESCE(fn.NULLIF(key_id, ""), Upload.key_id)
-    return (Upload.actor_id == actor_id) & is_of_key
+    matches_key = Upload.key_id == fn.COALESCE(fn.NULLIF(key_id, ""), Upload.key_id)
+    return (Upload.actor_id == actor_id) & matches_key
 
 
-def _one_session(upload_id: str, key_id: str, actor_id: str) -> Any:
-    is_it = (Upload.upload_id == upload_id) & _is_visible(key_id, actor_id)
-    return uploads.select_rows().where(is_it & _IS_SESSION)
+def _select_session(upload_id: str, key_id: str, actor_id: str) -> Any:
+    is_match = (Upload.upload_id == upload_id) & _is_visible(key_id, actor_id)
+    return uploads.select_rows().where(is_match & _IS_SESSION)
 
 
 def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
@@ -371,7 +381,7 @@ def _is_unfinished(key_id: str, actor_id: str, moment: int) -> Any:
 
 
 @prepared.rows(tuple[int, int, int])
-def _spans(upload_id: str, quorum: int) -> Any:
+def _stored_ranges(upload_id: str, quorum: int) -> Any:
     """Return the ranges of consecutive stored chunks.
 
     Within a range, the position minus the row number is constant, so grouping by that difference gives the ranges.
@@ -379,7 +389,7 @@ def _spans(upload_id: str, quorum: int) -> Any:
     rank = fn.ROW_NUMBER().over(order_by=[UploadChunk.position])
     stored = (
         UploadChunk.select(UploadChunk.position, UploadChunk.length, (UploadChunk.position - rank).alias("island"))
-        .where((UploadChunk.upload == upload_id) & (receipts_of_chunk() >= quorum))
+        .where((UploadChunk.upload == upload_id) & (count_chunk_acks() >= quorum))
         .alias("stored")
     )
     first = fn.MIN(stored.c.position)
@@ -396,45 +406,45 @@ _IS_SESSION = Upload.is_resumable & Upload.next_slot.is_null()
 
 @prepared.row(UploadRow)
 def _find(upload_id: str, actor_id: str, key_id: str) -> Any:
-    return _one_session(upload_id, key_id, actor_id)
+    return _select_session(upload_id, key_id, actor_id)
 
 
 @prepared.row(UploadRow)
 def _find_locked(upload_id: str, actor_id: str, key_id: str) -> Any:
-    return locked(_one_session(upload_id, key_id, actor_id))
+    return locked(_select_session(upload_id, key_id, actor_id))
 
 
 @prepared.rows(UploadRow)
-def _page(actor_id: str, key_id: str, after: str, moment: int, limit: int) -> Any:
+def _list_for_sender(actor_id: str, key_id: str, after: str, moment: int, limit: int) -> Any:
     query = uploads.select_rows().where(_is_unfinished(key_id, actor_id, moment) & (Upload.upload_id > after))
     return query.where(Upload.link_id == "").order_by(Upload.upload_id).limit(limit)
 
 
 @prepared.rows(UploadRow)
-def _page_of_drive(owner_id: str, after: str, limit: int) -> Any:
+def _list_for_drive(owner_id: str, after: str, limit: int) -> Any:
     query = uploads.select_rows()
     query = query.where((Upload.account == owner_id) & (Upload.state == SQL("'open'")) & (Upload.upload_id > after))
     return query.order_by(Upload.upload_id).limit(limit)
 
 
 @prepared.exists
-def _in_drive(upload_id: str, owner_id: str) -> Any:
+def _is_open_in_drive(upload_id: str, owner_id: str) -> Any:
     query = Upload.select(Upload.upload_id)
     return query.where((Upload.account == owner_id) & (Upload.state == SQL("'open'")) & (Upload.upload_id == upload_id))
 
 
 @prepared.number
-def _bytes_of_parts(upload_id: str) -> Any:
+def _sum_part_bytes(upload_id: str) -> Any:
     return UploadPart.select(fn.SUM(UploadPart.size_bytes)).where(UploadPart.upload == upload_id, UploadPart.is_whole)
 
 
 @prepared.rows(str)
-def _email(account_id: str) -> Any:
+def _get_email(account_id: str) -> Any:
     return Account.select(Account.email).where(Account.account_id == account_id)
 
 
 @prepared.row(str)
-def _same(
+def _find_by_fingerprint(
     *, actor_id: str, key_id: str, moment: int, fingerprint: str, name: str, size_bytes: int, parent_id: str
 ) -> Any:
     return (
@@ -452,13 +462,13 @@ def _same(
 
 
 @prepared.rows(str)
-def _ids(upload_id: str) -> Any:
+def _list_chunk_ids(upload_id: str) -> Any:
     query = UploadChunk.select(UploadChunk.chunk_id)
     return query.where(UploadChunk.upload == upload_id).order_by(UploadChunk.position)
 
 
 @prepared.rows(tuple[int, str, int, str, str])
-def _pieces(upload_id: str, after: int, last: int) -> Any:
+def _list_chunk_rows(upload_id: str, after: int, last: int) -> Any:
     return (
         UploadChunk.select(
             UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Receipt.node_id

@@ -20,7 +20,7 @@ from cloudgrpc.meta.transfers.models import Upload, UploadTail
 from cloudgrpc.meta.transfers.reservations import IS_BY_OWNER
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Principal
     from cloudgrpc.meta.transfers.upload_sessions import Session
 
 # The number of bytes per row. Each append rewrites the last row.
@@ -31,7 +31,7 @@ MAX_TAILS = 32
 
 
 @dataclass(frozen=True)
-class Progress:
+class OrderedUploadProgress:
     """An upload's progress.
 
     `offset` is the byte that the client must resume from. `metadata` is the client's description of the file.
@@ -42,11 +42,11 @@ class Progress:
     metadata: str
 
 
-def describe(upload_id: str, metadata: str) -> None:
+def set_metadata(upload_id: str, metadata: str) -> None:
     Upload.update(metadata=metadata).where(Upload.upload_id == upload_id).execute()
 
 
-def progress(person: Person, upload_id: str, quorum: int) -> Progress:
+def get_progress(person: Principal, upload_id: str, quorum: int) -> OrderedUploadProgress:
     """Return an upload and the offset that its client must resume from.
 
     The offset covers the stored chunks from the start of the file to the first gap, plus the tail that follows them.
@@ -56,39 +56,41 @@ def progress(person: Person, upload_id: str, quorum: int) -> Progress:
     session = upload_sessions.find(person, upload_id, quorum)
     metadata = Upload.select(Upload.metadata).where(Upload.upload_id == upload_id).scalar()
     if session.answer:
-        return Progress(session, session.size_bytes, metadata)
+        return OrderedUploadProgress(session, session.size_bytes, metadata)
     count = session.stored[0].count if session.stored and not session.stored[0].first else 0
     # Clients assume that an upload is finished once all bytes are stored, so the last chunk doesn't count until the
     # file exists.
     start = max(0, min(count, session.chunk_count - 1)) * CHUNK_BYTES
     length = UploadTail.select(fn.SUM(UploadTail.length)).where(_is_between(upload_id, start, start + CHUNK_BYTES))
-    return Progress(session, start + int(length.scalar() or 0), metadata)
+    return OrderedUploadProgress(session, start + int(length.scalar() or 0), metadata)
 
 
-def append(person: Person, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
+def append(person: Principal, upload_id: str, offset: int, data: bytes, *, quorum: int, lease_us: int) -> None:
     """Append bytes that don't complete a chunk. `offset` must be the upload's current offset.
 
     The bytes are stored in the database, in pages of PAGE_BYTES. The last, incomplete page is rewritten with the new
     bytes, and the tails of earlier chunks are deleted.
 
-    Raises: the same errors as `progress`, and UploadMoved, TooManySlow.
+    Raises: the same errors as `get_progress`, and UploadMoved, TooManySlow.
     """
     uploads.lock_drive(upload_id)
-    uploads.receive(upload_id, [], [], lease_us)
-    before = progress(person, upload_id, quorum)
+    uploads.record_progress(upload_id, [], [], lease_us)
+    before = get_progress(person, upload_id, quorum)
     if before.offset != offset:
         raise UploadMoved(offset=before.offset, sent=offset)
-    if _other_tails(upload_id) >= MAX_TAILS:
+    if _count_other_tails(upload_id) >= MAX_TAILS:
         raise TooManySlow
     seal = before.session.seal
     start = offset - offset % PAGE_BYTES
     data = read(before.session, start, offset) + data
     is_kept = _is_between(upload_id, offset - offset % CHUNK_BYTES, start)
     UploadTail.delete().where(UploadTail.upload == upload_id, ~is_kept).execute()
-    for at in range(0, len(data), PAGE_BYTES):
-        page = data[at : at + PAGE_BYTES]
-        content = seal.close_tail(start + at, page) if seal else base64.b64encode(page).decode()
-        UploadTail.insert(upload=upload_id, start_bytes=start + at, length=len(page), content=content).execute()
+    for page_offset in range(0, len(data), PAGE_BYTES):
+        page = data[page_offset : page_offset + PAGE_BYTES]
+        content = seal.encrypt_tail(start + page_offset, page) if seal else base64.b64encode(page).decode()
+        UploadTail.insert(
+            upload=upload_id, start_bytes=start + page_offset, length=len(page), content=content
+        ).execute()
 
 
 def read(session: Session, start: int, end: int) -> bytes:
@@ -99,7 +101,7 @@ def read(session: Session, start: int, end: int) -> bytes:
     pages = UploadTail.select().where(_is_between(session.upload_id, start, end)).order_by(UploadTail.start_bytes)
     seal = session.seal
     data = b"".join(
-        seal.open_tail(page.start_bytes, page.content) if seal else base64.b64decode(page.content) for page in pages
+        seal.decrypt_tail(page.start_bytes, page.content) if seal else base64.b64decode(page.content) for page in pages
     )
     if start + len(data) != end:
         raise UploadMoved(offset=start + len(data), sent=end)
@@ -110,7 +112,7 @@ def _is_between(upload_id: str, start: int, end: int) -> Any:
     return (UploadTail.upload == upload_id) & (UploadTail.start_bytes >= start) & (UploadTail.start_bytes < end)
 
 
-def _other_tails(upload_id: str) -> int:
+def _count_other_tails(upload_id: str) -> int:
     """Count the drive's other paused uploads. For an upload by the owner, only the owner's count."""
     ((owner_id, is_by_owner),) = rows(Upload.select(Upload.account, IS_BY_OWNER).where(Upload.upload_id == upload_id))
     is_other = (Upload.account == owner_id) & (Upload.state == "open") & (Upload.upload_id != upload_id)

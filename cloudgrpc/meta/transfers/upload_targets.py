@@ -7,27 +7,27 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from cloudgrpc.core.accounts.items import NEW_FILE, NEW_VERSION, Items
-from cloudgrpc.core.files.folder_history import Change
+from cloudgrpc.core.accounts.item_limits import NEW_FILE, NEW_VERSION, ItemCounts
+from cloudgrpc.core.files.folder_history import FolderHistoryChange
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken, VersionMoved
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.files import tree, versions
-from cloudgrpc.meta.files.changes import inside
+from cloudgrpc.meta.files.changes import join_path
 from cloudgrpc.meta.files.models import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from cloudgrpc.core.files.folder_history import Way
-    from cloudgrpc.meta.files.tree import Limits, Person, Reached
+    from cloudgrpc.core.files.folder_history import EntryPath
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits, Principal
 
 
-class Addressed(Protocol):
+class TargetedUpload(Protocol):
     """The fields that determine an upload's destination."""
 
     @property
-    def person(self) -> Person: ...
+    def person(self) -> Principal: ...
     @property
     def parent_id(self) -> str: ...
     @property
@@ -46,34 +46,34 @@ class _Child:
 
 
 @dataclass(frozen=True)
-class Target:
+class UploadTarget:
     """The file that an upload creates or replaces."""
 
     # None if the client specified the file itself instead of its folder.
-    folder: Reached | None
+    folder: AccessibleEntry | None
     # The ID of the existing file that gets a new version, or None when creating a file.
     existing_id: str | None
     name: str
     owner_id: str
     # The file's path in its owner's drive.
     owner_path: str
-    # The same path as the uploader sees it. See `Reached.seen_path`.
+    # The same path as the uploader sees it. See `AccessibleEntry.seen_path`.
     seen_path: str
     # The chain of folders down to the file's parent.
-    way_above: Way
+    way_above: EntryPath
 
     @property
     def folder_id(self) -> str:
         return self.folder.entry_id if self.folder else ""
 
     @property
-    def items(self) -> Items:
+    def items(self) -> ItemCounts:
         """The items that committing the upload adds to the drive."""
         return NEW_VERSION if self.existing_id else NEW_FILE
 
-    def change(self, file_id: str, version: int) -> Change:
+    def change(self, file_id: str, version: int) -> FolderHistoryChange:
         """Return the folder history entry for committing this version."""
-        return Change("changed" if version > 1 else "added", (*self.way_above, (file_id, self.name)))
+        return FolderHistoryChange("changed" if version > 1 else "added", (*self.way_above, (file_id, self.name)))
 
     def check_version(self, expected: int | None) -> None:
         """Check that the file's latest version number is `expected`.
@@ -82,70 +82,72 @@ class Target:
 
         Raises: VersionMoved.
         """
-        version = versions.newest_number(self.existing_id) if expected is not None and self.existing_id else 0
+        version = versions.get_newest_number(self.existing_id) if expected is not None and self.existing_id else 0
         if expected is not None and version != expected:
             raise VersionMoved(name=self.name, version=version, expected=expected)
 
-    def check_place(self, limits: Limits) -> None:
+    def check_path_limits(self, limits: DriveLimits) -> None:
         """Check that a new file wouldn't be nested too deeply or have too long a path.
 
         Raises: TooDeep, PathTooLong.
         """
         if self.folder is not None and self.existing_id is None:
-            tree.check_place(self.folder, self.name, limits)
+            tree.check_path_limits(self.folder, self.name, limits)
 
-    def freed_bytes(self, person: Person, keep: int) -> int:
+    def freed_bytes(self, person: Principal, keep: int) -> int:
         """Return the number of bytes that pruning would free if this user added a new version."""
-        return versions.freed_by_next(self.owner_id, self.existing_id, person, keep) if self.existing_id else 0
+        return (
+            versions.get_bytes_freed_by_next(self.owner_id, self.existing_id, person, keep) if self.existing_id else 0
+        )
 
 
-class Targets:
+class UploadTargetResolver:
     """Finds upload targets and caches its lookups. The drive locks keep the cache valid."""
 
     def __init__(self) -> None:
-        self._reached: dict[tuple[str, str, str, str], Reached] = {}
+        self._reached: dict[tuple[str, str, str, str], AccessibleEntry] = {}
         # Keyed by (folder ID, name key).
         self._children: dict[tuple[str, str], _Child | None] = {}
 
-    def reach(self, person: Person, parent_id: str) -> Reached:
+    def resolve_parent(self, person: Principal, parent_id: str) -> AccessibleEntry:
         """Return the folder to upload into, or the file to replace. Raises: Missing."""
-        key = person.account_id, person.root_id, tree.key_id_of(person), parent_id
+        key = person.account_id, person.root_id, tree.get_key_id(person), parent_id
         if key not in self._reached:
-            self._reached[key] = tree.reach(person, parent_id, "Folder")
+            self._reached[key] = tree.resolve_entry(person, parent_id, "Folder")
         return self._reached[key]
 
-    def find(self, person: Person, parent_id: str, name: str) -> Target:
+    def find(self, person: Principal, parent_id: str, name: str) -> UploadTarget:
         """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder).
 
         If `parent_id` is a file, that file gets the new version, and `name` is ignored.
         """
-        reached = self.reach(person, parent_id).check_writable()
+        reached = self.resolve_parent(person, parent_id).check_writable()
         if not reached.is_folder:
             owner_path = reached.owner_path
             seen_path = reached.seen_path
-            above = reached.way[:-1]
-            return Target(None, reached.entry_id, reached.name, reached.owner_id, owner_path, seen_path, above)
-        place = reached.entry_id, name_key(name)
-        if place not in self._children:
-            self.read_ahead([place])
-        existing = self._children[place]
+            above = reached.path_entries[:-1]
+            return UploadTarget(None, reached.entry_id, reached.name, reached.owner_id, owner_path, seen_path, above)
+        destination = reached.entry_id, name_key(name)
+        if destination not in self._children:
+            self.prefetch([destination])
+        existing = self._children[destination]
         if existing is not None and existing.kind == "folder":
             raise NameTaken(name=name)
-        owner_path = inside(reached.owner_path, name)
-        seen_path = inside(reached.seen_path, name)
+        owner_path = join_path(reached.owner_path, name)
+        seen_path = join_path(reached.seen_path, name)
         existing_id = existing.entry_id if existing else None
-        return Target(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.way)
+        return UploadTarget(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.path_entries)
 
-    def place_of(self, upload: Addressed) -> tuple[str, str] | None:
+    def get_destination(self, upload: TargetedUpload) -> tuple[str, str] | None:
         """Return the folder ID and name key of an upload's file, or None if the sender can't access it."""
         with suppress(Missing):
-            reached = self.reach(upload.person, upload.parent_id)
+            reached = self.resolve_parent(upload.person, upload.parent_id)
             if reached.is_folder:
                 return reached.entry_id, name_key(upload.name)
             return reached.parent_id or "", name_key(reached.name)
         return None
 
-    def read_ahead(self, places: Sequence[tuple[str, str]]) -> None:
+    def prefetch(self, places: Sequence[tuple[str, str]]) -> None:
         """Prefetch these (folder ID, name key) pairs, using one query per folder."""
         by_folder = defaultdict[str, list[str]](list)
         for folder_id, key in places:
@@ -156,11 +158,11 @@ class Targets:
                 self._children[folder_id, child.name_key] = child
 
 
-def find_target(person: Person, parent_id: str, name: str) -> Target:
-    return Targets().find(person, parent_id, name)
+def find_target(person: Principal, parent_id: str, name: str) -> UploadTarget:
+    return UploadTargetResolver().find(person, parent_id, name)
 
 
-def rounds(uploads: Sequence[Addressed]) -> Iterator[tuple[slice, Targets]]:
+def split_into_groups(uploads: Sequence[TargetedUpload]) -> Iterator[tuple[slice, UploadTargetResolver]]:
     """Split uploads, in order, into groups that can be checked first and then written together.
 
     The uploads in a group are independent of each other except for the quota: no two have the same file or
@@ -169,22 +171,22 @@ def rounds(uploads: Sequence[Addressed]) -> Iterator[tuple[slice, Targets]]:
     """
     start = 0
     while start < len(uploads):
-        targets = Targets()
+        targets = UploadTargetResolver()
         end = start
-        places = set[tuple[str, str]]()
+        destinations = set[tuple[str, str]]()
         request_ids = set[str]()
         for upload in uploads[start:]:
-            place = targets.place_of(upload)
+            destination = targets.get_destination(upload)
             if end > start and (upload.link_id or uploads[start].link_id):
                 break
-            if place in places or upload.stored_request_id in request_ids:
+            if destination in destinations or upload.stored_request_id in request_ids:
                 break
-            if place:
-                places.add(place)
+            if destination:
+                destinations.add(destination)
             if upload.stored_request_id:
                 request_ids.add(upload.stored_request_id)
             end += 1
-        targets.read_ahead(list(places))
+        targets.prefetch(list(destinations))
         yield slice(start, end), targets
         start = end
 

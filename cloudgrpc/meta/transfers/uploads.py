@@ -4,8 +4,8 @@ After a crash, every file has either its old content or its new content. The unf
 later.
 
 Each chunk's ID is recorded before the chunk is sent to a node; this is called planning the chunk. `begin` plans the
-first few chunks, and each call to `receive` plans the next ones. As a result, every chunk on a node has a row in the
-database. A chunk file without a row probably belongs to a different database.
+first few chunks, and each call to `record_progress` plans the next ones. As a result, every chunk on a node has a row
+in the database. A chunk file without a row probably belongs to a different database.
 """
 
 from __future__ import annotations
@@ -13,15 +13,15 @@ from __future__ import annotations
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.errors import CloudError, UploadEnded
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.replication import unused_chunks
 from cloudgrpc.meta.transfers import reservations
 from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers.models import Upload
@@ -29,8 +29,8 @@ from cloudgrpc.meta.transfers.models import Upload
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.core.transfers.checksums import Stated
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.core.transfers.checksums import DeclaredChecksums
+    from cloudgrpc.meta.files.tree import Principal
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -40,7 +40,7 @@ T = TypeVar("T")
 class UploadRequest:
     """A client's request to upload a file."""
 
-    person: Person
+    person: Principal
     # "" means the root folder. If the parent is a file, that file gets a new version.
     parent_id: str
     name: str
@@ -50,13 +50,13 @@ class UploadRequest:
     request_id: str
     # The version that must be the file's latest, both now and at commit time. 0 means that the file must not exist.
     expected_version: int | None = None
-    attributes: Attributes = NO_ATTRIBUTES
+    attributes: FileAttributes = NO_ATTRIBUTES
     # Only set when a visitor uploads the file through a public link.
     link_id: str = ""
-    # See `saves.Writing` for an explanation.
+    # See `saves.VersionWrite` for an explanation.
     only_if_changed: bool = False
     # The checksums that the content must match, or None if the client doesn't use checksums.
-    stated_checksums: Stated | None = None
+    stated_checksums: DeclaredChecksums | None = None
 
     @property
     def stored_request_id(self) -> str:
@@ -66,7 +66,7 @@ class UploadRequest:
 
 
 @dataclass(frozen=True)
-class Answer:
+class UploadResult:
     """The result of a committed upload."""
 
     file_id: str
@@ -104,16 +104,16 @@ class UploadRow:
     announced_bytes: int
     refused_bytes: int
 
-    def answer(self) -> Answer | None:
+    def answer(self) -> UploadResult | None:
         """Return the upload's result, or None if it hasn't been committed."""
         if self.state != "committed":
             return None
-        digest = sealing.plain_digest(self.owners_key, self.wrapped_key, self.digest)
-        return Answer(self.entry_id, self.chunks_stored, digest, self.version)
+        digest = sealing.decrypt_digest(self.owners_key, self.wrapped_key, self.digest)
+        return UploadResult(self.entry_id, self.chunks_stored, digest, self.version)
 
 
 @dataclass(frozen=True)
-class Planned:
+class PlannedChunk:
     """The ID of a chunk, recorded before the chunk is sent to nodes."""
 
     position: int
@@ -121,7 +121,7 @@ class Planned:
 
 
 @dataclass(frozen=True)
-class Stored:
+class StoredChunk:
     """A chunk that nodes have acknowledged."""
 
     chunk_id: str
@@ -136,10 +136,10 @@ class Stored:
 def select_rows() -> Any:
     """Return a query for the fields of `UploadRow`."""
     columns = [getattr(Upload, field.name) for field in fields(UploadRow) if field.name != "owners_key"]
-    return Upload.select(*columns, sealing.owners_key(Upload.account).alias("owners_key"))
+    return Upload.select(*columns, sealing.owner_key_subquery(Upload.account).alias("owners_key"))
 
 
-def attempt(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
+def result_or_error(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | CloudError:
     """Call `work` and return its result or its error, so that one upload can fail without failing the rest."""
     try:
         return work(*args, **kwargs)
@@ -147,7 +147,7 @@ def attempt(work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T | Clou
         return error
 
 
-def only(outcomes: Sequence[T | CloudError]) -> T:
+def unwrap_single(outcomes: Sequence[T | CloudError]) -> T:
     """Return the result from a single-item list of outcomes, or raise it if it's an error."""
     (outcome,) = outcomes
     if isinstance(outcome, CloudError):
@@ -155,7 +155,9 @@ def only(outcomes: Sequence[T | CloudError]) -> T:
     return outcome
 
 
-def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned], lease_us: int) -> None:
+def record_progress(
+    upload_id: str, stored: Sequence[StoredChunk], planned: Sequence[PlannedChunk], lease_us: int
+) -> None:
     """Record the acknowledgements for stored chunks, plan the next chunks, and renew the lease.
 
     If there are already chunks at the planned positions, the client is resending them. The old chunks become orphans
@@ -163,16 +165,16 @@ def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned]
 
     Raises: UploadEnded, including when one of the `stored` chunks has been replaced in this way.
     """
-    moment = now()
-    if not queries.renew(upload_id, moment, lease_until_at=moment + lease_us):
+    timestamp = now()
+    if not queries.renew_lease(upload_id, timestamp, lease_until_at=timestamp + lease_us):
         raise UploadEnded
-    _write_receipts(upload_id, stored)
+    _write_acks(upload_id, stored)
     if planned:
-        unused.discard(upload_id, planned[0].position, planned[-1].position)
-    plan(upload_id, planned)
+        unused_chunks.discard(upload_id, planned[0].position, planned[-1].position)
+    plan_chunks(upload_id, planned)
 
 
-def abandon(upload_id: str) -> bool:
+def abort(upload_id: str) -> bool:
     """Abort an open upload without creating a file. Return False if the upload wasn't open.
 
     The reserved quota is released. The chunks become orphans and are deleted later.
@@ -185,24 +187,24 @@ def abandon(upload_id: str) -> bool:
     return True
 
 
-def abandon_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None:
-    """Abort any of these uploads that are open, and pass their unsent chunk IDs to `unused.forget_unsent`."""
+def abort_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None:
+    """Abort any of these uploads that are open, and pass their unsent chunk IDs to `unused_chunks.delete_unsent`."""
     lock_drives(upload_ids)
     for upload_id in upload_ids:
-        abandon(upload_id)
-    unused.forget_unsent(unsent_ids)
+        abort(upload_id)
+    unused_chunks.delete_unsent(unsent_ids)
 
 
-def expired(limit: int) -> list[str]:
+def find_expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
     # An expired upload that can't be resumed is useless, so release its quota without waiting for the clock to be
     # confirmed.
-    return _expired(now(), confirmed=confirmed_now(), limit=limit)
+    return _list_expired(now(), confirmed=confirmed_now(), limit=limit)
 
 
-def forget(age_us: int) -> None:
+def delete_old_records(age_us: int) -> None:
     """Delete the records of uploads that ended more than `age_us` ago, when no client will still retry."""
-    _sweep(confirmed_now() - age_us)
+    _delete_ended(confirmed_now() - age_us)
 
 
 def lock_drive(upload_id: str) -> None:
@@ -212,28 +214,28 @@ def lock_drive(upload_id: str) -> None:
 def lock_drives(upload_ids: Sequence[str]) -> None:
     """Lock the uploads' drives. To avoid deadlocks, every change locks the drive before the upload's row."""
     if is_postgres():
-        tree.lock(queries.owners(upload_ids))
+        tree.lock(queries.find_owner_ids(upload_ids))
 
 
-def plan(upload_id: str, planned: Sequence[Planned]) -> None:
-    for one in planned:
-        queries.plan(upload_id, one.chunk_id, one.position)
+def plan_chunks(upload_id: str, planned: Sequence[PlannedChunk]) -> None:
+    for chunk in planned:
+        queries.insert_planned_chunk(upload_id, chunk.chunk_id, chunk.position)
 
 
-def _write_receipts(upload_id: str, stored: Sequence[Stored]) -> None:
-    for one in stored:
-        if not queries.fill(upload_id, one.chunk_id, one.length, one.checksum, one.saved_bytes):
+def _write_acks(upload_id: str, stored: Sequence[StoredChunk]) -> None:
+    for chunk in stored:
+        if not queries.fill(upload_id, chunk.chunk_id, chunk.length, chunk.checksum, chunk.saved_bytes):
             raise UploadEnded
-        for node_id in one.node_ids:
-            queries.receipt(one.chunk_id, node_id)
+        for node_id in chunk.node_ids:
+            queries.insert_ack(chunk.chunk_id, node_id)
 
 
 @prepared.rows(str)
-def _expired(moment: int, confirmed: int, limit: int) -> Any:
+def _list_expired(moment: int, confirmed: int, limit: int) -> Any:
     query = Upload.select(Upload.upload_id).where(Upload.state == "open", Upload.lease_until_at <= moment)
     return query.where(~Upload.is_resumable | (Upload.lease_until_at <= confirmed)).limit(limit)
 
 
 @prepared.change
-def _sweep(before: int) -> Any:
+def _delete_ended(before: int) -> Any:
     return Upload.delete().where(Upload.state.in_(("committed", "abandoned")), Upload.lease_until_at < before)

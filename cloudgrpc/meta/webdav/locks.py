@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.core.accounts import items
-from cloudgrpc.core.webdav.locks import Lock, LockTerms
+from cloudgrpc.core.accounts import item_limits
+from cloudgrpc.core.webdav.locks import LockOptions, PathLock
 from cloudgrpc.errors import PathLocked, TooManyLocks
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
@@ -16,25 +16,27 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.webdav.models import DavLock
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.webdav.places import Place
+    from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath
 
 # Maximum number of shared locks on one path. Limited because a folder listing repeats them for every entry.
 MAX_OVERLAPPING = 100
 
 
-def near(place: Place, *, below: bool = True) -> list[Lock]:
+def find_nearby(place: ResolvedDavPath, *, below: bool = True) -> list[PathLock]:
     """Return the active locks on a path and its ancestors, and on its descendants if `below` is true."""
     if not _has_any(place.drive_id):
         return []
     moment = now()
-    found = _near(account_id=place.drive_id, path=place.lock_path, moment=moment, below=below)
+    lock_rows = _select_nearby(account_id=place.drive_id, path=place.lock_path, moment=moment, below=below)
     return [
-        Lock(token, holder_id, path, LockTerms(bool(is_exclusive), bool(is_deep), owner, (until_at - moment) // 10**6))
-        for token, holder_id, path, is_exclusive, is_deep, owner, until_at in found
+        PathLock(
+            token, holder_id, path, LockOptions(bool(is_exclusive), bool(is_deep), owner, (until_at - moment) // 10**6)
+        )
+        for token, holder_id, path, is_exclusive, is_deep, owner, until_at in lock_rows
     ]
 
 
-def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
+def add(place: ResolvedDavPath, holder_id: str, terms: LockOptions) -> PathLock:
     """Lock a path, and delete the drive's expired locks.
 
     `holder_id` is the account taking the lock. A drive's ID is its owner's account ID, so the two are equal for the
@@ -42,8 +44,8 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
 
     Raises: PathLocked, TooManyLocks.
     """
-    lock = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
-    others = near(place)
+    lock = PathLock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms)
+    others = find_nearby(place)
     if any(map(lock.conflicts_with, others)):
         raise PathLocked(path=place.path)
     if sum(other.covers(lock.path) for other in others) >= MAX_OVERLAPPING:
@@ -51,8 +53,12 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
     in_drive = DavLock.account == place.drive_id
     DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
     # Guests share one limit, separate from the owner's, so that they can't use up the owner's locks.
-    is_alike = DavLock.holder_id == holder_id if holder_id == place.drive_id else DavLock.holder_id != place.drive_id
-    if DavLock.select().where(in_drive & is_alike).count() >= (limit := quota.limit_of(place.drive_id, items.LOCKS)):
+    in_same_group = (
+        DavLock.holder_id == holder_id if holder_id == place.drive_id else DavLock.holder_id != place.drive_id
+    )
+    if DavLock.select().where(in_drive & in_same_group).count() >= (
+        limit := quota.get_item_limit(place.drive_id, item_limits.LOCKS)
+    ):
         raise TooManyLocks(most=limit)
     DavLock.create(
         token=lock.token,
@@ -67,7 +73,7 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
     return lock
 
 
-def prolong(token: str, seconds: int) -> None:
+def extend(token: str, seconds: int) -> None:
     DavLock.update(until_at=now() + seconds * 10**6).where(DavLock.token == token).execute()
 
 
@@ -75,7 +81,7 @@ def remove(token: str) -> None:
     DavLock.delete().where(DavLock.token == token).execute()
 
 
-def remove_within(place: Place) -> None:
+def remove_within(place: ResolvedDavPath) -> None:
     """Delete the locks on a path and its descendants."""
     _remove(account_id=place.drive_id, path=place.lock_path)
 
@@ -95,7 +101,7 @@ def _remove(account_id: str, path: str) -> Any:
 
 
 @prepared.rows(tuple[str, str, str, int, int, str, int])
-def _near(account_id: str, path: str, moment: int, below: bool) -> Any:
+def _select_nearby(account_id: str, path: str, moment: int, below: bool) -> Any:
     return DavLock.select(
         DavLock.token,
         DavLock.holder_id,

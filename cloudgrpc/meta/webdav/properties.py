@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.accounts.items import Items
+from cloudgrpc.core.accounts.item_limits import ItemCounts
 from cloudgrpc.errors import PropertiesTooLarge
 from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import quota
@@ -22,22 +22,22 @@ if TYPE_CHECKING:
 MAX_BYTES = 8 << 10
 
 
-def of(entry_id: str) -> dict[str, str]:
-    return dict(json.loads(_content(entry_id) or "{}"))
+def load(entry_id: str) -> dict[str, str]:
+    return dict(json.loads(_select_content(entry_id) or "{}"))
 
 
-def of_each(entry_ids: Sequence[str]) -> dict[str, dict[str, str]]:
+def load_many(entry_ids: Sequence[str]) -> dict[str, dict[str, str]]:
     """Return properties keyed by entry ID, omitting entries that have none."""
-    return {entry_id: json.loads(text) for entry_id, text in _contents(entry_ids)}
+    return {entry_id: json.loads(text) for entry_id, text in _select_contents(entry_ids)}
 
 
 def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
     """Set properties, removing any whose value is None. Raises: PropertiesTooLarge, PropertiesFull."""
-    kept = {name: value for name, value in {**of(entry_id), **changes}.items() if value is not None}
+    kept = {name: value for name, value in {**load(entry_id), **changes}.items() if value is not None}
     content = json.dumps(kept, ensure_ascii=False)
     if len(content.encode()) > MAX_BYTES:
         raise PropertiesTooLarge(most=f"{MAX_BYTES >> 10} KiB")
-    _replace(entry_id, len(content.encode()) if kept else 0)
+    _clear_and_recount(entry_id, len(content.encode()) if kept else 0)
     if kept:
         _add(entry_id, content)
 
@@ -49,34 +49,37 @@ def copy(source_id: str, copy_id: str) -> None:
 
     Raises: PropertiesFull.
     """
-    below = tree.entries_of(tree.below(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
-    found = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
+    below = tree.select_entries(tree.subtree_cte(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
+    originals = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
     ancestry = Ancestry()
-    ancestry.learn(found)
-    places = {_descend(copy_id, ancestry.names_below(one, source_id) or []): content for one, content in found.items()}
-    twins = {twin_id: content for twin_id, content in places.items() if twin_id}
-    _replace(copy_id, sum(len(content.encode()) for content in twins.values()))
-    for twin_id, content in twins.items():
-        _add(twin_id, content)
+    ancestry.load(originals)
+    by_copy_id = {
+        _descend(copy_id, ancestry.relative_names(entry_id, source_id) or []): content
+        for entry_id, content in originals.items()
+    }
+    copies = {target_id: content for target_id, content in by_copy_id.items() if target_id}
+    _clear_and_recount(copy_id, sum(len(content.encode()) for content in copies.values()))
+    for target_id, content in copies.items():
+        _add(target_id, content)
 
 
 def move(source_id: str, file_id: str) -> None:
     """Replace a file's properties with those of another file in the same drive."""
-    _replace(file_id, 0)
+    _clear_and_recount(file_id, 0)
     DavProperties.update(entry=file_id).where(DavProperties.entry == source_id).execute()
 
 
-def _replace(entry_id: str, new_bytes: int) -> None:
+def _clear_and_recount(entry_id: str, new_bytes: int) -> None:
     """Remove an entry's properties and count `new_bytes` against the quota instead. Raises: PropertiesFull."""
-    old_bytes = len((_content(entry_id) or "").encode())
+    old_bytes = len((_select_content(entry_id) or "").encode())
     if new_bytes != old_bytes:
-        quota.add(Entry.get_by_id(entry_id).account_id, Items(property_bytes=new_bytes - old_bytes))
+        quota.add_items(Entry.get_by_id(entry_id).account_id, ItemCounts(property_bytes=new_bytes - old_bytes))
     _remove(entry_id)
 
 
 def _descend(entry_id: str, names: Sequence[str]) -> str | None:
     for name in names:
-        child = tree.live_child(entry_id, name)
+        child = tree.find_live_child(entry_id, name)
         if child is None:
             return None
         entry_id = child.entry_id
@@ -84,12 +87,12 @@ def _descend(entry_id: str, names: Sequence[str]) -> str | None:
 
 
 @prepared.row(str)
-def _content(entry_id: str) -> Any:
+def _select_content(entry_id: str) -> Any:
     return DavProperties.select(DavProperties.content).where(DavProperties.entry == entry_id)
 
 
 @prepared.rows(tuple[str, str])
-def _contents(ids: Sequence[str]) -> Any:
+def _select_contents(ids: Sequence[str]) -> Any:
     return DavProperties.select().where(DavProperties.entry.in_(ids))
 
 

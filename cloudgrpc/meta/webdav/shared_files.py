@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.saves import MOMENT_US
-from cloudgrpc.core.files.temporary_names import is_temporary, locked_name
+from cloudgrpc.core.files.saves import MAX_SAVE_DURATION_US
+from cloudgrpc.core.files.temporary_names import is_temporary, parse_lock_name
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import changes, tree, vacated_names
 from cloudgrpc.meta.files.models import Entry
@@ -20,63 +20,65 @@ from cloudgrpc.meta.sharing.models import Share
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.files.tree import DriveLimits, Principal
 
-EDITING = ".editing"
+EDITING_FOLDER = ".editing"
 MAX_LISTED = 1000
 
 
-def editable(person: Person, entry_ids: Iterable[str]) -> tuple[str, ...]:
+def filter_editable(person: Principal, entry_ids: Iterable[str]) -> tuple[str, ...]:
     """Filter shared entries down to the files that the user can edit."""
     query = Share.select(Share.entry).join(Entry).where(Share.email == person.email, Share.permission == "write")
     files = {entry_id for (entry_id,) in rows(query.where(Entry.kind == "file"))}
     return tuple(entry_id for entry_id in entry_ids if entry_id in files)
 
 
-def is_for_saving(name: str, shares: Mapping[str, str], documents: Iterable[str]) -> bool:
+def is_editor_temp_name(name: str, shares: Mapping[str, str], documents: Iterable[str]) -> bool:
     """Return whether a name looks like one that an editor uses while saving.
 
     Any other file would appear to have been delivered to the owner when it hadn't.
     """
-    wanted = set(documents)
-    return is_temporary(name) or any(one in name for one, entry_id in shares.items() if entry_id in wanted)
+    document_ids = set(documents)
+    return is_temporary(name) or any(
+        share_name in name for share_name, entry_id in shares.items() if entry_id in document_ids
+    )
 
 
-def folder_id(person: Person, owner: str) -> str | None:
+def find_temp_folder_id(person: Principal, owner: str) -> str | None:
     """Return the ID of the folder for temporary files next to an owner's documents, if it exists."""
-    top = tree.live_child(person.root_id, EDITING)
-    folder = tree.live_child(top.entry_id, owner) if top else None
+    top = tree.find_live_child(person.root_id, EDITING_FOLDER)
+    folder = tree.find_live_child(top.entry_id, owner) if top else None
     return folder.entry_id if folder and folder.kind == "folder" else None
 
 
-def make_folder(person: Person, owner: str, limits: Limits) -> None:
+def make_temp_folder(person: Principal, owner: str, limits: DriveLimits) -> None:
     """Create the folder for temporary files. The caller must have locked the user's drive.
 
     Raises: see `changes.make_folder`.
     """
     parent_id = person.root_id
-    for name in (EDITING, owner):
-        found = tree.live_child(parent_id, name)
-        is_there = found is not None and found.kind == "folder"
+    for name in (EDITING_FOLDER, owner):
+        child = tree.find_live_child(parent_id, name)
+        exists = child is not None and child.kind == "folder"
         parent_id = (
-            found.entry_id if found and is_there else changes.make_folder(person, parent_id, name, limits).folder_id
+            child.entry_id if child and exists else changes.make_folder(person, parent_id, name, limits).folder_id
         )
 
 
-def temporary_files(person: Person, owner: str) -> list[Entry]:
-    inside = Entry.parent == (folder_id(person, owner) or "")
+def list_temp_files(person: Principal, owner: str) -> list[Entry]:
+    inside = Entry.parent == (find_temp_folder_id(person, owner) or "")
     return list(Entry.select().where(inside).order_by(Entry.modified_at.desc()).limit(MAX_LISTED))
 
 
-def is_saving(person: Person, owner: str) -> bool:
+def is_saving(person: Principal, owner: str) -> bool:
     """Return whether an editor has just written a file that may replace one of the owner's documents."""
-    recent = (one for one in temporary_files(person, owner) if one.modified_at > now() - MOMENT_US)
-    return any(not locked_name(one.name, 0) for one in recent)
+    recent = (file for file in list_temp_files(person, owner) if file.modified_at > now() - MAX_SAVE_DURATION_US)
+    return any(not parse_lock_name(file.name, 0) for file in recent)
 
 
-def hide(person: Person, file_id: str) -> None:
+def hide(person: Principal, file_id: str) -> None:
     vacated_names.add(person, file_id, file_id, "")
 
 
-def is_hidden(person: Person, file_id: str) -> bool:
+def is_hidden(person: Principal, file_id: str) -> bool:
     return vacated_names.find(person, file_id, "", now()) is not None

@@ -14,8 +14,8 @@ from cloudgrpc.core.database.database_url import parse
 from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, FolderInUse, UsageWrong
 from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.database import comparison, copy_target
-from cloudgrpc.meta.database.sqlite_source import Source
-from cloudgrpc.servers.data_folder import check_database, held
+from cloudgrpc.meta.database.sqlite_source import SqliteSource
+from cloudgrpc.servers.data_folder import check_database, lock_data_folder
 from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 
 if TYPE_CHECKING:
@@ -24,11 +24,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-GOES_ON = "The rows copied so far have been kept. Run the same command again to resume."
+RESUME_HINT = "The rows copied so far have been kept. Run the same command again to resume."
 
 
 @dataclass(frozen=True)
-class Copied:
+class DatabaseCopyResult:
     # The number of rows copied by this run, excluding any copied by an earlier, interrupted run.
     rows: int
     copying_s: float
@@ -41,57 +41,57 @@ def run(config: Config, args: argparse.Namespace) -> int | None:
     Raises: UsageWrong, LocalFile, DatabaseInUse, DatabaseNotEmpty, DatabaseUnfit, RowNotCopied, RowDiffers,
         DatabaseUnavailable, SchemaNewer, CopyLeft.
     """
-    target = _target(config, args.to)
+    target = _resolve_target(config, args.to)
     check_can_ask(args)
     path = config.data_folder / db.SQLITE_FILE
     check_database(path, "there's no database to copy; set --data-dir to the gateway's data folder")
     try:
-        with held(config.data_folder), closing(Source(path)) as source, copy_target.opened(target):
+        with lock_data_folder(config.data_folder), closing(SqliteSource(path)) as source, copy_target.opened(target):
             return _copy(source, target, path, args)
     except FolderInUse as error:
         raise DatabaseInUse(database=f"SQLite in {path}", user="a gateway or another copy operation") from error
 
 
-def _target(config: Config, url: str | None) -> settings.Database:
+def _resolve_target(config: Config, url: str | None) -> settings.Database:
     """Return the database named by --to or, without --to, the configured one. Raises: UsageWrong."""
     configured = config.database
     if url is None:
         if not configured.host:
             raise UsageWrong(reason="specify the target with --to postgresql://USER@HOST:PORT/NAME or [database] host")
         return configured
-    named = parse(url)
+    parsed = parse(url)
     return settings.Database(
-        host=named.host,
-        port=named.port,
-        name=named.name,
-        user=named.user or configured.user,
-        password=named.password or configured.password,
-        sslmode=named.sslmode or configured.sslmode,
+        host=parsed.host,
+        port=parsed.port,
+        name=parsed.name,
+        user=parsed.user or configured.user,
+        password=parsed.password or configured.password,
+        sslmode=parsed.sslmode or configured.sslmode,
         ca_file=configured.ca_file,
     )
 
 
-def _copy(source: Source, target: settings.Database, path: Path, args: argparse.Namespace) -> int | None:
+def _copy(source: SqliteSource, target: settings.Database, path: Path, args: argparse.Namespace) -> int | None:
     """Show the source and target, ask for confirmation, copy and verify the rows, and print the next steps.
 
     An interrupted copy is resumed unless --restart is given.
     """
     counts = {heading.table: source.count(heading) for heading in source.headings}
     print(f"from  SQLite in {path}\n      {sum(counts.values()):,} rows in {len(counts)} tables")
-    print(f"to    {_description(target)}", flush=True)
+    print(f"to    {_describe(target)}", flush=True)
     if not args.yes and not confirm_change("Copy the database?"):
         return None
-    begun = None
+    state = None
     try:
-        begun = copy_target.begin(source, _description(target), anew=args.restart)
-        if not begun.is_new:
-            print(f"resuming: {sum(begun.rows.values()):,} rows already copied", flush=True)
-        copied = _fill(source, counts, sum(begun.rows.values()))
+        state = copy_target.begin(source, _describe(target), anew=args.restart)
+        if not state.is_new:
+            print(f"resuming: {sum(state.rows.values()):,} rows already copied", flush=True)
+        copied = _copy_and_verify(source, counts, sum(state.rows.values()))
     except KeyboardInterrupt:
         raise CopyLeft from None
     except DatabaseUnavailable:
-        if begun:
-            print(GOES_ON, file=sys.stderr)
+        if state:
+            print(RESUME_HINT, file=sys.stderr)
         raise
     print(f"copied {copied.rows:,} rows in {copied.copying_s:.1f} s")
     print(f"compared all {sum(counts.values()):,} rows in {copied.comparing_s:.1f} s: the databases are identical")
@@ -99,7 +99,7 @@ def _copy(source: Source, target: settings.Database, path: Path, args: argparse.
     return None
 
 
-def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
+def _copy_and_verify(source: SqliteSource, counts: dict[str, int], before: int) -> DatabaseCopyResult:
     """Copy the remaining rows in batches, verify all rows, and only then create indexes and foreign keys.
 
     `counts` is the row count of each table. `before` is the number of rows already copied by an interrupted run.
@@ -107,32 +107,34 @@ def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
     total = max(sum(counts.values()), 1)
     done = before
     progress = ProgressLine()
-    began = time.monotonic()
+    started_at = time.monotonic()
     try:
         for heading in source.headings:
             while copied := copy_target.fill(source, heading):
                 done += copied
-                progress.tell(f"copying {heading.table}: {done:,} of {total:,} rows, {100 * done // total}%")
+                progress.update(f"copying {heading.table}: {done:,} of {total:,} rows, {100 * done // total}%")
         copied_at = time.monotonic()
         compared = 0
         for heading in source.headings:
             for count in comparison.compare(source, heading):
                 compared += count
-                progress.tell(f"comparing {heading.table}: {compared:,} of {total:,} rows, {100 * compared // total}%")
+                progress.update(
+                    f"comparing {heading.table}: {compared:,} of {total:,} rows, {100 * compared // total}%"
+                )
         compared_at = time.monotonic()
-        progress.tell("creating indexes and foreign keys")
+        progress.update("creating indexes and foreign keys")
         copy_target.finish(source)
     finally:
         progress.end()
-    return Copied(done - before, copied_at - began, compared_at - copied_at)
+    return DatabaseCopyResult(done - before, copied_at - started_at, compared_at - copied_at)
 
 
-def _description(target: settings.Database) -> str:
-    return f"PostgreSQL {target.name} on {connection.addresses(target)} as {target.user}"
+def _describe(target: settings.Database) -> str:
+    return f"PostgreSQL {target.name} on {connection.format_addresses(target)} as {target.user}"
 
 
 def _next_steps(target: settings.Database, path: Path) -> str:
-    sslmode = target.sslmode or (connection.VERIFIED if connection.is_exposed(target) else "")
+    sslmode = target.sslmode or (connection.VERIFY_FULL if connection.is_exposed(target) else "")
     encryption = f'\n       sslmode = "{sslmode}"' if sslmode else ""
     return f"""
 Next steps:

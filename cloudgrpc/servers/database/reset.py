@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseInUse, DatabasePrecious, FolderInUse
 from cloudgrpc.meta import db
-from cloudgrpc.meta.database import resetting
-from cloudgrpc.servers.data_folder import check_database, held
+from cloudgrpc.meta.database import database_reset
+from cloudgrpc.servers.data_folder import check_database, lock_data_folder
 from cloudgrpc.terminal.terminal import check_can_ask, confirm_by_name
 
 if TYPE_CHECKING:
@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.meta.database.resetting import Holdings
+    from cloudgrpc.meta.database.database_reset import DatabaseContents
 
-LEFT = """The database is now empty. The next gateway to start with it will create a new cluster.
+DONE_MESSAGE = """The database is now empty. The next gateway to start with it will create a new cluster.
 Keep the node folders and secrets/. Backups don't include file contents, so a restore needs both.
 To restore a backup, start the gateway and run: cloudgrpc admin backups
 A new cluster will reject these folders. Start its nodes with a different --data-dir and,
@@ -36,50 +36,51 @@ def run(config: Config, args: argparse.Namespace) -> None:
     path = config.data_folder / db.SQLITE_FILE
     if not config.database.host:
         check_database(path, "there's no database to empty")
-    with _alone(config, description), resetting.opened(config.database, config.data_folder):
-        found = resetting.holdings()
-        if reason := _precious(found):
+    with _exclusive_access(config, description), database_reset.opened(config.database, config.data_folder):
+        contents = database_reset.count_contents()
+        if reason := _detect_production_use(contents):
             if not args.force:
                 raise DatabasePrecious(database=description, reason=reason)
             print(f"This database appears to be in production use: {reason}.")
-        resetting.check_unused(description)
-        print(_losses(description, found), flush=True)
+        database_reset.check_unused(description)
+        print(_describe_losses(description, contents), flush=True)
         name = config.database.name if config.database.host else config.data_folder.name
         if not args.yes and not confirm_by_name(f"Type {name} to empty the database: ", name):
             return
-        resetting.reset(description)
-    print(LEFT)
+        database_reset.reset(description)
+    print(DONE_MESSAGE)
 
 
 @contextlib.contextmanager
-def _alone(config: Config, description: str) -> Iterator[None]:
+def _exclusive_access(config: Config, description: str) -> Iterator[None]:
     """Lock the data folder to stop gateways from opening its SQLite database.
 
-    PostgreSQL doesn't need a lock, because `resetting.check_unused` detects gateways by their database connections.
+    PostgreSQL doesn't need a lock, because `database_reset.check_unused` detects gateways by their database
+    connections.
     """
     if config.database.host:
         yield
         return
     try:
-        with held(config.data_folder):
+        with lock_data_folder(config.data_folder):
             yield
     except FolderInUse as error:
         raise DatabaseInUse(database=description, user="a gateway or a copy operation") from error
 
 
-def _precious(found: Holdings) -> str:
-    if found.live_payments:
-        return f"it has {found.live_payments} completed payments made with real money"
-    if found.far_nodes:
-        return f"nodes on other machines are online ({', '.join(found.far_nodes[:5])})"
+def _detect_production_use(contents: DatabaseContents) -> str:
+    if contents.live_payments:
+        return f"it has {contents.live_payments} completed payments made with real money"
+    if contents.far_nodes:
+        return f"nodes on other machines are online ({', '.join(contents.far_nodes[:5])})"
     return ""
 
 
-def _losses(description: str, found: Holdings) -> str:
-    if found.is_empty:
+def _describe_losses(description: str, contents: DatabaseContents) -> str:
+    if contents.is_empty:
         return f"{description} has no accounts or nodes."
     return (
-        f"{description}. The following will be permanently deleted:\n  accounts  {found.accounts:,}\n  files     "
-        f"{found.files:,}, {format_size(found.file_bytes)} including previous versions\n  payments  "
-        f"{found.payments:,}\n  nodes     {found.nodes:,}"
+        f"{description}. The following will be permanently deleted:\n  accounts  {contents.accounts:,}\n  files     "
+        f"{contents.files:,}, {format_size(contents.file_bytes)} including previous versions\n  payments  "
+        f"{contents.payments:,}\n  nodes     {contents.nodes:,}"
     )

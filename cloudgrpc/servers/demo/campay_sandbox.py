@@ -7,11 +7,11 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.integrations.campay.sandbox import Sandbox
+from cloudgrpc.integrations.campay.sandbox import CampaySandbox
 from cloudgrpc.integrations.campay.sandbox_scenarios import table
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.http_listener import HttpListener
-from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
+from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
 
 if TYPE_CHECKING:
     import argparse
@@ -26,7 +26,7 @@ JOURNAL = "campay_sandbox.jsonl"
 
 
 @dataclass(frozen=True)
-class Keys:
+class SandboxCredentials:
     """The credentials shared by the gateway and the sandbox. `are_new` is true if any were generated."""
 
     username: str
@@ -48,10 +48,10 @@ async def serve(config: Config, port: int, webhook: str | None = None, *, exit_w
 
     Raises: PortInUse, LocalFile.
     """
-    stop = stop_event()
-    keys = keys_of(config.campay)
+    stop = create_stop_event()
+    keys = resolve_keys(config.campay)
     webhook_url = webhook or _gateway_webhook(config)
-    sandbox = Sandbox(
+    sandbox = CampaySandbox(
         keys.username,
         keys.password,
         keys.webhook_key,
@@ -62,17 +62,17 @@ async def serve(config: Config, port: int, webhook: str | None = None, *, exit_w
     listener = HttpListener(sandbox.app, HOST, port, "--port")
     port = await listener.start()
     try:
-        print("\n".join(_start_message(port, keys, webhook_url, len(sandbox.transactions))), flush=True)
+        print("\n".join(_startup_message(port, keys, webhook_url, len(sandbox.transactions))), flush=True)
         sandbox.resume()
-        await until_stopped(stop, *([parent_gone(stop)] if exit_with_parent else []))
+        await run_until_stopped(stop, *([stop_on_parent_exit(stop)] if exit_with_parent else []))
     finally:
         await sandbox.close()
         await listener.stop()
 
 
-def keys_of(campay: Campay) -> Keys:
+def resolve_keys(campay: Campay) -> SandboxCredentials:
     """Return the configured credentials, generating random values for any that are missing."""
-    return Keys(
+    return SandboxCredentials(
         campay.username or f"sandbox-{secrets.token_hex(4)}",
         campay.password or secrets.token_urlsafe(18),
         campay.webhook_key or secrets.token_urlsafe(32),
@@ -84,12 +84,12 @@ def _gateway_webhook(config: Config) -> str:
     return f"http://{HOST}:{config.http.port}{WEBHOOK_PATH}" if config.http.port else ""
 
 
-def _start_message(port: int, keys: Keys, webhook_url: str, kept: int) -> list[str]:
+def _startup_message(port: int, keys: SandboxCredentials, webhook_url: str, transaction_count: int) -> list[str]:
     url = f"http://{rpc.address(HOST, port)}/api"
     lines = [
         f"Campay sandbox listens on {url}; no money is charged",
         f"  webhook       {webhook_url or 'none; set --webhook URL or [http] port'}",
-        f"  transactions  {kept} from previous runs" if kept else "  transactions  none yet",
+        f"  transactions  {transaction_count} from previous runs" if transaction_count else "  transactions  none yet",
         "",
         *table(),
         "",

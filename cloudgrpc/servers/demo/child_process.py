@@ -26,22 +26,22 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
 # The number of log lines to show when a child fails.
-LOG_TAIL = 5
+LOG_TAIL_LINES = 5
 
 # How long a child has to stop before it's killed.
-STOP_S = 5.0
+STOP_TIMEOUT_S = 5.0
 
 # The bounds of the restart backoff, which grows while a child keeps failing.
-FIRST_PAUSE_S = 1.0
-LONGEST_PAUSE_S = 30.0
+MIN_BACKOFF_S = 1.0
+MAX_BACKOFF_S = 30.0
 
 # The backoff is reset if a child ran for this long before failing.
-STEADY_S = 60.0
+BACKOFF_RESET_S = 60.0
 
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 
 
-def typed_command() -> str:
+def launch_command() -> str:
     """Return the command that the user ran to start this program, for use in printed instructions."""
     script = CHECKOUT / "scripts" / "run.py"
     started_as = Path(sys.argv[0])
@@ -57,7 +57,7 @@ def typed_command() -> str:
     return "python3 -m cloudgrpc"
 
 
-class Child:
+class ChildProcess:
     """A child process. `on_line(line)` is called for each line of its standard output."""
 
     def __init__(
@@ -75,7 +75,7 @@ class Child:
         self._on_line = on_line
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0
-        self._pause_s = FIRST_PAUSE_S
+        self._pause_s = MIN_BACKOFF_S
         # False before the first start and after a deliberate stop.
         self.is_wanted = False
 
@@ -83,7 +83,7 @@ class Child:
         self.is_wanted = True
         self._started_at = time.monotonic()
         with self.log.open("ab") as log:
-            self._process = executable.start_own(
+            self._process = executable.spawn_self(
                 self._words,
                 self._environment,
                 stdin=subprocess.PIPE,
@@ -94,10 +94,12 @@ class Child:
                 # This way, Ctrl-C only reaches the parent, which then stops the children.
                 start_new_session=True,
             )
-        threading.Thread(target=self._read, args=(self._process,), name=f"{self.name}-stdout", daemon=True).start()
+        threading.Thread(
+            target=self._read_stdout, args=(self._process,), name=f"{self.name}-stdout", daemon=True
+        ).start()
 
     @property
-    def death(self) -> str:
+    def exit_reason(self) -> str:
         """Describe how the child exited, or return "" if it's running or hasn't been started."""
         code = self._process.poll() if self._process else None
         if code is None:
@@ -105,19 +107,19 @@ class Child:
         return f"exit code {code}" if code >= 0 else f"killed by {signal.Signals(-code).name}"
 
     @property
-    def may_start(self) -> bool:
+    def can_restart(self) -> bool:
         """Return whether the restart backoff has elapsed."""
         return time.monotonic() - self._started_at >= self._pause_s
 
-    def start_again(self) -> None:
+    def restart(self) -> None:
         """Restart the child now and update the backoff, which doubles while the child keeps failing."""
         ran_s = time.monotonic() - self._started_at
-        self._pause_s = FIRST_PAUSE_S if ran_s > STEADY_S else min(self._pause_s * 2, LONGEST_PAUSE_S)
+        self._pause_s = MIN_BACKOFF_S if ran_s > BACKOFF_RESET_S else min(self._pause_s * 2, MAX_BACKOFF_S)
         self.start()
 
-    def last_words(self) -> list[str]:
+    def read_log_tail(self) -> list[str]:
         with contextlib.suppress(OSError), self.log.open(errors="replace") as log:
-            return [line.rstrip("\n") for line in deque(log, LOG_TAIL)]
+            return [line.rstrip("\n") for line in deque(log, LOG_TAIL_LINES)]
         return []
 
     def kill(self) -> None:
@@ -127,7 +129,7 @@ class Child:
             self._process.kill()
             self._process.wait()
 
-    def ask_to_stop(self) -> None:
+    def terminate(self) -> None:
         self.is_wanted = False
         if self._process and self._process.poll() is None:
             self._process.terminate()
@@ -136,11 +138,11 @@ class Child:
         if self._process is None:
             return
         try:
-            self._process.wait(STOP_S)
+            self._process.wait(STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self.kill()
 
-    def _read(self, process: subprocess.Popen[str]) -> None:
+    def _read_stdout(self, process: subprocess.Popen[str]) -> None:
         assert process.stdout is not None  # noqa: S101 - `start` gives the child a pipe
         with process.stdout as lines:
             for line in lines:

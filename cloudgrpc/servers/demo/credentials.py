@@ -10,11 +10,11 @@ import grpc
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceStub
-from cloudgrpc.trust.authority import KEY_FILE, Authority
-from cloudgrpc.trust.credentials import FOLDER, Credentials
+from cloudgrpc.trust.certificate_authority import KEY_FILE, CertificateAuthority
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import open_gateway_credentials
 from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import read_joined
+from cloudgrpc.trust.join_record import read_join_record
 from cloudgrpc.trust.secrets import ADMIN, shared_secret
 
 if TYPE_CHECKING:
@@ -22,24 +22,24 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-CALL_S = 10.0
+RPC_TIMEOUT_S = 10.0
 
 
-def is_wanted(is_requested: bool, folder: Path) -> bool:
+def is_tls_enabled(is_requested: bool, folder: Path) -> bool:
     """Return whether the cluster uses TLS, either because it was requested or because certificates exist.
 
     A cluster with certificates must never fall back to plaintext.
     """
-    return is_requested or (folder / FOLDER / KEY_FILE).exists()
+    return is_requested or (folder / CERTS_FOLDER / KEY_FILE).exists()
 
 
-def cluster_port_of(folder: Path) -> int | None:
+def read_cluster_port(folder: Path) -> int | None:
     """Return the gateway's cluster port as recorded when nodes joined, or None if no node has joined."""
-    joined = read_joined(folder / FOLDER)
+    joined = read_join_record(folder / CERTS_FOLDER)
     return joined.cluster_port if joined else None
 
 
-class DemoTrust:
+class DemoCertificates:
     """A demo cluster's certificates.
 
     The constructor creates the CA and the gateway's certificate if they don't exist. `config` must point to the demo
@@ -50,8 +50,8 @@ class DemoTrust:
 
     def __init__(self, config: Config) -> None:
         self._config = config
-        self._folder = config.data_folder / FOLDER
-        authority = Authority.create(self._folder, config.tls.certificate_days)
+        self._folder = config.data_folder / CERTS_FOLDER
+        authority = CertificateAuthority.create(self._folder, config.tls.certificate_days)
         self._gateway = open_gateway_credentials(config)
         self._roots = authority.bundle
 
@@ -68,10 +68,10 @@ class DemoTrust:
 
     def code_file(self, node_id: str) -> Path | None:
         """Return the path of a node's join code file, or None if the node has already joined."""
-        joined = Credentials(self._folder, node_identity(node_id)).is_certified
+        joined = Credentials(self._folder, node_identity(node_id)).has_certificate
         # If a node's folder is missing, it rejoins as a new node, because its old certificate may have been revoked.
-        is_known = (self._config.data_folder / f"node_storage_{node_id}").exists()
-        return None if joined and is_known else self._folder / f"{node_id}.code"
+        has_folder = (self._config.data_folder / f"node_storage_{node_id}").exists()
+        return None if joined and has_folder else self._folder / f"{node_id}.code"
 
     def invite(self, address: str, node_ids: list[str]) -> None:
         """Get a join code from the running gateway for each node that hasn't joined, and write it to a file.
@@ -89,14 +89,14 @@ class DemoTrust:
                 key = shared_secret(self._config, ADMIN)
                 request = pb.InviteNodeRequest(admin_key=key, node_id=node_id, address=address)
                 try:
-                    code = AdminServiceStub(channel).InviteNode(request, timeout=CALL_S).code
+                    code = AdminServiceStub(channel).InviteNode(request, timeout=RPC_TIMEOUT_S).code
                 except grpc.RpcError as failure:
                     raise rpc.error_of(cast("grpc.Call", failure), address) from failure
                 path.unlink(missing_ok=True)
                 with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
                     file.write(code + "\n")
 
-    def tidy(self) -> None:
+    def delete_join_codes(self) -> None:
         """Delete the join code files, which nodes don't need once they've joined."""
         for path in self._folder.glob("*.code"):
             path.unlink(missing_ok=True)

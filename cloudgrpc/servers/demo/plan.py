@@ -30,8 +30,8 @@ CLUSTER_OFFSET = 4
 NODE_HTTP_OFFSET = 100
 
 # Intervals that a demo cluster shortens from minutes to seconds, unless the user has configured them.
-DEMO = {("upkeep", "repair_delay_s"): 10.0, ("links", "digest_s"): 5.0, ("cluster", "proof_s"): 60.0}
-SELF_TEST = {
+DEMO_INTERVALS = {("upkeep", "repair_delay_s"): 10.0, ("links", "digest_s"): 5.0, ("cluster", "proof_s"): 60.0}
+SELF_TEST_INTERVALS = {
     ("cluster", "heartbeat_s"): 1.0,
     ("cluster", "offline_after_s"): 3.0,
     ("upkeep", "round_s"): 1.0,
@@ -40,7 +40,7 @@ SELF_TEST = {
 
 
 @dataclass(frozen=True)
-class Plan:
+class DemoPlan:
     """A demo cluster's data folder and ports."""
 
     folder: Path
@@ -64,7 +64,7 @@ class Plan:
         return f"{HOST}:{self.gateway_port}"
 
 
-def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
+def build_plan(config: Config, args: argparse.Namespace, folder: Path) -> DemoPlan:
     """Choose all ports, and check that they are free. Raises: UsageWrong, PortInUse."""
     if not 1 <= args.nodes <= MAX_NODES:
         raise UsageWrong(reason=f"--nodes must be between 1 and {MAX_NODES}")
@@ -73,11 +73,13 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
             reason=f"--self-test kills a node, so it needs more than {config.cluster.replication_factor} nodes"
         )
     # A self-test uses random free ports so that it can run alongside another cluster.
-    free = bool(args.self_test)
-    gateway_port = args.gateway_port or (_free_port() if free else config.gateway.port)
+    any_port = bool(args.self_test)
+    gateway_port = args.gateway_port or (_free_port() if any_port else config.gateway.port)
     first = args.node_port or FIRST_NODE_PORT
     names = [f"node{number}" for number in range(1, args.nodes + 1)]
-    ports = {name: _free_port() if free and not args.node_port else first + offset for offset, name in enumerate(names)}
+    ports = {
+        name: _free_port() if any_port and not args.node_port else first + offset for offset, name in enumerate(names)
+    }
     for name, port, flag in [
         ("gateway", gateway_port, "--gateway-port"),
         *((n, p, "--node-port") for n, p in ports.items()),
@@ -89,21 +91,21 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         raise UsageWrong(reason="--gateway-port conflicts with a node's port")
     # Users never have to type the remaining ports, so any free port will do if the usual one is taken.
     taken = {gateway_port, *ports.values()}
-    http_port = config.http.port or _port_near(gateway_port + 1, taken)
+    http_port = config.http.port or _pick_port(gateway_port + 1, taken)
     # A gateway that uses PostgreSQL refuses to start with the sandbox.
     has_sandbox = not config.campay.mode and not config.database.host
     taken.add(http_port)
-    web_port = 0 if free else config.web.port
+    web_port = 0 if any_port else config.web.port
     if web_port == Web().port:
-        web_port = _port_near(web_port, taken)
+        web_port = _pick_port(web_port, taken)
     taken.add(web_port)
-    sandbox_port = _port_near(gateway_port + 2, taken) if has_sandbox else None
+    sandbox_port = _pick_port(gateway_port + 2, taken) if has_sandbox else None
     taken |= {sandbox_port} if sandbox_port else set()
     node_http_ports = {}
     for name, port in ports.items():
-        node_http_ports[name] = _port_near(port + NODE_HTTP_OFFSET, taken)
+        node_http_ports[name] = _pick_port(port + NODE_HTTP_OFFSET, taken)
         taken.add(node_http_ports[name])
-    return Plan(
+    return DemoPlan(
         folder,
         gateway_port,
         ports,
@@ -111,27 +113,27 @@ def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
         web_port,
         node_http_ports,
         sandbox_port,
-        _cluster_port(args, folder, gateway_port + CLUSTER_OFFSET, taken),
+        _pick_cluster_port(args, folder, gateway_port + CLUSTER_OFFSET, taken),
     )
 
 
-def _cluster_port(args: argparse.Namespace, folder: Path, usual: int, taken: set[int]) -> int | None:
+def _pick_cluster_port(args: argparse.Namespace, folder: Path, usual: int, taken: set[int]) -> int | None:
     """Return the gateway's port for nodes with certificates, or None for plaintext.
 
     Nodes store this port when they join, so it must not change afterwards.
 
     Raises: PortInUse, SettingsWrong.
     """
-    if not credentials.is_wanted(args.tls, folder):
+    if not credentials.is_tls_enabled(args.tls, folder):
         return None
-    port = credentials.cluster_port_of(folder)
+    port = credentials.read_cluster_port(folder)
     if port is None:
-        return _port_near(usual, taken)
+        return _pick_port(usual, taken)
     rpc.check_port(HOST, port, "--data-dir")
     return port
 
 
-def _port_near(wanted: int, taken: set[int]) -> int:
+def _pick_port(wanted: int, taken: set[int]) -> int:
     """Return the preferred port if it's available, or else any free port."""
     if wanted not in taken and wanted <= 65535:
         with contextlib.suppress(CloudError):
@@ -146,16 +148,16 @@ def _free_port() -> int:
         return int(probe.getsockname()[1])
 
 
-def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, str]:
+def build_environment(config: Config, plan: DemoPlan, is_self_test: bool) -> dict[str, str]:
     """Return the environment variables that set the child processes' ports and shortened intervals.
 
     An interval is only shortened if the user has left it at its default.
     """
     defaults = {"cluster": Cluster(), "links": Links(), "upkeep": Upkeep()}
-    wanted = {**DEMO, **(SELF_TEST if is_self_test else {})}
+    overrides = {**DEMO_INTERVALS, **(SELF_TEST_INTERVALS if is_self_test else {})}
     variables = {
         f"CLOUDGRPC_{section}_{key}".upper(): str(value)
-        for (section, key), value in wanted.items()
+        for (section, key), value in overrides.items()
         if getattr(getattr(config, section), key) == getattr(defaults[section], key)
     }
     variables["CLOUDGRPC_HTTP_PORT"] = str(plan.http_port)
@@ -165,10 +167,10 @@ def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, 
         variables["CLOUDGRPC_CACHE_SIZE_MB"] = "0"
     if plan.cluster_port:
         variables["CLOUDGRPC_CLUSTER_LISTEN"] = f"{HOST}:{plan.cluster_port}"
-    return variables | _sandbox_account(plan)
+    return variables | _sandbox_environment(plan)
 
 
-def _sandbox_account(plan: Plan) -> dict[str, str]:
+def _sandbox_environment(plan: DemoPlan) -> dict[str, str]:
     """Return environment variables with random credentials for the gateway and sandbox to share in this run."""
     if not plan.sandbox_port:
         return {}

@@ -23,10 +23,10 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
-from cloudgrpc.servers.demo.child_process import Child, typed_command
-from cloudgrpc.servers.demo.credentials import DemoTrust
-from cloudgrpc.servers.demo.plan import HOST, environment_of, plan_of
-from cloudgrpc.system.executable import once
+from cloudgrpc.servers.demo.child_process import ChildProcess, launch_command
+from cloudgrpc.servers.demo.credentials import DemoCertificates
+from cloudgrpc.servers.demo.plan import HOST, build_environment, build_plan
+from cloudgrpc.system.executable import debounce_signal
 from cloudgrpc.trust.secrets import cluster_secret
 
 if TYPE_CHECKING:
@@ -34,11 +34,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.demo.plan import Plan
+    from cloudgrpc.servers.demo.plan import DemoPlan
 
 NODE_GB = 2
-READY_S = 30.0
-LOOK_S = 0.2
+READY_TIMEOUT_S = 30.0
+POLL_INTERVAL_S = 0.2
 
 # The prefix of the line that the gateway prints when it's ready.
 GATEWAY_READY = "  listens on"
@@ -46,13 +46,13 @@ GATEWAY_READY = "  listens on"
 # The prefix of the line in which the gateway prints the web app's URL.
 PAGE = "  web"
 
-CONSOLE = "  console"
+CONSOLE_PREFIX = "  console"
 
 # The prefix of the line that the sandbox prints when it's ready.
 SANDBOX_READY = "Campay sandbox"
 
 # The line prefixes of an email printed by the gateway.
-MAIL = ("Mail for ", "  | ")
+EMAIL_PREFIXES = ("Mail for ", "  | ")
 
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
 
@@ -62,12 +62,12 @@ class DemoCluster:
 
     def __init__(
         self,
-        plan: Plan,
-        common: list[str],
+        plan: DemoPlan,
+        common_args: list[str],
         environment: dict[str, str],
         report: Callable[[str], None],
         *,
-        trust: DemoTrust | None,
+        trust: DemoCertificates | None,
     ) -> None:
         self.plan = plan
         self.trust = trust
@@ -87,22 +87,26 @@ class DemoCluster:
         for folder in (plan.folder, logs):
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
 
-        def child(name: str, *words: str) -> Child:
-            return Child(
-                name, [*words, *common], logs / f"{name}.log", environment, lambda line: self._read_line(name, line)
+        def child(name: str, *words: str) -> ChildProcess:
+            return ChildProcess(
+                name,
+                [*words, *common_args],
+                logs / f"{name}.log",
+                environment,
+                lambda line: self._handle_line(name, line),
             )
 
         self.gateway = child("gateway", "gateway", "--host", HOST, "--port", str(plan.gateway_port))
         self.nodes = {
             name: child(
-                name, *_node_words(plan, name), "--host", HOST, "--gateway", plan.gateway, *_join_words(trust, name)
+                name, *_node_args(plan, name), "--host", HOST, "--gateway", plan.gateway, *_join_args(trust, name)
             )
             for name in plan.node_ports
         }
         self.sandbox = None
         if plan.sandbox_port:
-            words = ("pay", "sandbox", "--port", str(plan.sandbox_port), "--webhook", plan.webhook)
-            self.sandbox = child("sandbox", *words)
+            args = ("pay", "sandbox", "--port", str(plan.sandbox_port), "--webhook", plan.webhook)
+            self.sandbox = child("sandbox", *args)
 
     def start(self) -> None:
         """Start all children, and wait until the gateway has registered every node.
@@ -114,62 +118,62 @@ class DemoCluster:
                 child.start()
         # With TLS, the nodes need join codes, and only a running gateway can issue them.
         if self.trust:
-            self._wait({self.gateway.name})
+            self._wait_until_ready({self.gateway.name})
             self.trust.invite(self.plan.gateway, list(self.nodes))
         for child in self.nodes.values():
             child.start()
-        self._wait({*self.nodes, *([self.sandbox.name] if self.sandbox else [])})
+        self._wait_until_ready({*self.nodes, *([self.sandbox.name] if self.sandbox else [])})
 
-    def _wait(self, waiting: set[str]) -> None:
+    def _wait_until_ready(self, waiting: set[str]) -> None:
         """Wait until all the named children have reported that they are ready. Raises: CallTooSlow, ChildFailed."""
-        deadline = time.monotonic() + READY_S
+        deadline = time.monotonic() + READY_TIMEOUT_S
         while waiting - self._reported_ready:
             with contextlib.suppress(queue.Empty):
-                self._reported_ready.add(self._ready.get(timeout=LOOK_S))
+                self._reported_ready.add(self._ready.get(timeout=POLL_INTERVAL_S))
             for child in self._children():
                 if self._was_removed(child):
                     waiting.discard(child.name)
-                elif child.is_wanted and child.death:
+                elif child.is_wanted and child.exit_reason:
                     raise ChildFailed(obituary=_failure_message(child))
             if time.monotonic() > deadline:
                 raise CallTooSlow(peer=", ".join(sorted(waiting - self._reported_ready)))
 
     def watch(self) -> None:
         """Restart children that fail, until `close` is called."""
-        reported: set[Child] = set()
-        while not self._closing.wait(LOOK_S):
+        reported: set[ChildProcess] = set()
+        while not self._closing.wait(POLL_INTERVAL_S):
             for child in self._children():
-                if self._was_removed(child) or not child.is_wanted or not child.death:
+                if self._was_removed(child) or not child.is_wanted or not child.exit_reason:
                     reported.discard(child)
                 elif child not in reported:
                     reported.add(child)
                     self._report(_failure_message(child))
-                elif child.may_start:
+                elif child.can_restart:
                     reported.discard(child)
-                    child.start_again()
+                    child.restart()
                     self._report(f"Restarting {child.name}…")
 
     def close(self) -> None:
         """Stop all children and wait for them to exit."""
         self._closing.set()
         for child in self._children():
-            child.ask_to_stop()
+            child.terminate()
         for child in self._children():
             child.wait_stopped()
         if self.trust:
-            self.trust.tidy()
+            self.trust.delete_join_codes()
 
-    def _was_removed(self, child: Child) -> bool:
+    def _was_removed(self, child: ChildProcess) -> bool:
         """Return whether this node has just exited because an admin removed it from the cluster.
 
         If so, report the removal and leave the node stopped.
         """
-        if not child.is_wanted or child.death != f"exit code {NodeRemoved.exit_code}":
+        if not child.is_wanted or child.exit_reason != f"exit code {NodeRemoved.exit_code}":
             return False
         # The log may mention an earlier removal, so only check the last message, which is followed by a one-line hint.
-        if child.last_words()[-2:-1] != [str(NodeRemoved(node_id=child.name))]:
+        if child.read_log_tail()[-2:-1] != [str(NodeRemoved(node_id=child.name))]:
             return False
-        child.ask_to_stop()
+        child.terminate()
         self.left.append(child.name)
         folder = self.plan.folder / f"node_storage_{child.name}"
         self._report(
@@ -178,35 +182,35 @@ class DemoCluster:
         )
         return True
 
-    def _children(self) -> list[Child]:
+    def _children(self) -> list[ChildProcess]:
         return [*([self.sandbox] if self.sandbox else []), self.gateway, *self.nodes.values()]
 
-    def _read_line(self, name: str, line: str) -> None:
+    def _handle_line(self, name: str, line: str) -> None:
         """Handle one line of a child's standard output.
 
         Show sign-in codes and emails to the user, save the web app and admin console URLs for the startup message, and
-        notify `_wait` when the child reports that it's ready.
+        notify `_wait_until_ready` when the child reports that it's ready.
         """
         code = OTP_LINE.match(line)
         if code:
             self._report(line)
             self.codes.put((code[1], code[2]))
-        elif line.startswith(MAIL):
+        elif line.startswith(EMAIL_PREFIXES):
             self._report(line)
         elif line.startswith(PAGE):
             self.page = line.removeprefix(PAGE).strip()
-        elif line.startswith(CONSOLE):
-            self.console = line.removeprefix(CONSOLE).strip()
+        elif line.startswith(CONSOLE_PREFIX):
+            self.console = line.removeprefix(CONSOLE_PREFIX).strip()
         elif line.startswith((f"{name} joined", SANDBOX_READY, GATEWAY_READY)):
             self._ready.put(name)
 
 
-def _node_words(plan: Plan, name: str) -> list[str]:
+def _node_args(plan: DemoPlan, name: str) -> list[str]:
     http_port = str(plan.node_http_ports[name])
     return ["node", name, str(plan.node_ports[name]), str(NODE_GB), "--http-port", http_port]
 
 
-def _join_words(trust: DemoTrust | None, name: str) -> list[str]:
+def _join_args(trust: DemoCertificates | None, name: str) -> list[str]:
     code = trust.code_file(name) if trust else None
     return ["--join", str(code)] if code else []
 
@@ -217,23 +221,23 @@ def run(config: Config, args: argparse.Namespace) -> int:
     `args` provides nodes, gateway_port, node_port, tls, data_dir, config, log_level and self_test (the test function,
     or false).
     """
-    for ending in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(ending, once(_interrupt))
-    with _folder(config, args) as folder:
-        plan = plan_of(config, args, folder)
-        trust = DemoTrust(_with_folder(config, folder)) if plan.cluster_port else None
-        environment = environment_of(config, plan, bool(args.self_test))
-        cluster = DemoCluster(plan, _common_words(args, folder), environment, _print, trust=trust)
+    for signum in (signal.SIGTERM, signal.SIGHUP):
+        signal.signal(signum, debounce_signal(_interrupt))
+    with _use_data_folder(config, args) as folder:
+        plan = build_plan(config, args, folder)
+        trust = DemoCertificates(_with_folder(config, folder)) if plan.cluster_port else None
+        environment = build_environment(config, plan, bool(args.self_test))
+        cluster = DemoCluster(plan, _common_args(args, folder), environment, _print, trust=trust)
         try:
             cluster.start()
             threading.Thread(target=cluster.watch, name="watch", daemon=True).start()
             if args.self_test:
                 return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
-            _print(_start_message(plan, trust, cluster))
+            _print(_startup_message(plan, trust, cluster))
             while True:
                 # Keep each sleep short, because a signal won't interrupt it if the signal arrives just beforehand or is
                 # delivered to another thread.
-                time.sleep(LOOK_S)
+                time.sleep(POLL_INTERVAL_S)
         except KeyboardInterrupt:
             if args.self_test:
                 raise
@@ -244,7 +248,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
 
 @contextlib.contextmanager
-def _folder(config: Config, args: argparse.Namespace) -> Iterator[Path]:
+def _use_data_folder(config: Config, args: argparse.Namespace) -> Iterator[Path]:
     """Yield the data folder.
 
     A self-test without --data-dir uses a temporary folder, which is kept only if the test fails.
@@ -267,16 +271,16 @@ def _with_folder(config: Config, folder: Path) -> Config:
     return msgspec.structs.replace(config, data=msgspec.structs.replace(config.data, folder=str(folder)))
 
 
-def _common_words(args: argparse.Namespace, folder: Path) -> list[str]:
-    words = ["--data-dir", str(folder)]
+def _common_args(args: argparse.Namespace, folder: Path) -> list[str]:
+    argv = ["--data-dir", str(folder)]
     if args.config:
-        words += ["--config", str(args.config.absolute())]
+        argv += ["--config", str(args.config.absolute())]
     if args.log_level:
-        words += ["--log-level", args.log_level]
-    return words
+        argv += ["--log-level", args.log_level]
+    return argv
 
 
-def _shell_goes_elsewhere(plan: Plan) -> bool:
+def _is_other_gateway_default(plan: DemoPlan) -> bool:
     """Return whether the last sign-in was to a different gateway, which a shell without --gateway would use."""
     from cloudgrpc.client.session import SessionStore, config_folder
 
@@ -287,13 +291,13 @@ def _shell_goes_elsewhere(plan: Plan) -> bool:
         return False
 
 
-def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) -> str:
+def _startup_message(plan: DemoPlan, trust: DemoCertificates | None, cluster: DemoCluster) -> str:
     """Return the running cluster's addresses, and some commands for the user to try next."""
     gateway_flag = (
-        f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _shell_goes_elsewhere(plan) else ""
+        f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _is_other_gateway_default(plan) else ""
     )
-    shell = f"{typed_command()} shell{gateway_flag}"
-    pay = f"{typed_command()} pay{gateway_flag}"
+    shell = f"{launch_command()} shell{gateway_flag}"
+    pay = f"{launch_command()} pay{gateway_flag}"
     # Only the first command needs --ca, because the shell remembers the CA after a successful connection.
     first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell
     is_sandbox = plan.sandbox_port is not None
@@ -334,16 +338,16 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
     )
 
 
-def _payment_lines(plan: Plan) -> list[str]:
+def _payment_lines(plan: DemoPlan) -> list[str]:
     http = f"  http      {HOST}:{plan.http_port}   for Campay webhooks"
     if not plan.sandbox_port:
         return [http]
     return [http, f"  sandbox   {HOST}:{plan.sandbox_port}   simulates Campay; no money is charged"]
 
 
-def _failure_message(child: Child) -> str:
-    words = [f"{child.name} stopped ({child.death}). Last lines of {child.log}:"]
-    return "\n".join([*words, *(f"    {line}" for line in child.last_words())])
+def _failure_message(child: ChildProcess) -> str:
+    heading = [f"{child.name} stopped ({child.exit_reason}). Last lines of {child.log}:"]
+    return "\n".join([*heading, *(f"    {line}" for line in child.read_log_tail())])
 
 
 def _print(text: str) -> None:

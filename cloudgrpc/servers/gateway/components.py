@@ -12,123 +12,123 @@ from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
 from cloudgrpc.actions.accounts.household import Household
-from cloudgrpc.actions.accounts.imports import Imports
-from cloudgrpc.actions.accounts.notice_lists import NoticeLists
-from cloudgrpc.actions.accounts.notices import Notices
-from cloudgrpc.actions.accounts.operator_links import OperatorLinks
-from cloudgrpc.actions.accounts.own_account import OwnAccount
+from cloudgrpc.actions.accounts.imports import ImportSessions
+from cloudgrpc.actions.accounts.notification_lists import NotificationLists
+from cloudgrpc.actions.accounts.notifications import NotificationSender
 from cloudgrpc.actions.accounts.passkeys import Passkeys
 from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
+from cloudgrpc.actions.accounts.self_service import AccountSelfService
+from cloudgrpc.actions.accounts.sign_in_links import SignInLinks
 from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
-from cloudgrpc.actions.activity import Activity
-from cloudgrpc.actions.clock_watch import ClockWatch
+from cloudgrpc.actions.activity import ActivityMonitor
+from cloudgrpc.actions.clock_monitor import ClockMonitor
+from cloudgrpc.actions.database.backup_scrub import BackupScrubber
 from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
 from cloudgrpc.actions.database.cluster_choice import ClusterChoice
-from cloudgrpc.actions.database.damage_watch import DamageWatch
+from cloudgrpc.actions.database.corruption_monitor import CorruptionMonitor
 from cloudgrpc.actions.database.key_repair import LiveKeyRepair
-from cloudgrpc.actions.database.log_keeping import LogKeeper
+from cloudgrpc.actions.database.log_maintenance import LogMaintenance
 from cloudgrpc.actions.database.log_shipping import LogShipper
-from cloudgrpc.actions.database.moving import Moving
 from cloudgrpc.actions.database.node_backups import NodeBackups
-from cloudgrpc.actions.database.piece_scrub import PieceScrub
-from cloudgrpc.actions.database.recovery import Recovery
+from cloudgrpc.actions.database.recovery import ClusterRecovery
 from cloudgrpc.actions.database.restore_mode import RestoreMode
+from cloudgrpc.actions.database.server_move import ServerMove
 from cloudgrpc.actions.database.timelines import Timelines
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
-from cloudgrpc.actions.events.audit import Audit
+from cloudgrpc.actions.events.audit import RequestAudit
 from cloudgrpc.actions.events.event_feed import EventFeed
-from cloudgrpc.actions.events.history import History
+from cloudgrpc.actions.events.history import AccountHistory
 from cloudgrpc.actions.export import schedule
 from cloudgrpc.actions.export.exports import Exports
-from cloudgrpc.actions.files.cleanup import Cleanup
-from cloudgrpc.actions.files.files import Files, limits_of
+from cloudgrpc.actions.files.cleanup import StorageCleanup
+from cloudgrpc.actions.files.file_search import FileSearch
+from cloudgrpc.actions.files.files import Files, limits_from_settings
 from cloudgrpc.actions.files.rewinds import Rewinds
-from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.files.versions import Versions
+from cloudgrpc.actions.files.versions import FileVersions
 from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.actions.links.albums import Albums
-from cloudgrpc.actions.links.clean_downloads import CleanDownloads
-from cloudgrpc.actions.links.links import Links
-from cloudgrpc.actions.links.passwords import Passwords
-from cloudgrpc.actions.links.visits import Visits
-from cloudgrpc.actions.monitoring.census import Census
-from cloudgrpc.actions.monitoring.overload import Overload
-from cloudgrpc.actions.monitoring.overview import Overviews
-from cloudgrpc.actions.monitoring.readiness import Readiness
-from cloudgrpc.actions.monitoring.speeds import Speeds
-from cloudgrpc.actions.monitoring.traffic import Traffic
+from cloudgrpc.actions.links.links import PublicLinks
+from cloudgrpc.actions.links.location_stripping import LocationStrippedDownloads
+from cloudgrpc.actions.links.passwords import LinkPasswords
+from cloudgrpc.actions.links.visits import LinkVisits
+from cloudgrpc.actions.monitoring.cluster_totals import ClusterTotalsReader
+from cloudgrpc.actions.monitoring.overload import AdmissionControl
+from cloudgrpc.actions.monitoring.overview import StatusCollector
+from cloudgrpc.actions.monitoring.readiness import ReadinessCheck
+from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
+from cloudgrpc.actions.monitoring.traffic import TrafficLog
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
-from cloudgrpc.actions.nodes.former_names import FormerNames
 from cloudgrpc.actions.nodes.gateway_list import GatewayList
-from cloudgrpc.actions.nodes.kit_delivery import KitDelivery
+from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges
 from cloudgrpc.actions.nodes.local_disks import LocalDisks
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
-from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.nodes.node_routing import NodeRouter
+from cloudgrpc.actions.nodes.node_stats import NodeStats
+from cloudgrpc.actions.nodes.nodes import NodeRegistry
+from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
 from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
-from cloudgrpc.actions.nodes.ways import Ways
-from cloudgrpc.actions.payments.claims import Claims
+from cloudgrpc.actions.payments.claims import PaymentClaims
 from cloudgrpc.actions.payments.gifts import Gifts
-from cloudgrpc.actions.payments.incoming import Incoming
+from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
 from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-from cloudgrpc.actions.payments.payments import Payments
+from cloudgrpc.actions.payments.payments import CustomerPayments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
 from cloudgrpc.actions.payments.shop import Shop
-from cloudgrpc.actions.photos.hiding import Hiding
-from cloudgrpc.actions.photos.jpegs import Jpegs
-from cloudgrpc.actions.photos.making import Making
-from cloudgrpc.actions.photos.on_this_day import OnThisDay
-from cloudgrpc.actions.photos.previews import Previews
-from cloudgrpc.actions.photos.scheduling import Scheduler
-from cloudgrpc.actions.photos.side_files import SideFiles
+from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.actions.photos.jpegs import JpegConverter
+from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
+from cloudgrpc.actions.photos.preview_generation import PreviewGenerator
+from cloudgrpc.actions.photos.previews import PreviewProvider
+from cloudgrpc.actions.photos.scheduling import PreviewScheduler
+from cloudgrpc.actions.photos.sidecar_files import SidecarFiles
 from cloudgrpc.actions.photos.video_copies import VideoCopies
 from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
 from cloudgrpc.actions.replication.manager import ReplicationManager
-from cloudgrpc.actions.replication.rebalance import Rebalance
-from cloudgrpc.actions.replication.reclaiming import Reclaiming
-from cloudgrpc.actions.replication.repair import Repair
-from cloudgrpc.actions.replication.scrub import Scrub
+from cloudgrpc.actions.replication.rebalance import Rebalancer
+from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
+from cloudgrpc.actions.replication.repair import ChunkRepair
+from cloudgrpc.actions.replication.scrub import ChunkScrubber
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
-from cloudgrpc.actions.sharing.sharing import Sharing
-from cloudgrpc.actions.strangers.gate import Gate
-from cloudgrpc.actions.strangers.meter import Meter
-from cloudgrpc.actions.transfers.archiving import Archiving
-from cloudgrpc.actions.transfers.budget import Budget
-from cloudgrpc.actions.transfers.cache_upkeep import CacheUpkeep
+from cloudgrpc.actions.sharing.sharing import ShareManager
+from cloudgrpc.actions.transfers.archiving import ArchiveSource
+from cloudgrpc.actions.transfers.budget import MemoryBudget
+from cloudgrpc.actions.transfers.cache_maintenance import CacheMaintenance
 from cloudgrpc.actions.transfers.checksums import ContentChecksums
+from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
 from cloudgrpc.actions.transfers.deduplication import Deduplication
 from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
 from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
-from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.multipart import MultipartUploads
 from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
-from cloudgrpc.actions.transfers.storing import Storing
 from cloudgrpc.actions.transfers.upload_groups import UploadGroups
+from cloudgrpc.actions.transfers.upload_receiver import TransferContext
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
+from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
+from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
 from cloudgrpc.actions.webdav.part_uploads import PartUploads
 from cloudgrpc.actions.webdav.path_uploads import PathUploads
-from cloudgrpc.actions.webdav.resources import Resources
+from cloudgrpc.actions.webdav.resources import DavResources
 from cloudgrpc.actions.webdav.stream_links import StreamLinks
-from cloudgrpc.api.grpc.health import HealthReporter, services_of
+from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.device_links import DeviceLinks
-from cloudgrpc.core.accounts.mail_order import MailBudget
-from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_unnamed
-from cloudgrpc.core.accounts.site import configured
+from cloudgrpc.core.accounts.email_priority import EmailBudget
+from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
+from cloudgrpc.core.accounts.site import from_config
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.core.nodes.node_registration import INBOUND
@@ -137,17 +137,17 @@ from cloudgrpc.integrations.sms import SmsSender
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.network.own_addresses import is_own_address
+from cloudgrpc.network.local_addresses import is_own_address
 from cloudgrpc.network.tunnels import Tunnels
-from cloudgrpc.servers.data_folder import ON_TRIAL
-from cloudgrpc.servers.gateway import callback, offered_release, self_backup, upgrade_backups
-from cloudgrpc.servers.gateway.alerting import Probes, build_alerts
+from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER
+from cloudgrpc.servers.gateway import node_probe, offered_release, self_backup, upgrade_backups
+from cloudgrpc.servers.gateway.alerting import AlertProbes, build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
-from cloudgrpc.servers.gateway.page_address import page_address
-from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderWatch
+from cloudgrpc.servers.gateway.placeholder_secrets import PlaceholderSecretMonitor
+from cloudgrpc.servers.gateway.web_url import web_app_url
 from cloudgrpc.system import clock
 from cloudgrpc.system.memory import usable_bytes
-from cloudgrpc.system.meters import Meters
+from cloudgrpc.system.meters import ProcessMetrics
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
 from cloudgrpc.trust.secrets_backup import watch_unsaved
@@ -159,9 +159,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
-    from cloudgrpc.servers.gateway.credentials import GatewayTrust
-    from cloudgrpc.servers.gateway.external import ExternalServices
-    from cloudgrpc.system.turns import Turns
+    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+    from cloudgrpc.servers.gateway.external_services import ExternalServices
+    from cloudgrpc.system.fair_semaphore import FairSemaphore
 
 
 # This RPC can succeed even if it rejects individual files. Those rejections are recorded in the audit log under this
@@ -170,7 +170,7 @@ UPLOAD_FILES = "/cloudstorage.FileService/UploadFiles"
 
 
 @dataclass(frozen=True)
-class Foundation:
+class GatewayDependencies:
     """The dependencies that components are built from.
 
     `trust` contains the gateway's certificates, or is None for plaintext.
@@ -181,25 +181,25 @@ class Foundation:
     secret: AnySecret
     cluster_id: str
     external: ExternalServices
-    trust: GatewayTrust | None = None
+    trust: GatewayCertificates | None = None
     config_file: Path | None = None
 
 
 class GatewayComponents:
     """The shared components, followed by one group per feature area. A group only uses earlier groups."""
 
-    def __init__(self, base: Foundation) -> None:
+    def __init__(self, base: GatewayDependencies) -> None:
         config = base.config
         database = base.database
         sells = base.external.campay is not None
         self.base = base
-        self.meters = Meters()
-        self.budget = Budget(usable_bytes() // config.gateway.processes)
-        self.audit = Audit(database)
-        self.activity = Activity(database, config.upkeep.round_s)
+        self.meters = ProcessMetrics()
+        self.budget = MemoryBudget(usable_bytes() // config.gateway.processes)
+        self.audit = RequestAudit(database)
+        self.activity = ActivityMonitor(database, config.upkeep.round_s)
         self.jobs = Jobs(database)
         self.limiter = PeerLimiter(config.limits.peer_calls_per_second)
-        self.overload = Overload(database)
+        self.overload = AdmissionControl(database)
         self.restore_mode = RestoreMode(database, sells=sells, grace_us=int(config.upkeep.grace_s * SECOND_US))
         self.overcommit = OvercommitPolicy(
             config.drive.new_account_mb * MIB,
@@ -208,14 +208,14 @@ class GatewayComponents:
             sells=sells,
             accepted_copies=config.cluster.accepted_copies,
             has_shared_quotas=has_shared_quotas(config),
-            is_unnamed=is_unnamed(config),
+            is_unnamed=is_legacy_shared_space(config),
         )
-        self.link_meter = Meter(database, config.links)
-        self.gate = Gate(database, self.link_meter)
+        self.link_meter = PublicDownloadMeter(database, config.links)
+        self.gate = DownloadAccessCheck(database, self.link_meter)
         self.digest_key = shared_secret(config, DIGEST)
         self.is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
-        self.kits = KitDelivery(config, base.config_file, self.restore_mode.is_paused)
-        self.page = page_address(config, base.trust).rstrip("/") if config.web.port or config.web.public_url else ""
+        self.kits = RecoveryKitDelivery(config, base.config_file, self.restore_mode.is_paused)
+        self.page = web_app_url(config, base.trust).rstrip("/") if config.web.port or config.web.public_url else ""
 
         self.cluster = ClusterComponents(base)
         self.people = AccountComponents(base, self)
@@ -229,7 +229,7 @@ class GatewayComponents:
         self.monitoring = MonitoringComponents(base, self)
 
     @property
-    def turns(self) -> dict[str, Turns]:
+    def turns(self) -> dict[str, FairSemaphore]:
         """Return every fair semaphore that accounts share, keyed by its name in the metrics."""
         return {
             **self.budget.pools,
@@ -268,14 +268,14 @@ class GatewayComponents:
 
 
 class ClusterComponents:
-    def __init__(self, base: Foundation) -> None:
+    def __init__(self, base: GatewayDependencies) -> None:
         config = base.config
         database = base.database
         trust = base.trust
-        watch = NodeWatch()
+        watch = NodeStats()
         tls = trust.tls if trust else None
         self.tunnels = Tunnels()
-        self.nodes = Nodes(
+        self.nodes = NodeRegistry(
             database,
             config.cluster,
             base.cluster_id,
@@ -288,35 +288,39 @@ class ClusterComponents:
                 config.cluster.node_timeout_s,
                 current_tls=tls,
                 expected=node_identity(node.node_id).host,
-                watch=partial(watch.note, node.node_id),
+                watch=partial(watch.record_request, node.node_id),
                 # For a tunnelled node, only the tunnels' own connections show whether a call is making progress.
                 carriers=partial(self.tunnels.peers, (node.host, node.port)),
             ),
             # Decides whether the gateway reaches a node directly at its address or through the node's tunnels.
-            ways=Ways(self.tunnels, partial(callback.answers, current_tls=tls)),
+            ways=NodeRouter(self.tunnels, partial(node_probe.is_reachable, current_tls=tls)),
         )
         self.node_admin = NodeAdmin(database, self.nodes)
-        self.upgrades = NodeUpgrades(database, self.nodes, watch, partial(offered_release.offer, config, trust))
+        self.upgrades = NodeUpgrades(database, self.nodes, watch, partial(offered_release.build_offer, config, trust))
         self.gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
-        self.names = FormerNames(config.web, self.nodes)
+        self.names = HostnameChanges(config.web, self.nodes)
         self.joining = build_joining(config, database, base.secret)
-        self.certificate_expiry = CertificateExpiry(database, trust.endings if trust else None)
-        self.clock = ClockWatch(database, config, clock.source())
+        self.certificate_expiry = CertificateExpiry(database, trust.list_expiring if trust else None)
+        self.clock = ClockMonitor(database, config, clock.get_source())
 
-    def is_here(self, node: NodeState) -> bool:
+    def is_local(self, node: NodeState) -> bool:
         """Return whether a node runs on the same machine as the gateway."""
-        return self.clock.shares_clock(node.node_id) or (self.nodes.way(node) == INBOUND and is_own_address(node.host))
+        return self.clock.shares_clock(node.node_id) or (
+            self.nodes.get_route(node) == INBOUND and is_own_address(node.host)
+        )
 
 
 class AccountComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         limits = base.config.limits
-        mails = MailBudget(limits.codes_per_day, limits.code_reserve_percent) if config.mail.is_on else None
-        site = configured(config)
+        email_budget = (
+            EmailBudget(limits.codes_per_day, limits.code_reserve_percent) if config.mail.is_enabled else None
+        )
+        site = from_config(config)
         key = built.digest_key
-        tree_limits = limits_of(config.drive)
+        tree_limits = limits_from_settings(config.drive)
         self.accounts = Accounts(
             database,
             key,
@@ -324,29 +328,29 @@ class AccountComponents:
             built.overcommit,
             limits,
             site=site,
-            budget=mails,
+            budget=email_budget,
             page=built.page,
-            gives_codes=config.mail.gives_codes,
+            gives_codes=config.mail.can_send_codes,
         )
         pages = [built.page, *config.web.other_urls] if built.page else []
-        self.operator_links = OperatorLinks(database, self.accounts.operator_link_digest, built.overcommit, pages)
-        self.imports = Imports(database, self.accounts, built.digest_key)
-        self.own_account = OwnAccount(database, config.upkeep.closed_account_s)
+        self.operator_links = SignInLinks(database, self.accounts.sign_in_link_digest, built.overcommit, pages)
+        self.imports = ImportSessions(database, self.accounts, built.digest_key)
+        self.own_account = AccountSelfService(database, config.upkeep.closed_account_s)
         self.access_keys = AccessKeys(
-            database, self.accounts.key_digest, tree_limits, is_at_home=config.web.is_plain_at_home
+            database, self.accounts.key_digest, tree_limits, is_at_home=config.web.has_home_http_url
         )
         self.device_sign_in = DeviceSignIn(database, DeviceLinks(key), self.accounts.key_digest, tree_limits)
         self.passkeys = Passkeys(database, DeviceLinks(key), self.accounts, config.web.public_url)
         self.stream_links = StreamLinks(database, DeviceLinks(key))
-        self.notice_lists = NoticeLists(database, config, key, built.page)
-        self.notices = Notices(
+        self.notice_lists = NotificationLists(database, config, key, built.page)
+        self.notices = NotificationSender(
             database,
             config,
             self.notice_lists,
             built.jobs,
             notify=base.external.notify,
             text=SmsSender(config.sms).send,
-            budget=mails,
+            budget=email_budget,
         )
         self.admins = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
         self.user_admin = UserAdmin(database, built.overcommit)
@@ -355,26 +359,26 @@ class AccountComponents:
 
 
 class FileComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
-        self.large_operations = LargeOperations(database, limits_of(config.drive), built.jobs)
+        self.large_operations = LargeOperations(database, limits_from_settings(config.drive), built.jobs)
         self.files = Files(database, config.drive, built.gate, self.large_operations)
         self.trash = Trash(database, config.drive)
         self.rewinds = Rewinds(database, config.drive, built.jobs)
-        self.versions = Versions(database, config.drive)
-        self.history = History(database)
+        self.versions = FileVersions(database, config.drive)
+        self.history = AccountHistory(database)
         # Without sign-in codes, outsiders can't get an account and use it to guess children's usernames.
-        self.sharing = Sharing(database, takes_user_names=not config.mail.gives_codes)
-        self.searching = Searching(database)
-        self.cleanup = Cleanup(database)
-        self.on_this_day = OnThisDay(database)
-        self.hiding = Hiding(database)
-        self.resources = Resources(database, config.drive, built.gate, self.large_operations)
+        self.sharing = ShareManager(database, takes_user_names=not config.mail.can_send_codes)
+        self.searching = FileSearch(database)
+        self.cleanup = StorageCleanup(database)
+        self.on_this_day = OnThisDayPhotos(database)
+        self.hiding = HiddenPhotos(database)
+        self.resources = DavResources(database, config.drive, built.gate, self.large_operations)
 
 
 class ReplicationComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         nodes = built.cluster.nodes
@@ -390,29 +394,29 @@ class ReplicationComponents:
             nodes,
             settings,
             audit=ChunkAudit(database, config.cluster.replication_factor, built.activity.idle_since),
-            repair=Repair(database, nodes, copier, meters, fast=fast, slow=slow),
+            repair=ChunkRepair(database, nodes, copier, meters, fast=fast, slow=slow),
             extras=surplus,
-            rebalance=Rebalance(database, copier, surplus, meters, throttle=slow, settings=settings),
+            rebalance=Rebalancer(database, copier, surplus, meters, throttle=slow, settings=settings),
         )
-        self.scrub = Scrub(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
+        self.scrub = ChunkScrubber(database, nodes, settings, built.busy, meters, pieces=built.database.piece_scrub)
         self.garbage_collector = GarbageCollector(database, nodes, settings)
-        # The garbage collector keeps unused chunks for a grace period. `Reclaiming` deletes them sooner if space is
+        # The garbage collector keeps unused chunks for a grace period. `SpaceReclaimer` deletes them sooner if space is
         # low.
-        self.reclaiming = Reclaiming(database, nodes, self.garbage_collector, built.drive.trash, config)
+        self.reclaiming = SpaceReclaimer(database, nodes, self.garbage_collector, built.drive.trash, config)
         self.checking = ConsistencyCheck(database, nodes)
 
 
 class TransferComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         drive = base.config.drive
         nodes = built.cluster.nodes
-        self.cache_upkeep = CacheUpkeep(database, config)
-        parts = Parts(
+        self.cache_upkeep = CacheMaintenance(database, config)
+        parts = TransferContext(
             database,
             nodes,
-            Storing(database, nodes, built.replication.reclaiming),
+            ChunkWriter(database, nodes, built.replication.reclaiming),
             built.budget,
             self.cache_upkeep.cache,
             drive.silence_s,
@@ -425,18 +429,18 @@ class TransferComponents:
         self.downloads = Downloads(parts)
         self.small_downloads = SmallDownloads(parts)
         self.exports = Exports(database, self.downloads.fetches, self.small_downloads, built.digest_key)
-        self.archiving = Archiving(database)
+        self.archiving = ArchiveSource(database)
         self.checksums = ContentChecksums(
             parts, self.downloads, built.jobs, Throttle(config.upkeep.scrub_mib_s, built.busy)
         )
         self.uploads = Uploads(parts, drive)
-        self.small_uploads = SmallUploads(parts, drive, partial(built.audit.refused, UPLOAD_FILES))
+        self.small_uploads = SmallUploads(parts, drive, partial(built.audit.record_rejection, UPLOAD_FILES))
         self.sessions = UploadSessions(parts, self.downloads, drive)
         self.deduplication = Deduplication(
             database,
             drive,
             nodes,
-            is_here=built.cluster.is_here,
+            is_here=built.cluster.is_local,
             is_key_unsaved=built.is_key_unsaved,
             makes_backups=bool(config.upkeep.backup_s),
         )
@@ -453,61 +457,68 @@ class TransferComponents:
 
 
 class LinkComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         database = base.database
         settings = base.config.links
         key = LinkKey(built.digest_key)
-        passwords = Passwords(database, settings.password_tries_per_hour)
-        self.links = Links(database, settings, key, passwords, built.page)
-        self.visits = Visits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
+        passwords = LinkPasswords(database, settings.password_tries_per_hour)
+        self.links = PublicLinks(database, settings, key, passwords, built.page)
+        self.visits = LinkVisits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
-        self.clean_downloads = CleanDownloads(built.transfers.parts, built.transfers.downloads.fetches)
+        self.clean_downloads = LocationStrippedDownloads(built.transfers.parts, built.transfers.downloads.fetches)
 
 
 class PhotoComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         downloads = built.transfers.downloads
-        making = Making(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
-        pace = Throttle(config.previews.background_mib_s, built.busy)
-        side_files = SideFiles(built.transfers.parts, downloads, built.jobs, built.restore_mode)
-        self.scheduler = Scheduler(
-            base.database, making, side_files, restore_mode=built.restore_mode, throttle=pace, settings=config.previews
+        generator = PreviewGenerator(built.transfers.parts, downloads, built.jobs, config.upkeep.grace_s)
+        throttle = Throttle(config.previews.background_mib_s, built.busy)
+        side_files = SidecarFiles(built.transfers.parts, downloads, built.jobs, built.restore_mode)
+        self.scheduler = PreviewScheduler(
+            base.database,
+            generator,
+            side_files,
+            restore_mode=built.restore_mode,
+            throttle=throttle,
+            settings=config.previews,
         )
-        self.previews = Previews(base.database, downloads, self.scheduler)
-        self.jpegs = Jpegs(downloads, self.scheduler, built.transfers.parts.spool_folder)
+        self.previews = PreviewProvider(base.database, downloads, self.scheduler)
+        self.jpegs = JpegConverter(downloads, self.scheduler, built.transfers.parts.spool_folder)
         self.videos = VideoCopies(
             built.transfers.parts,
-            making,
+            generator,
             built.jobs,
             restore_mode=built.restore_mode,
-            throttle=pace,
+            throttle=throttle,
             settings=config.previews,
         )
 
 
 class PaymentComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         campay = base.external.campay
-        self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, configured(config))
+        self.reconciler = PaymentReconciler(database, campay, config.payments.look_s, from_config(config))
         self.restored = RestoredPayments(database, campay, self.reconciler, built.database.recovery.replay)
-        self.payments = Payments(
+        self.payments = CustomerPayments(
             database, campay, self.reconciler, config, built.overcommit, digest_key=built.digest_key
         )
-        self.shop = Shop(database, self.payments, config, built.overcommit, built.database.log_shipper.hurry)
+        self.shop = Shop(database, self.payments, config, built.overcommit, built.database.log_shipper.flush)
         console_url = f"{built.page}/admin" if built.page and config.web.admin else ""
-        self.claims = Claims(
-            database, built.database.log_shipper.hurry, configured(config), built.digest_key, console_url
+        self.claims = PaymentClaims(
+            database, built.database.log_shipper.flush, from_config(config), built.digest_key, console_url
         )
-        self.incoming = Incoming(database, built.database.log_shipper.hurry, configured(config), built.page)
-        self.gifts = Gifts(database, built.digest_key, built.page, built.database.log_shipper.hurry)
+        self.incoming = IncomingTransactions(
+            database, built.database.log_shipper.flush, from_config(config), built.page
+        )
+        self.gifts = Gifts(database, built.digest_key, built.page, built.database.log_shipper.flush)
         self.payment_admin = PaymentAdmin(database, campay, self.reconciler)
 
 
 class DatabaseComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         nodes = built.cluster.nodes
@@ -515,18 +526,18 @@ class DatabaseComponents:
         self.backups = Backups(database, config.data_folder, nodes, built.restore_mode)
         keys = self_backup.sealing_keys(config)
         self.cluster_choice = ClusterChoice(database, nodes, keys)
-        store = BackupStore(nodes, keys, built.cluster.is_here, config.data_folder)
-        way_back_at = upgrade_backups.way_back_at
-        is_on_trial = (config.data_folder / ON_TRIAL).exists()
+        store = BackupStore(nodes, keys, built.cluster.is_local, config.data_folder)
+        way_back_at = upgrade_backups.earliest_rollback_time
+        is_on_trial = (config.data_folder / UPGRADE_TEST_MARKER).exists()
         self.timelines = Timelines(database, store, nodes, built.restore_mode, config.upkeep, keys=keys)
         self.log_shipper = LogShipper(
             database, store, nodes, config.upkeep, way_back_at, timelines=self.timelines, is_on_trial=is_on_trial
         )
-        self.log_keeper = LogKeeper(
+        self.log_keeper = LogMaintenance(
             database, store, self.log_shipper, nodes, config.upkeep, timelines=self.timelines, way_back_at=way_back_at
         )
-        self.piece_scrub = PieceScrub(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
-        self.damage_watch = DamageWatch(database, config.data_folder)
+        self.piece_scrub = BackupScrubber(store, nodes, keys, on_loss=self.log_keeper.compare_soon)
+        self.damage_watch = CorruptionMonitor(database, config.data_folder)
         self.key_repair = LiveKeyRepair(database, store)
         self.node_backups = NodeBackups(
             database,
@@ -538,10 +549,10 @@ class DatabaseComponents:
             keeper=self.log_keeper,
             key_repair=self.key_repair,
             timelines=self.timelines,
-            trial=partial(self_backup.try_restore, config, base.config_file),
+            trial=partial(self_backup.run_test_restore, config, base.config_file),
         )
-        self.moving = Moving(database, nodes, self.node_backups, built.restore_mode, keys)
-        self.recovery = Recovery(database, self.backups, store, nodes, self.timelines)
+        self.moving = ServerMove(database, nodes, self.node_backups, built.restore_mode, keys)
+        self.recovery = ClusterRecovery(database, self.backups, store, nodes, self.timelines)
 
     async def is_paused(self) -> bool:
         """Wait until the database is known to be current, then return whether maintenance is paused.
@@ -553,28 +564,28 @@ class DatabaseComponents:
 
 
 class MonitoringComponents:
-    def __init__(self, base: Foundation, built: GatewayComponents) -> None:
+    def __init__(self, base: GatewayDependencies, built: GatewayComponents) -> None:
         config = base.config
         database = base.database
         cluster = built.cluster
         accounts = built.people.accounts
         self.feed = EventFeed(database, config.upkeep.event_days)
-        self.speeds = Speeds(built.meters, Traffic(config.data_folder, config.gateway.number))
-        self.readiness = Readiness(cluster.nodes)
+        self.speeds = SpeedMonitor(built.meters, TrafficLog(config.data_folder, config.gateway.number))
+        self.readiness = ReadinessCheck(cluster.nodes)
         # Only a plaintext cluster serves nodes on the client port.
-        served = [name for name in services_of() if base.trust is None or not name.endswith(".NodeService")]
-        self.health = HealthReporter(self.readiness.look, served)
-        probes = Probes(config, base.external)
-        self.placeholders = PlaceholderWatch(config, base.secret)
-        self.overviews = Overviews(
+        served = [name for name in full_service_names() if base.trust is None or not name.endswith(".NodeService")]
+        self.health = HealthReporter(self.readiness.check, served)
+        probes = AlertProbes(config, base.external)
+        self.placeholders = PlaceholderSecretMonitor(config, base.secret)
+        self.overviews = StatusCollector(
             database,
             cluster.nodes,
-            Census(database, config.cluster.replication_factor),
+            ClusterTotalsReader(database, config.cluster.replication_factor),
             built.overcommit,
             endings=cluster.certificate_expiry,
             is_key_unsaved=built.is_key_unsaved,
             settings=config.database,
-            configured_site=configured(config),
+            configured_site=from_config(config),
             local_disks=LocalDisks(config.data_folder),
             has_other_gateways=lambda: bool(cluster.gateways.others),
             watchers=[
@@ -585,7 +596,7 @@ class MonitoringComponents:
                 built.people.notices.concerns,
                 built.jobs.concerns,
                 probes.concerns,
-                partial(schedule.concerns, config.data_folder),
+                partial(schedule.get_warnings, config.data_folder),
                 built.sales.claims.concerns,
                 built.public.links.concerns,
                 built.database.damage_watch.concerns,
@@ -596,5 +607,5 @@ class MonitoringComponents:
             ],
         )
         self.alerts = build_alerts(
-            config, database, self.overviews, probes, base.external, figures=built.people.notices.figures
+            config, database, self.overviews, probes, base.external, figures=built.people.notices.get_report_lines
         )

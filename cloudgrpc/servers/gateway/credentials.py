@@ -6,38 +6,40 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.nodes.certificate_expiry import Ending, Whose, is_ending
+from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate, is_expiring_soon
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.network.rpc import Tls
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.credentials import lifetime_s
-from cloudgrpc.trust.gateway_credentials import authority_of, open_gateway_credentials
+from cloudgrpc.trust.gateway_credentials import open_authority, open_gateway_credentials
 from cloudgrpc.trust.watched_file import WatchedFile
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Config
-    from cloudgrpc.trust.authority import Authority
+    from cloudgrpc.trust.certificate_authority import CertificateAuthority
     from cloudgrpc.trust.credentials import Credentials
 
 MICROS = 1_000_000
 
 
-class GatewayTrust:
+class GatewayCertificates:
     """A gateway's certificates.
 
     `own` returns the certificate from [tls] certificate_file, which clients trust without --ca. If `own` is None,
     clients get the same certificate as nodes. `authority` is None if the CA is on another machine.
     """
 
-    def __init__(self, credentials: Credentials, own: Callable[[], Tls] | None, authority: Authority | None) -> None:
+    def __init__(
+        self, credentials: Credentials, own: Callable[[], Tls] | None, authority: CertificateAuthority | None
+    ) -> None:
         self.credentials = credentials
         self._own = own
         self._authority = authority
 
     @classmethod
-    def open(cls, config: Config) -> GatewayTrust | None:
+    def open(cls, config: Config) -> GatewayCertificates | None:
         """Return the gateway's certificates, or None if none were created and the cluster uses plaintext.
 
         Raises: SettingsWrong, LocalFile.
@@ -53,8 +55,12 @@ class GatewayTrust:
                     )
                 )
             return None
-        own = _from_files(settings.certificate_file, settings.key_file) if settings.certificate_file else None
-        return cls(credentials, own, authority_of(config))
+        own = (
+            _watch_certificate_files(settings.certificate_file, settings.key_file)
+            if settings.certificate_file
+            else None
+        )
+        return cls(credentials, own, open_authority(config))
 
     def tls(self) -> Tls:
         """Return the certificate and key that the gateway presents to nodes."""
@@ -64,20 +70,22 @@ class GatewayTrust:
         """Return the certificate and key that the gateway presents to clients."""
         return self._own() if self._own else self.credentials.tls
 
-    def endings(self) -> list[Ending]:
+    def list_expiring(self) -> list[ExpiringCertificate]:
         """Return any of this gateway's certificates that are about to expire."""
-        moment = int(time.time() * MICROS)
-        validities = [(Whose.GATEWAY, "", *_validity(self.credentials.tls))]
+        now = int(time.time() * MICROS)
+        validities = [(CertificateOwner.GATEWAY, "", *_validity(self.credentials.tls))]
         if self._own:
-            validities.append((Whose.PEOPLE, "", *_validity(self._own())))
-        known = self._authority.known if self._authority else []
+            validities.append((CertificateOwner.PEOPLE, "", *_validity(self._own())))
+        known = self._authority.trusted_cas if self._authority else []
         validities += [
-            (Whose.AUTHORITY, each.authority_id, 0, each.expires_at * MICROS) for each in known if each.signs
+            (CertificateOwner.AUTHORITY, authority.authority_id, 0, authority.expires_at * MICROS)
+            for authority in known
+            if authority.signs
         ]
         return [
-            Ending(whose, name, ends_at)
-            for whose, name, issued_at, ends_at in validities
-            if is_ending(whose, issued_at, ends_at, moment)
+            ExpiringCertificate(owner, name, expires_at)
+            for owner, name, issued_at, expires_at in validities
+            if is_expiring_soon(owner, issued_at, expires_at, now)
         ]
 
 
@@ -86,11 +94,11 @@ def _validity(tls: Tls) -> tuple[int, int]:
     from cryptography import x509
 
     certificate = x509.load_pem_x509_certificates(tls.certificate)[0]
-    ends_at = int(certificate.not_valid_after_utc.timestamp())
-    return int((ends_at - lifetime_s(certificate)) * MICROS), ends_at * MICROS
+    expires_at = int(certificate.not_valid_after_utc.timestamp())
+    return int((expires_at - lifetime_s(certificate)) * MICROS), expires_at * MICROS
 
 
-def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
+def _watch_certificate_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
     """Return a function that provides the configured certificate and key.
 
     Both files are reloaded when the certificate file changes, so the admin must replace the key first.
@@ -107,7 +115,7 @@ def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
             if not content:
                 raise SettingsWrong(faults=f"[tls] {path}: is missing or empty")
         tls = Tls(key_pem or b"", certificate_pem or b"", b"")
-        if not _match(tls):
+        if not _has_matching_key(tls):
             raise SettingsWrong(faults=f"[tls] {key}: doesn't match {certificate}, or one of the files is damaged")
         return tls
 
@@ -115,7 +123,7 @@ def _from_files(certificate_file: str, key_file: str) -> Callable[[], Tls]:
     return lambda: watched.value
 
 
-def _match(tls: Tls) -> bool:
+def _has_matching_key(tls: Tls) -> bool:
     """Return whether the private key matches the first certificate, or False if either is unreadable."""
     from cryptography import x509
     from cryptography.hazmat.primitives.serialization import load_pem_private_key

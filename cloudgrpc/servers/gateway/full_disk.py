@@ -8,7 +8,7 @@ import logging
 import shutil
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.monitoring.concerns import DiskFull
+from cloudgrpc.core.monitoring.admin_warnings import ServerDiskFull
 from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta.db import SQLITE_FILE
 
@@ -42,7 +42,7 @@ class FullDiskStart:
         """Prepare the database for a full disk. Call this before the database is first used."""
         if self._is_active:
             free_bytes = shutil.disk_usage(self._folder).free
-            log.error("%s", DiskFull(free_bytes=free_bytes, folder=str(self._folder)).message)
+            log.error("%s", ServerDiskFull(free_bytes=free_bytes, folder=str(self._folder)).message)
             self._db.reopen_sqlite(self._folder / SQLITE_FILE, is_exclusive=True)
 
     @contextlib.contextmanager

@@ -10,11 +10,16 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc.api.calls import Calls, Guard, GuardedRpc
+from cloudgrpc.api.calls import CredentialGuard, GuardedRpc, RequestRunner
 from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.handlers import add_rpcs
-from cloudgrpc.api.grpc.identities import AT_GATEWAYS, Identities
-from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter, Visitors
+from cloudgrpc.api.grpc.identities import ALLOWED_ON_GATEWAYS, CertificateInterceptor
+from cloudgrpc.api.grpc.interceptors import (
+    AdmissionInterceptor,
+    ClusterSecretInterceptor,
+    ErrorInterceptor,
+    RequestMeter,
+)
 from cloudgrpc.api.grpc.services.auth import AuthService
 from cloudgrpc.api.grpc.services.direct import DirectService
 from cloudgrpc.api.grpc.services.file import FileService
@@ -53,7 +58,7 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
     people = components.people
     drive = components.drive
     transfers = components.transfers
-    return _guard(components).rpcs_of(
+    return _build_guard(components).wrap_servicers(
         files,
         AuthService(
             people.accounts,
@@ -74,18 +79,18 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
     )
 
 
-def _guard(components: GatewayComponents) -> Guard:
-    return Guard(components.people.accounts, components.people.admins)
+def _build_guard(components: GatewayComponents) -> CredentialGuard:
+    return CredentialGuard(components.people.accounts, components.people.admins)
 
 
-def build_calls(components: GatewayComponents) -> Calls:
+def build_calls(components: GatewayComponents) -> RequestRunner:
     """Build the admission control and request metrics that all protocols share."""
-    return Calls(
+    return RequestRunner(
         components.meters,
         components.limiter,
         components.overload,
         components.restore_mode,
-        components.audit.refused,
+        components.audit.record_rejection,
         adapt_advice=components.people.site.adapt_advice,
         wait_for_first_check=components.database.timelines.wait_for_first_check,
     )
@@ -95,29 +100,31 @@ def build_server(
     components: GatewayComponents,
     config: Config,
     secret: AnySecret,
-    people: Sequence[GuardedRpc],
+    user_rpcs: Sequence[GuardedRpc],
     *,
     hears_nodes: bool = True,
 ) -> grpc.aio.Server:
     """Build the gRPC server for clients.
 
-    `people` contains the RPCs from `build_services`. If `hears_nodes` is true, the server also serves nodes, because a
-    cluster without certificates has no separate port for them.
+    `user_rpcs` contains the RPCs from `build_services`. If `hears_nodes` is true, the server also serves nodes, because
+    a cluster without certificates has no separate port for them.
     """
     # If `gateway_host` is set, clients can reach this port without going through the proxy, so they could spoof a
     # forwarded address.
     is_behind_proxy = config.gateway.behind_proxy and not config.cluster.gateway_host
     interceptors = [
-        # The first interceptor is the outermost. They all run in the call's task, so `ErrorsToStatuses` can still see
-        # the caller that `Visitors` recorded.
+        # The first interceptor is the outermost. They all run in the call's task, so `ErrorInterceptor` can still see
+        # the caller that `AdmissionInterceptor` recorded.
         RequestMeter(components.meters),
-        ErrorsToStatuses(components.audit.refused, components.people.site.adapt_advice),
-        Visitors(build_calls(components), behind_proxy=is_behind_proxy),
-        ClusterSecret(secret),
+        ErrorInterceptor(components.audit.record_rejection, components.people.site.adapt_advice),
+        AdmissionInterceptor(build_calls(components), behind_proxy=is_behind_proxy),
+        ClusterSecretInterceptor(secret),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
-    only_grpc = _guard(components).rpcs_of(_direct_service(components), JoinService(components.cluster.joining))
-    add_rpcs(server, [*people, *only_grpc, *build_admin_service(components)], config.drive.silence_s)
+    only_grpc = _build_guard(components).wrap_servicers(
+        _build_direct_service(components), JoinService(components.cluster.joining)
+    )
+    add_rpcs(server, [*user_rpcs, *only_grpc, *build_admin_service(components)], config.drive.silence_s)
     if hears_nodes:
         _add_node_service(components, server)
     components.monitoring.health.add_to(server)
@@ -160,18 +167,18 @@ def build_admin_service(components: GatewayComponents) -> list[GuardedRpc]:
         access_keys=components.people.access_keys,
         master_keys=components.database.master_keys,
     )
-    return _guard(components).rpcs_of(service)
+    return _build_guard(components).wrap_servicers(service)
 
 
 def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> grpc.aio.Server:
     """Build the gRPC server for nodes. Its port requires a certificate from every caller."""
     interceptors = [
         RequestMeter(components.meters),
-        ErrorsToStatuses(components.audit.refused),
-        # `ClusterSecret` comes first because it can reject a call without reading the request, whereas `Identities` has
-        # to read the node ID from the request.
-        ClusterSecret(secret),
-        Identities(AT_GATEWAYS, components.cluster.joining.refusal),
+        ErrorInterceptor(components.audit.record_rejection),
+        # `ClusterSecretInterceptor` comes first because it can reject a call without reading the request, whereas
+        # `CertificateInterceptor` has to read the node ID from the request.
+        ClusterSecretInterceptor(secret),
+        CertificateInterceptor(ALLOWED_ON_GATEWAYS, components.cluster.joining.refusal),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options())
     _add_node_service(components, server)
@@ -196,7 +203,7 @@ def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) ->
     services.add_NodeServiceServicer_to_server(service, server)
 
 
-def _direct_service(components: GatewayComponents) -> DirectService:
+def _build_direct_service(components: GatewayComponents) -> DirectService:
     """Build the direct transfer service. It hands out data keys, so it's never exposed to browser scripts."""
     transfers = components.transfers
     trust = components.base.trust

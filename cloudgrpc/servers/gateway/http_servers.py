@@ -10,8 +10,8 @@ from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway import offered_release
 from cloudgrpc.servers.gateway.grpc_servers import build_admin_service, build_calls
-from cloudgrpc.servers.gateway.page_address import has_tls, page_address
-from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH, Rotation
+from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH, ProxyReadiness
+from cloudgrpc.servers.gateway.web_url import has_tls, web_app_url
 from cloudgrpc.trust.secrets import DIGEST, shared_secret
 
 if TYPE_CHECKING:
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     from starlette.routing import Route
 
     from cloudgrpc.api.calls import GuardedRpc
-    from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.metrics import GatewayFigures
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
+    from cloudgrpc.api.http.metrics import GatewayMetrics
     from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
     from cloudgrpc.servers.gateway.components import GatewayComponents
-    from cloudgrpc.servers.gateway.credentials import GatewayTrust
+    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
     from cloudgrpc.servers.http_listener import HttpListener
 
 
@@ -36,24 +36,24 @@ class HttpServers:
     the reason it's unavailable, or "" if it's disabled.
     """
 
-    def __init__(self, rotation: Rotation) -> None:
+    def __init__(self, rotation: ProxyReadiness) -> None:
         self._rotation = rotation
         self.inner_port: int | None = None
         self.page = ""
         # The admin console's URL, or "" if it isn't being served.
         self.console = ""
         self._listeners: list[HttpListener] = []
-        self._metrics: GatewayFigures | None = None
+        self._metrics: GatewayMetrics | None = None
 
     async def start(
         self,
         config: Config,
         components: GatewayComponents,
         database: Database,
-        people: Sequence[GuardedRpc],
-        trust: GatewayTrust | None,
+        user_rpcs: Sequence[GuardedRpc],
+        trust: GatewayCertificates | None,
     ) -> None:
-        """Start the configured servers. `people` contains the RPCs from `build_services`.
+        """Start the configured servers. `user_rpcs` contains the RPCs from `build_services`.
 
         The web app's default port is often taken by another program. In that case, the gateway runs without the web
         app.
@@ -62,20 +62,22 @@ class HttpServers:
         """
         # The HTTP libraries are slow to import, so only import them if the gateway has an HTTP port.
         if config.http.port:
-            from cloudgrpc.api.http.metrics import GatewayFigures
+            from cloudgrpc.api.http.metrics import GatewayMetrics
 
-            self._metrics = GatewayFigures(
+            self._metrics = GatewayMetrics(
                 components.meters,
                 database,
                 components.monitoring.overviews,
                 components.monitoring.readiness,
                 components.turns,
             )
-            self.inner_port = await self._add(_inner_listener(config, components, self._metrics, self._rotation))
+            self.inner_port = await self._start_listener(
+                _build_internal_listener(config, components, self._metrics, self._rotation)
+            )
         if config.web.port:
             try:
-                await self._add(_page_listener(config, components, people, trust))
-                self.page = page_address(config, trust)
+                await self._start_listener(_build_web_listener(config, components, user_rpcs, trust))
+                self.page = web_app_url(config, trust)
                 self.console = f"{self.page.rstrip('/')}/admin" if config.web.admin else ""
             except PortInUse:
                 if config.web.port != Web().port or config.gateway.processes > 1:
@@ -84,7 +86,7 @@ class HttpServers:
                 components.public.links.is_enabled = False
                 self.page = f"unavailable because port {config.web.port} is in use; set a different one with [web] port"
 
-    async def _add(self, listener: HttpListener) -> int:
+    async def _start_listener(self, listener: HttpListener) -> int:
         port = await listener.start()
         self._listeners.append(listener)
         return port
@@ -99,12 +101,12 @@ class HttpServers:
             await self._metrics.close()
 
 
-def _inner_listener(
-    config: Config, components: GatewayComponents, metrics: GatewayFigures, rotation: Rotation
+def _build_internal_listener(
+    config: Config, components: GatewayComponents, metrics: GatewayMetrics, rotation: ProxyReadiness
 ) -> HttpListener:
     """Return the HTTP server for Campay's webhook and for monitoring. Raises: HttpInPlaintext."""
     rpc.check_http(config.http.host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http.monitoring import routes, yes_or_no
+    from cloudgrpc.api.http.monitoring import probe_route, routes
     from cloudgrpc.api.http.webhook import build_app
     from cloudgrpc.servers.http_listener import HttpListener
 
@@ -113,50 +115,50 @@ def _inner_listener(
         config.campay.webhook_key,
         config.limits.webhooks_per_minute,
         behind_proxy=config.gateway.behind_proxy,
-        watched=[*routes(metrics), yes_or_no(IN_SERVICE_PATH, rotation.is_in_service)],
+        watched=[*routes(metrics), probe_route(IN_SERVICE_PATH, rotation.is_in_service)],
     )
     return HttpListener(app, config.gateway.own_host(config.http.host), config.http.port, "[http] port")
 
 
-def _page_listener(
-    config: Config, components: GatewayComponents, people: Sequence[GuardedRpc], trust: GatewayTrust | None
+def _build_web_listener(
+    config: Config, components: GatewayComponents, user_rpcs: Sequence[GuardedRpc], trust: GatewayCertificates | None
 ) -> HttpListener:
     """Return the HTTP server for the web app.
 
     Raises: PlaintextRefused.
     """
     tls = trust.people if trust and has_tls(config, trust) else None
-    if tls is None and not config.web.is_plain_at_home:
+    if tls is None and not config.web.has_home_http_url:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import (
         account_export,
         downloads,
         forwarded_sms,
         previews,
-        program,
+        release_downloads,
         security_txt,
         thumbnail_batches,
         tus,
-        unsubscribing,
+        unsubscribe,
         uploads,
         zip_downloads,
     )
-    from cloudgrpc.api.http.conversions import Conversions
+    from cloudgrpc.api.http.conversions import ConversionRoutes
     from cloudgrpc.api.http.device_cookie import DeviceCookie
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.api.http.links.contents import LinkContents
-    from cloudgrpc.api.http.links.forms import Receiver
+    from cloudgrpc.api.http.links.forms import VisitorUploadReceiver
     from cloudgrpc.api.http.links.pages import LinkPages
-    from cloudgrpc.api.http.links.pieces import PieceReceiver
     from cloudgrpc.api.http.links.routes import LinkRoutes
-    from cloudgrpc.api.http.origins import OtherUrls
+    from cloudgrpc.api.http.links.tus_uploads import VisitorTusReceiver
+    from cloudgrpc.api.http.origins import OtherUrlMiddleware
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
     from cloudgrpc.servers.gateway.app_routes import with_webdav
     from cloudgrpc.servers.http_listener import HttpListener
 
-    is_secure = page_address(config, trust).startswith("https:")
-    calls = HttpCalls(
+    is_secure = web_app_url(config, trust).startswith("https:")
+    calls = HttpRequestRunner(
         build_calls(components),
         components.people.accounts,
         SessionCookie(secure=is_secure, port=config.web.port),
@@ -164,8 +166,10 @@ def _page_listener(
         behind_proxy=config.gateway.behind_proxy,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
-    files = downloads.FileDownload(calls, components.transfers.downloads)
-    conversions = Conversions(calls, components.transfers.downloads, components.photos.videos, components.photos.jpegs)
+    files = downloads.FileDownloadRoute(calls, components.transfers.downloads)
+    conversions = ConversionRoutes(
+        calls, components.transfers.downloads, components.photos.videos, components.photos.jpegs
+    )
     contents = LinkContents(
         calls,
         components.public.visits,
@@ -183,13 +187,13 @@ def _page_listener(
         pages=LinkPages(
             components.drive.files, components.public.visits, contents, abuse_email, components.public.links.page
         ),
-        receiver=Receiver(components.public.visits, config.data_folder, config.drive.silence_s),
-        pieces=PieceReceiver(components.public.visits, components.transfers.ordered_uploads),
+        receiver=VisitorUploadReceiver(components.public.visits, config.data_folder, config.drive.silence_s),
+        pieces=VisitorTusReceiver(components.public.visits, components.transfers.ordered_uploads),
         contents=contents,
     )
     app = build_app(
         calls,
-        people,
+        user_rpcs,
         site=components.people.site,
         new_account_bytes=config.drive.new_account_mb * MIB,
         app_color=config.apps.color if config.apps.enabled else "",
@@ -205,8 +209,8 @@ def _page_listener(
             *account_export.routes(calls, components.people.accounts, components.people.own_account),
             *tus.routes(calls, components.transfers.ordered_uploads),
             *zip_downloads.routes(calls, components.transfers.archiving, components.transfers.downloads),
-            *program.routes(components.cluster.upgrades, lambda: offered_release.files(config)),
-            *unsubscribing.routes(calls, components.people.notice_lists),
+            *release_downloads.routes(components.cluster.upgrades, lambda: offered_release.files(config)),
+            *unsubscribe.routes(calls, components.people.notice_lists),
             *forwarded_sms.routes(calls, components.sales.incoming),
             *security_txt.routes(config.web.security_contact),
             *_console_routes(config, components, calls),
@@ -214,17 +218,17 @@ def _page_listener(
     )
     app = with_webdav(app, config, components, calls, files)
     if config.web.other_urls:
-        app = OtherUrls(app, config.web.other_urls)
+        app = OtherUrlMiddleware(app, config.web.other_urls)
     host = config.gateway.own_host(config.web_host)
     return HttpListener(app, host, config.web.port, "[web] port", tls=tls, silence_s=config.drive.silence_s)
 
 
-def _console_routes(config: Config, components: GatewayComponents, calls: HttpCalls) -> list[Route]:
-    from cloudgrpc.api.http.console.app import ConsoleApp, closed_routes
+def _console_routes(config: Config, components: GatewayComponents, calls: HttpRequestRunner) -> list[Route]:
+    from cloudgrpc.api.http.console.app import ConsoleApp, disabled_routes
     from cloudgrpc.api.http.console.cookie import AdminCookie
 
     if not config.web.admin:
-        return closed_routes()
+        return disabled_routes()
     cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
     gateway = rpc.address(config.gateway.host, config.gateway.port)
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])

@@ -6,21 +6,21 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.actions.nodes.joining import JoinEndpoint, Joining
+from cloudgrpc.actions.nodes.joining import JoinEndpoint, NodeCertificates
 from cloudgrpc.errors import AuthorityMissing
 from cloudgrpc.network import rpc
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.gateway_credentials import EVERYWHERE, authority_of, public_certificate, reached_at
-from cloudgrpc.trust.identity import THE_GATEWAY
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, guess_gateway_host, open_authority, public_certificate
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.servers.gateway.credentials import GatewayTrust
+    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 
 
-def listening_host(config: Config, trust: GatewayTrust | None) -> str:
+def listening_host(config: Config, trust: GatewayCertificates | None) -> str:
     """Return the host that the gateway's main port listens on.
 
     The port is only opened up to remote nodes that join without the proxy if TLS is enabled.
@@ -30,42 +30,42 @@ def listening_host(config: Config, trust: GatewayTrust | None) -> str:
     return config.gateway.own_host(config.gateway.host)
 
 
-def address_for_nodes(config: Config, trust: GatewayTrust | None) -> str:
+def address_for_nodes(config: Config, trust: GatewayCertificates | None) -> str:
     """Return the address at which nodes reach this gateway."""
     host, port = (
-        config.own_cluster_place if trust else (config.gateway.own_host(config.gateway.host), config.gateway.port)
+        config.own_cluster_endpoint if trust else (config.gateway.own_host(config.gateway.host), config.gateway.port)
     )
-    if host in EVERYWHERE and config.gateway.processes > 1 and _is_behind_public_proxy(config):
+    if host in WILDCARD_HOSTS and config.gateway.processes > 1 and _is_behind_public_proxy(config):
         host = urlsplit(config.web.public_url).hostname or ""
-    elif host in EVERYWHERE:
-        host = reached_at(config, trust.credentials) if trust else socket.gethostname()
+    elif host in WILDCARD_HOSTS:
+        host = guess_gateway_host(config, trust.credentials) if trust else socket.gethostname()
     return rpc.address(host, port)
 
 
-def build_joining(config: Config, database: Database, secret: AnySecret) -> Joining:
+def build_joining(config: Config, database: Database, secret: AnySecret) -> NodeCertificates:
     """Create the component that creates join codes and issues certificates. Raises: SettingsWrong, LocalFile."""
 
     def endpoint() -> JoinEndpoint:
-        credentials = Credentials.open(config.data_folder / FOLDER, THE_GATEWAY)
+        credentials = Credentials.open(config.data_folder / CERTS_FOLDER, GATEWAY_IDENTITY)
         if credentials is None:
             raise AuthorityMissing
         if _is_behind_public_proxy(config):
             # The proxy has a publicly trusted certificate, so the join code doesn't specify a root and the node uses
             # its system CAs.
-            place = urlsplit(config.web.public_url)
-            return JoinEndpoint(place.hostname or "", place.port or 443, place.hostname or "", b"")
+            url = urlsplit(config.web.public_url)
+            return JoinEndpoint(url.hostname or "", url.port or 443, url.hostname or "", b"")
         root, name = public_certificate(config, credentials)
-        host = config.cluster.gateway_host or reached_at(config, credentials)
+        host = config.cluster.gateway_host or guess_gateway_host(config, credentials)
         return JoinEndpoint(host, config.gateway.port, name, root)
 
-    host, port = config.cluster_place
-    return Joining(
+    host, port = config.cluster_endpoint
+    return NodeCertificates(
         database,
-        authority_of(config),
+        open_authority(config),
         endpoint,
         secret,
         # If the host is empty, the node uses the host from its join code for the cluster port too.
-        cluster_place=(host if config.cluster.listen and host not in EVERYWHERE else "", port),
+        cluster_place=(host if config.cluster.listen and host not in WILDCARD_HOSTS else "", port),
         tries_per_hour=config.limits.join_tries_per_hour,
     )
 
@@ -74,5 +74,5 @@ def _is_behind_public_proxy(config: Config) -> bool:
     """Return whether other machines reach the cluster port directly, but the main port only via the proxy."""
     if config.cluster.gateway_host:
         return False
-    is_hidden = rpc.is_loopback(config.gateway.host) and not rpc.is_loopback(config.cluster_place[0])
+    is_hidden = rpc.is_loopback(config.gateway.host) and not rpc.is_loopback(config.cluster_endpoint[0])
     return is_hidden and config.gateway.behind_proxy and config.web.public_url.startswith("https:")

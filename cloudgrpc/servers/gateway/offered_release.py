@@ -16,13 +16,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.core.nodes.offer import PATH, SCRIPT, Offer
-from cloudgrpc.servers.gateway.page_address import page_address
+from cloudgrpc.core.nodes.offered_release import PATH, SCRIPT, OfferedRelease
+from cloudgrpc.servers.gateway.web_url import web_app_url
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
-    from cloudgrpc.servers.gateway.credentials import GatewayTrust
+    from cloudgrpc.servers.gateway.credentials import GatewayCertificates
 
 # The folder where `cloudgrpc setup` and `cloudgrpc upgrade` put the release files.
 INSTALLED = Path("/opt/cloudgrpc/current/offered")
@@ -36,18 +36,18 @@ def files(config: Config) -> list[Path]:
     installed = sorted(INSTALLED.glob("cloudgrpc-*-*"))
     if any(path.suffix == ".whl" for path in installed):
         return installed
-    return [*installed, *_own_wheel(config.data_folder)]
+    return [*installed, *_build_wheel(config.data_folder)]
 
 
-def offer(config: Config, trust: GatewayTrust | None) -> Offer:
+def build_offer(config: Config, trust: GatewayCertificates | None) -> OfferedRelease:
     """Describe the offered release. The offer is empty unless there's a web port, certificates and files."""
     if not config.web.port or not trust:
-        return Offer()
+        return OfferedRelease()
     release_files = files(config)
     if not release_files:
-        return Offer()
+        return OfferedRelease()
 
-    url = page_address(config, trust).rstrip("/") + PATH
+    url = web_app_url(config, trust).rstrip("/") + PATH
     if config.cluster.gateway_host:
         # A remote node on another network can't reach a web app on a home network. Plain HTTP is enough, because the
         # digests protect the files.
@@ -57,7 +57,7 @@ def offer(config: Config, trust: GatewayTrust | None) -> Offer:
     wget = "wget -nv" if config.web.public_url else "wget -nv --no-check-certificate"
     # Release files are named "cloudgrpc-VERSION-...".
     version = release_files[0].name.split("-")[1]
-    return Offer(version, _install_script(release_files, url, wget), url, wget)
+    return OfferedRelease(version, _install_script(release_files, url, wget), url, wget)
 
 
 def _install_script(release_files: list[Path], url: str, wget: str) -> str:
@@ -79,7 +79,7 @@ def _digest(path: Path, _modified_ns: int) -> str:
 
 
 @functools.cache
-def _own_wheel(folder: Path) -> list[Path]:
+def _build_wheel(folder: Path) -> list[Path]:
     """Package this program as a wheel in the folder, and return a list containing its path.
 
     Return an empty list unless the program was installed by pip.

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.monitoring import placeholders
-from cloudgrpc.core.monitoring.concerns import PlaceholderAdminKey
+from cloudgrpc.core.monitoring.admin_warnings import PlaceholderAdminKey
 from cloudgrpc.errors import SettingsWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
@@ -18,10 +18,10 @@ from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
 
 
-def check_new_drive(config: Config) -> None:
+def check_new_server(config: Config) -> None:
     """Reject a placeholder admin key if other machines can reach the gateway.
 
     Raises: SettingsWrong, LocalFile.
@@ -30,7 +30,7 @@ def check_new_drive(config: Config) -> None:
         raise SettingsWrong(faults=PlaceholderAdminKey().message)
 
 
-class PlaceholderWatch:
+class PlaceholderSecretMonitor:
     """Warns if any of the secrets that this gateway accepts are placeholders."""
 
     def __init__(self, config: Config, cluster_secret: AnySecret) -> None:
@@ -38,9 +38,9 @@ class PlaceholderWatch:
         self._digest_key = shared_secret(config, DIGEST)
         self._cluster_secret = cluster_secret
 
-    async def concerns(self) -> list[Concern]:
+    async def concerns(self) -> list[AdminWarning]:
         # The cluster secret can be rotated while the gateway is running, so read it on every check.
-        return placeholders.warnings(
+        return placeholders.list_warnings(
             admin_key=self._admin_key, cluster_secrets=self._cluster_secret.accepted, digest_key=self._digest_key
         )
 

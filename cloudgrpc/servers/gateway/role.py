@@ -11,41 +11,41 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import __version__
 from cloudgrpc.core.encryption.rotation import fingerprint
-from cloudgrpc.core.monitoring.concerns import SAVE_SECRETS
+from cloudgrpc.core.monitoring.admin_warnings import SAVE_SECRETS_COMMAND
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere, SettingsWrong
 from cloudgrpc.meta import connection, db, schema
-from cloudgrpc.meta.accounts import drive_zone
+from cloudgrpc.meta.accounts import site_time_zone
 from cloudgrpc.meta.clock import liveness
 from cloudgrpc.meta.database import change_log
-from cloudgrpc.meta.encryption import claims, sealing
+from cloudgrpc.meta.encryption import key_agreement, sealing
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import home_address, rpc
 from cloudgrpc.servers import restore_folders
-from cloudgrpc.servers.data_folder import ON_TRIAL, held
+from cloudgrpc.servers.data_folder import UPGRADE_TEST_MARKER, lock_data_folder
 from cloudgrpc.servers.gateway import placeholder_secrets
-from cloudgrpc.servers.gateway.components import Foundation, GatewayComponents
-from cloudgrpc.servers.gateway.credentials import GatewayTrust
-from cloudgrpc.servers.gateway.external import ExternalServices
+from cloudgrpc.servers.gateway.components import GatewayComponents, GatewayDependencies
+from cloudgrpc.servers.gateway.credentials import GatewayCertificates
+from cloudgrpc.servers.gateway.external_services import ExternalServices
 from cloudgrpc.servers.gateway.full_disk import FullDiskStart
 from cloudgrpc.servers.gateway.grpc_servers import build_cluster_server, build_server, build_services
 from cloudgrpc.servers.gateway.http_servers import HttpServers
 from cloudgrpc.servers.gateway.join_endpoint import listening_host
-from cloudgrpc.servers.gateway.rotation import Rotation
-from cloudgrpc.servers.gateway.tasks import build_upkeep
-from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
-from cloudgrpc.servers.renewal import by_authority, keep_renewed
-from cloudgrpc.servers.tls_failures import METHOD, heard
-from cloudgrpc.system.machine_clocks import may_ask_kernel
+from cloudgrpc.servers.gateway.proxy_readiness import ProxyReadiness
+from cloudgrpc.servers.gateway.tasks import build_maintenance
+from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.servers.renewal import keep_renewed, make_gateway_renewer
+from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
+from cloudgrpc.system.machine_clocks import can_call_adjtimex
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.gateway_credentials import authority_of
+from cloudgrpc.trust.gateway_credentials import open_authority
 from cloudgrpc.trust.secrets import (
     ADMIN,
     DIGEST,
     MASTER,
     cluster_secret,
-    file_of,
-    secret_place,
+    describe_secret_source,
+    secret_path,
     shared_secret,
     watched_master_keys,
 )
@@ -58,22 +58,22 @@ if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.config import Config
-    from cloudgrpc.core.monitoring.concerns import Concern
-    from cloudgrpc.integrations.campay.client import Campay
-    from cloudgrpc.integrations.mail import Mailer
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
+    from cloudgrpc.integrations.campay.client import CampayClient
+    from cloudgrpc.integrations.email_sender import EmailSender
     from cloudgrpc.servers.tls_failures import FailedHandshake
 
 log = logging.getLogger(__name__)
 
 # How long a gateway waits at shutdown for the nodes to receive its final changes.
-LAST_SEGMENT_S = 10.0
+FINAL_FLUSH_TIMEOUT_S = 10.0
 
-GRACE_S = 2.0
+SHUTDOWN_GRACE_S = 2.0
 
 # The bounds of the backoff between attempts to connect to the database at startup.
-FIRST_WAIT_S = 0.25
-LONGEST_WAIT_S = 5.0
-PAYMENTS = {
+MIN_BACKOFF_S = 0.25
+MAX_BACKOFF_S = 5.0
+PAYMENT_MODE_LABELS = {
     "": "transfers and vouchers only (no Campay account)",
     "sandbox": "sandbox (no money is charged)",
     "demo": "Campay demo (charges up to {most} XAF)",
@@ -83,21 +83,21 @@ PAYMENTS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     rpc.tune_allocator()
-    may_ask_kernel()
-    run_async(_serve_at_present_address(config, args))
+    can_call_adjtimex()
+    run_async(_serve_at_current_address(config, args))
 
 
-async def _serve_at_present_address(configured: Config, args: argparse.Namespace) -> None:
+async def _serve_at_current_address(configured: Config, args: argparse.Namespace) -> None:
     home_address.remember(configured)
-    running = home_address.followed(configured)
-    watch = asyncio.create_task(_restart_at_new_address(configured, running))
+    running = home_address.with_current_address(configured)
+    watch = asyncio.create_task(_restart_on_address_change(configured, running))
     try:
         await serve(running, exit_with_parent=args.exit_with_parent, config_file=args.config)
     finally:
         watch.cancel()
 
 
-async def _restart_at_new_address(configured: Config, running: Config) -> None:
+async def _restart_on_address_change(configured: Config, running: Config) -> None:
     """Stop when the machine's address changes, provided that systemd will restart the gateway.
 
     Components that generate links get the address when they're constructed. Connections to the old address are dead
@@ -114,55 +114,60 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
     MasterKeyMissing, MasterKeyElsewhere.
     """
-    trust = GatewayTrust.open(config)
+    trust = GatewayCertificates.open(config)
     _check_settings(config, trust)
-    stop = stop_event()
+    stop = create_stop_event()
     with (
-        held(config.data_folder, is_shared=config.gateway.processes > 1),
+        lock_data_folder(config.data_folder, is_shared=config.gateway.processes > 1),
         contextlib.closing(db.open_database(config.database, config.data_folder)) as database,
         contextlib.ExitStack() as cleanup,
     ):
         if exit_with_parent:
-            cleanup.callback(asyncio.create_task(parent_gone(stop)).cancel)
+            cleanup.callback(asyncio.create_task(stop_on_parent_exit(stop)).cancel)
         full_disk = FullDiskStart(config, database)
         if (cluster_id := await _prepare_database(config, database, full_disk, stop)) is None:
             return
         secret = cluster_secret(config)
-        mailer = _mailer(config)
-        campay = _campay(config)
-        external = _external(config, mailer, campay)
-        components = GatewayComponents(Foundation(config, database, secret, cluster_id, external, trust, config_file))
+        mailer = _build_mailer(config)
+        campay = _build_campay(config)
+        external = _build_external_services(config, mailer, campay)
+        components = GatewayComponents(
+            GatewayDependencies(config, database, secret, cluster_id, external, trust, config_file)
+        )
         _log_warnings(await components.monitoring.placeholders.concerns())
         with full_disk.optional_write():
             await components.cluster.clock.check()
             # If a decoder has changed, this requeues the previews and video copies that previously failed.
-            await components.photos.scheduler.note_decoders()
+            await components.photos.scheduler.retry_if_decoders_changed()
         if not config.database.host:
             liveness.begin_deferring()
         # From here on, failed TLS handshakes go to the audit log.
-        cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
-        people = build_services(components)
-        server = build_server(components, config, secret, people, hears_nodes=trust is None)
+        cleanup.enter_context(watch_handshakes(lambda failed: _audit_failed_handshake(components, config, failed)))
+        user_rpcs = build_services(components)
+        server = build_server(components, config, secret, user_rpcs, hears_nodes=trust is None)
         client_credentials = rpc.server_credentials(trust.people, demand=False) if trust else None
         port = rpc.listen(server, listening_host(config, trust), config.gateway.port, "--port", client_credentials)
         cluster_server = build_cluster_server(components, secret) if trust else None
         if trust and cluster_server:
             cluster_credentials = rpc.server_credentials(trust.tls, demand=True)
-            rpc.listen(cluster_server, *config.own_cluster_place, "[cluster] listen", cluster_credentials)
-        rotation = Rotation(config, components.cluster.nodes, stop)
+            rpc.listen(cluster_server, *config.own_cluster_endpoint, "[cluster] listen", cluster_credentials)
+        rotation = ProxyReadiness(config, components.cluster.nodes, stop)
         http = HttpServers(rotation)
-        await http.start(config, components, database, people, trust)
-        await components.monitoring.health.beat()
+        await http.start(config, components, database, user_rpcs, trust)
+        await components.monitoring.health.update_statuses()
         await server.start()
         if cluster_server:
             await cluster_server.start()
         pool = await database.read(nodes.pool_capacity)
-        await _announce(config, components, port, http, pool, trust=trust)
+        await _print_startup_message(config, components, port, http, pool, trust=trust)
         try:
             # This event is never set. Instead, `rotation.drained` waits for the signal, so that background work
             # continues while requests drain.
-            await until_stopped(
-                asyncio.Event(), rotation.drained(http.is_busy), full_disk.run(), *_work(config, components, trust)
+            await run_until_stopped(
+                asyncio.Event(),
+                rotation.wait_until_drained(http.is_busy),
+                full_disk.run(),
+                *_background_work(config, components, trust),
             )
         finally:
             if mailer is not None:
@@ -182,16 +187,16 @@ async def _stop_serving(
     await components.monitoring.feed.close()
     await http.stop()
     if cluster_server:
-        await server.stop(GRACE_S)
-    await components.database.log_shipper.hurry(LAST_SEGMENT_S)
+        await server.stop(SHUTDOWN_GRACE_S)
+    await components.database.log_shipper.flush(FINAL_FLUSH_TIMEOUT_S)
     components.cluster.tunnels.stop()
-    await (cluster_server or server).stop(GRACE_S)
+    await (cluster_server or server).stop(SHUTDOWN_GRACE_S)
     # Without certificates, clients and nodes share one server, which was still accepting changes until now.
-    await components.database.log_shipper.hurry()
+    await components.database.log_shipper.flush()
     await components.close()
 
 
-def _check_settings(config: Config, trust: GatewayTrust | None) -> None:
+def _check_settings(config: Config, trust: GatewayCertificates | None) -> None:
     """Reject unsafe settings, and log a warning for those that are merely inadvisable.
 
     Raises: PlaintextRefused, SettingsWrong.
@@ -199,19 +204,21 @@ def _check_settings(config: Config, trust: GatewayTrust | None) -> None:
     if trust is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     _check_campay(config)
-    _log_warnings(connection.concerns(config.database))
+    _log_warnings(connection.get_warnings(config.database))
 
 
-def _log_warnings(concerns: Iterable[Concern]) -> None:
-    for concern in concerns:
-        log.warning("%s", concern.message)
+def _log_warnings(warnings: Iterable[AdminWarning]) -> None:
+    for warning in warnings:
+        log.warning("%s", warning.message)
 
 
-def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | None) -> list[Coroutine[Any, Any, None]]:
+def _background_work(
+    config: Config, components: GatewayComponents, trust: GatewayCertificates | None
+) -> list[Coroutine[Any, Any, None]]:
     """Return the background coroutines. Only the first process on a machine renews the certificate."""
-    work = [build_upkeep(components).run()]
-    if trust and config.gateway.number == 1 and not (config.data_folder / ON_TRIAL).exists():
-        work.append(keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials)))
+    work = [build_maintenance(components).run()]
+    if trust and config.gateway.number == 1 and not (config.data_folder / UPGRADE_TEST_MARKER).exists():
+        work.append(keep_renewed(trust.credentials, make_gateway_renewer(open_authority(config), trust.credentials)))
     return work
 
 
@@ -226,7 +233,7 @@ async def _prepare_database(
     restore_folders.remove_leftovers(config.data_folder)
     full_disk.begin()
     settings = config.database
-    wait_s = FIRST_WAIT_S
+    wait_s = MIN_BACKOFF_S
     logged = ""
     while not stop.is_set():
         try:
@@ -234,12 +241,12 @@ async def _prepare_database(
 
             # Check this before creating the cluster, or a second start would treat it as an existing server.
             if await database.run(schema.is_new):
-                placeholder_secrets.check_new_drive(config)
+                placeholder_secrets.check_new_server(config)
             cluster_id = await database.run(schema.cluster_id)
             with full_disk.optional_write():
-                await database.run(change_log.set_marking, is_on=bool(config.upkeep.backup_s))
-                await database.run(drive_zone.note, config)
-            await _bind_keys(config, database)
+                await database.run(change_log.set_change_tracking, is_on=bool(config.upkeep.backup_s))
+                await database.run(site_time_zone.store_offset, config)
+            await _load_keys(config, database)
         except DatabaseUnavailable as error:
             if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error), settings):
                 raise
@@ -248,45 +255,45 @@ async def _prepare_database(
             logged = str(error)
         else:
             return cluster_id
-        await until_stopped(stop, asyncio.sleep(wait_s))
-        wait_s = min(2 * wait_s, LONGEST_WAIT_S)
+        await run_until_stopped(stop, asyncio.sleep(wait_s))
+        wait_s = min(2 * wait_s, MAX_BACKOFF_S)
     return None
 
 
-def _note_handshake(components: GatewayComponents, config: Config, failed: FailedHandshake) -> None:
-    place = "the gateway's cluster listener" if failed.port == config.own_cluster_place[1] else "the gateway"
-    components.audit.refused(METHOD, failed.error(place), failed.visitor)
+def _audit_failed_handshake(components: GatewayComponents, config: Config, failed: FailedHandshake) -> None:
+    listener = "the gateway's cluster listener" if failed.port == config.own_cluster_endpoint[1] else "the gateway"
+    components.audit.record_rejection(METHOD, failed.error(listener), failed.visitor)
 
 
-async def _bind_keys(config: Config, database: db.Database) -> None:
+async def _load_keys(config: Config, database: db.Database) -> None:
     """Load the master keys that encrypt stored files, and check the digest key for sign-in codes and sessions.
 
     Raises: MasterKeyMissing if stored data needs a different master key; MasterKeyElsewhere if another gateway using
     this database encrypts with a different master key; SettingsWrong, LocalFile.
     """
-    path = file_of(config, MASTER)
-    is_made = path is not None and not path.exists()
-    if is_made:
+    path = secret_path(config, MASTER)
+    is_new_key = path is not None and not path.exists()
+    if is_new_key:
         # If stored data needs a key that has been lost, stop here. A new key file would get in the way of restoring the
         # lost key.
-        await database.read(sealing.check_may_make)
+        await database.read(sealing.check_can_create_key)
     keys = watched_master_keys(config)
     sealing.bind(lambda: keys.value, seals_new=config.encryption.at_rest)
     await database.read(sealing.check_master_keys)
     try:
         await database.run(sealing.claim)
     except MasterKeyElsewhere:
-        if is_made and path is not None:
+        if is_new_key and path is not None:
             # Another gateway has just created its own key. Nothing has been encrypted with ours yet.
-            private_files.forget(path)
+            private_files.delete(path)
         raise
-    await _note_digest_key(config, database)
+    await _record_digest_key(config, database)
 
 
-async def _note_digest_key(config: Config, database: db.Database) -> None:
+async def _record_digest_key(config: Config, database: db.Database) -> None:
     """Record the fingerprint of this gateway's digest key, and warn if the database had a different one."""
     key_id = fingerprint(shared_secret(config, DIGEST).encode())
-    if not await database.run(claims.note_digest_key, key_id):
+    if not await database.run(key_agreement.record_digest_key, key_id):
         log.warning(
             "the digest key %s is different from the one previously used by this database's gateways, so users who "
             "signed in through another gateway will need to sign in again on this one. To run multiple gateways, copy "
@@ -311,106 +318,110 @@ def _check_campay(config: Config) -> None:
         )
 
 
-def _external(config: Config, mailer: Mailer | None, campay: Campay | None) -> ExternalServices:
+def _build_external_services(
+    config: Config, mailer: EmailSender | None, campay: CampayClient | None
+) -> ExternalServices:
     if mailer is None:
-        return ExternalServices(_print_code, campay, _print_notice if config.mail.print_codes else _drop_notice)
-    return ExternalServices(mailer.send_code, campay, mailer.send_notice, mailer.fault)
+        return ExternalServices(
+            _print_code, campay, _print_notification if config.mail.print_codes else _drop_notification
+        )
+    return ExternalServices(mailer.send_code, campay, mailer.send_notification, mailer.fault)
 
 
-def _mailer(config: Config) -> Mailer | None:
+def _build_mailer(config: Config) -> EmailSender | None:
     """Return the mailer, or None if email isn't configured.
 
     Raises: SettingsWrong.
     """
-    if not config.mail.is_on:
+    if not config.mail.is_enabled:
         return None
-    from cloudgrpc.integrations.mail import Mailer
+    from cloudgrpc.integrations.email_sender import EmailSender
 
-    return Mailer(config.mail, country=config.site.country)
+    return EmailSender(config.mail, country=config.site.country)
 
 
-def _campay(config: Config) -> Campay | None:
+def _build_campay(config: Config) -> CampayClient | None:
     if not config.campay.mode:
         return None
     # Importing Campay's HTTP client takes 0.1 s, so only gateways that sell storage import it.
-    from cloudgrpc.integrations.campay.client import Campay
+    from cloudgrpc.integrations.campay.client import CampayClient
 
-    return Campay(config.campay)
+    return CampayClient(config.campay)
 
 
-async def _announce(
+async def _print_startup_message(
     config: Config,
     components: GatewayComponents,
     port: int,
     http: HttpServers,
     pool: int,
     *,
-    trust: GatewayTrust | None,
+    trust: GatewayCertificates | None,
 ) -> None:
     """Print the gateway's addresses and settings at startup. `demo-cluster` parses some of these lines.
 
     `pool` is the total capacity of all nodes, in bytes.
     """
-    site = await components.people.site.for_pages()
-    payments = PAYMENTS[config.campay.mode].format(most=config.campay.demo_max_xaf)
-    more = "" if pool else ", will grow as nodes join"
+    site = await components.people.site.get_cached()
+    payments = PAYMENT_MODE_LABELS[config.campay.mode].format(most=config.campay.demo_max_xaf)
+    pool_hint = "" if pool else ", will grow as nodes join"
     own_host = config.gateway.own_host
     lines = [
         f"CloudGrpc {__version__} gateway",
         f"  listens on  {rpc.address(own_host(config.gateway.host), port)}{', with TLS' if trust else ''}",
         *([f"  web         {http.page}"] if http.page else []),
         *([f"  console     {http.console}"] if http.console else []),
-        *([f"  nodes       {rpc.address(*config.own_cluster_place)}, with cluster certificates"] if trust else []),
+        *([f"  nodes       {rpc.address(*config.own_cluster_endpoint)}, with cluster certificates"] if trust else []),
         *([f"  http        {rpc.address(own_host(config.http.host), http.inner_port)}"] if http.inner_port else []),
         f"  database    {db.describe(config.database, config.data_folder)}",
-        *([f"{'':14}{connection.protection(config.database)}"] if config.database.host else []),
-        f"  pool        {format_size(pool) if pool else '0 GB'}{more}",
-        f"  email       {_mail(config)}",
+        *([f"{'':14}{connection.describe_security(config.database)}"] if config.database.host else []),
+        f"  pool        {format_size(pool) if pool else '0 GB'}{pool_hint}",
+        f"  email       {_describe_email_setup(config)}",
         *([f"  payments    {payments}"] if site.sells else []),
-        f"  admin key   {secret_place(config, ADMIN)}",
-        *_master_key(config, is_unsaved=components.monitoring.overviews.is_key_unsaved()),
+        f"  admin key   {describe_secret_source(config, ADMIN)}",
+        *_master_key_lines(config, is_unsaved=components.monitoring.overviews.is_key_unsaved()),
     ]
     print("\n".join(lines), flush=True)
 
 
-def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
+def _master_key_lines(config: Config, *, is_unsaved: bool) -> list[str]:
     """Return the startup message's encryption lines, with a warning if the master key has no backup."""
     at_rest = config.encryption.at_rest
     lines = [] if at_rest else ["  at rest     new data is stored unencrypted"]
     if at_rest or is_unsaved:
-        lines.append(f"  master key  {secret_place(config, MASTER)}")
+        lines.append(f"  master key  {describe_secret_source(config, MASTER)}")
     if is_unsaved:
         warning = [
             "No files can be read without this key, and the only copy is on this machine.",
-            f"Get a recovery code: {SAVE_SECRETS}",
+            f"Get a recovery code: {SAVE_SECRETS_COMMAND}",
         ]
         lines += [f"{'':14}{line}" for line in warning]
     return lines
 
 
-def _mail(config: Config) -> str:
+def _describe_email_setup(config: Config) -> str:
     mail = config.mail
-    if not mail.gives_codes:
+    if not mail.can_send_codes:
         return "none: users sign in with links from `cloudgrpc admin sign-in-link`"
-    if not mail.is_on:
+    if not mail.is_enabled:
         return "not configured: sign-in codes will be printed here"
     return f"{mail.host}:{mail.port} as {mail.user or mail.sender}"
 
 
 async def _print_code(email: str, code: str, link: str, _language: str) -> None:
     """Print a sign-in code to standard output. Never log it, because other people can read the log."""
-    await _print_mail(f"OTP code for {email}: {code} (valid 5 minutes)", link)
+    await _print_email(f"OTP code for {email}: {code} (valid 5 minutes)", link)
 
 
-async def _print_notice(email: str, _subject: str, text: str, _unsubscribe_url: str) -> None:
-    await _print_mail(f"Mail for {email} (not sent because [mail] isn't configured):", text)
+async def _print_notification(email: str, _subject: str, text: str, _unsubscribe_url: str) -> None:
+    await _print_email(f"Mail for {email} (not sent because [mail] isn't configured):", text)
 
 
-async def _drop_notice(_email: str, _subject: str, _text: str, _unsubscribe_url: str) -> None:
+async def _drop_notification(_email: str, _subject: str, _text: str, _unsubscribe_url: str) -> None:
     """Discard a queued email. The recipient will see it in the web app's notifications instead."""
 
 
-async def _print_mail(first_line: str, text: str) -> None:
+async def _print_email(first_line: str, text: str) -> None:
     """Print an email with a prefix on each line of its body, so that `demo-cluster` can relay it."""
     quoted = "".join(f"  | {line}\n" for line in text.splitlines())
     await asyncio.to_thread(print, f"{first_line}\n{quoted}", end="", flush=True)

@@ -10,7 +10,7 @@ import tempfile
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import BackupUnreadable, LocalFile
-from cloudgrpc.system.executable import start_own
+from cloudgrpc.system.executable import spawn_self
 from cloudgrpc.trust.secrets import DIGEST, shared_secret, watched_master_keys
 
 if TYPE_CHECKING:
@@ -28,16 +28,16 @@ def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
     one.
     """
     watched = watched_master_keys(config)
-    last = shared_secret(config, DIGEST).encode()
+    digest_key = shared_secret(config, DIGEST).encode()
 
     def keys() -> list[bytes]:
         master = watched.value
-        return [*(master.keys[key_id] for key_id in sorted(master.keys, key=master.current.__ne__)), last]
+        return [*(master.keys[key_id] for key_id in sorted(master.keys, key=master.current.__ne__)), digest_key]
 
     return keys
 
 
-async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> str:
+async def run_test_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> str:
     """Test-restore a backup in a `doctor` subprocess, because a process can only open one database.
 
     Return its report on damaged keys in the restored backup, or "" if there are none.
@@ -50,10 +50,10 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
                 await asyncio.to_thread(file.write, piece)
             file.seek(0)
             settings = ["--data-dir", str(config.data_folder), *(["--config", str(config_file)] if config_file else [])]
-            words = ["doctor", *settings, "--json", "--try-restore", f"/dev/fd/{file.fileno()}"]
+            args = ["doctor", *settings, "--json", "--try-restore", f"/dev/fd/{file.fileno()}"]
             # Don't spawn this through the event loop: uvloop forks, which runs gRPC's fork handlers, and it may reap
             # the child at any time.
-            doctor = start_own(words, os.environ, stdout=subprocess.PIPE, pass_fds=[file.fileno()])
+            doctor = spawn_self(args, os.environ, stdout=subprocess.PIPE, pass_fds=[file.fileno()])
             try:
                 # 19 is the lowest priority, so that the test restore doesn't slow down the gateway.
                 os.setpriority(os.PRIO_PROCESS, doctor.pid, 19)
@@ -65,8 +65,8 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
         raise LocalFile(path=config.data_folder, reason=error.strerror or error) from error
     if not doctor.returncode:
         return ""
-    faults = [one for one in json.loads(report or "{}").get("checks", ()) if one["standing"] == "wrong"]
-    reason = " ".join(fault["words"] for fault in faults) or f"exit code {doctor.returncode}"
-    if [fault["check"] for fault in faults] == ["keys"]:
+    failures = [check for check in json.loads(report or "{}").get("checks", ()) if check["standing"] == "wrong"]
+    reason = " ".join(failure["words"] for failure in failures) or f"exit code {doctor.returncode}"
+    if [failure["check"] for failure in failures] == ["keys"]:
         return reason
     raise BackupUnreadable(reason=f"its test restore failed: {reason}")

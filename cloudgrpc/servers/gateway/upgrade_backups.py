@@ -15,7 +15,7 @@ from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.database.node_backups import retention_s
 from cloudgrpc.errors import LocalFile
 from cloudgrpc.meta import schema_steps
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
 from cloudgrpc.servers.data_folder import UPGRADE_BACKUPS
 
 if TYPE_CHECKING:
@@ -25,23 +25,23 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 # The maximum time it takes to write a backup file. A backup reflects the database as it was when writing began.
-MAX_WRITING_S = 3600
+MAX_WRITE_TIME_S = 3600
 
 
-def way_back_at() -> int | None:
+def earliest_rollback_time() -> int | None:
     """Return a timestamp just before the oldest backup that `upgrade --back` could restore, if there is one.
 
     Each file is named after its last migration. A rollback never restores a backup that has the current schema.
     """
     try:
-        written_s = _backups_in(Path(UPGRADE_BACKUPS))
+        backups = _list_backups(Path(UPGRADE_BACKUPS))
     except OSError:
         # This must not stop the change log. If the failure persists, `delete_expired` will report it.
         return None
-    moments_s = [moment_s for path, moment_s in written_s.items() if path.stem < schema_steps.known()[-1]]
-    if not moments_s:
+    mtimes_s = [mtime_s for path, mtime_s in backups.items() if path.stem < schema_steps.list_names()[-1]]
+    if not mtimes_s:
         return None
-    return int((min(moments_s) - MAX_WRITING_S) * SECOND_US)
+    return int((min(mtimes_s) - MAX_WRITE_TIME_S) * SECOND_US)
 
 
 async def delete_expired(database: Database, settings: Upkeep) -> None:
@@ -51,19 +51,19 @@ async def delete_expired(database: Database, settings: Upkeep) -> None:
     """
     folder = Path(UPGRADE_BACKUPS)
     try:
-        written_s = await asyncio.to_thread(_backups_in, folder)
-        if not written_s:
+        backups = await asyncio.to_thread(_list_backups, folder)
+        if not backups:
             return
         # While the clock is unconfirmed, the confirmed time is 0, so nothing expires.
         now_s = await database.read(confirmed_now) / SECOND_US
-        for path, moment_s in written_s.items():
-            if now_s - moment_s > retention_s(settings.backup_s, settings.grace_s):
+        for path, mtime_s in backups.items():
+            if now_s - mtime_s > retention_s(settings.backup_s, settings.grace_s):
                 await asyncio.to_thread(path.unlink, missing_ok=True)
                 log.info("deleted expired backup %s; `upgrade --back` can no longer restore it", path)
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
 
 
-def _backups_in(folder: Path) -> dict[Path, float]:
+def _list_backups(folder: Path) -> dict[Path, float]:
     """Return the modification time of each backup, keyed by path."""
     return {path: path.stat().st_mtime for path in folder.glob("*.backup")}

@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.durable import MAX_DIRECT_BYTES, FileImage
+from cloudgrpc.chunks.durable_io import MAX_DIRECT_BYTES, FileImage
 from cloudgrpc.core.transfers import tickets
 from cloudgrpc.errors import BadInput, CloudError
 from cloudgrpc.network.chunk_http import PATH
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.disk import DiskStore
     from cloudgrpc.core.transfers.tickets import DirectAccess, Ticket
     from cloudgrpc.network.chunk_http import ChunkConnection
-    from cloudgrpc.servers.node.onward import Onward
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
+    from cloudgrpc.system.meters import ProcessMetrics
 
-OK_LINE = "HTTP/1.1 200 OK"
+OK_STATUS_LINE = "HTTP/1.1 200 OK"
 
 # Buffers are reused, because zeroing a new one for each chunk took 10% of an upload's CPU time.
-KEPT_BUFFERS = 8
+BUFFER_POOL_SIZE = 8
 
 
 @dataclass(frozen=True)
@@ -44,16 +44,16 @@ class DirectLimits:
     # Timeout for the TLS handshake, and for receiving the next request's headers.
     head_s: float = 5.0
     silence_s: float = 30.0
-    request_s: float = tickets.REQUEST_MS / 1000
+    request_s: float = tickets.REQUEST_TIMEOUT_MS / 1000
     onward_s: float = tickets.ONWARD_S
 
 
 class ConcurrencyLimit:
     """A thread-safe limit on concurrent use, both in total and per holder."""
 
-    def __init__(self, limit: int, limit_of_one: int) -> None:
+    def __init__(self, limit: int, limit_per_holder: int) -> None:
         self._limit = limit
-        self._limit_of_one = limit_of_one
+        self._limit_of_one = limit_per_holder
         self._taken: dict[str, int] = {}
         self._total = 0
         self._lock = threading.Lock()
@@ -70,34 +70,39 @@ class ConcurrencyLimit:
     def release(self, holder: str) -> None:
         with self._lock:
             self._total -= 1
-            if left := self._taken.pop(holder) - 1:
-                self._taken[holder] = left
+            if remaining := self._taken.pop(holder) - 1:
+                self._taken[holder] = remaining
 
 
 class DirectRequests:
     def __init__(
-        self, store: DiskStore, access: Callable[[], DirectAccess], onward: Onward, meters: Meters, limits: DirectLimits
+        self,
+        store: DiskStore,
+        access: Callable[[], DirectAccess],
+        onward: ChunkForwarder,
+        meters: ProcessMetrics,
+        limits: DirectLimits,
     ) -> None:
         self._store = store
         self._access = access
         self._onward = onward
         self._limits = limits
         self._running = ConcurrencyLimit(limits.requests, limits.requests_of_account)
-        self._buffers = deque[FileImage](maxlen=KEPT_BUFFERS)
+        self._buffers = deque[FileImage](maxlen=BUFFER_POOL_SIZE)
         self._count_in = meters.transferred_bytes.labels("in").inc
         self._count_out = meters.transferred_bytes.labels("out").inc
 
     def serve(self, connection: ChunkConnection) -> None:
         """Handle requests until one is rejected. Raises: OSError."""
-        while (refusal := self._answer(connection)) is None:
+        while (status := self._handle_request(connection)) is None:
             pass
-        connection.send_head(f"HTTP/1.1 {refusal.value} {refusal.phrase}", 0, connection="close")
+        connection.send_head(f"HTTP/1.1 {status.value} {status.phrase}", 0, connection="close")
 
-    def _answer(self, connection: ChunkConnection) -> HTTPStatus | None:
+    def _handle_request(self, connection: ChunkConnection) -> HTTPStatus | None:
         """Handle one request. Return the error status to reject it with, or None if a response has been sent."""
-        connection.allow(self._limits.head_s, self._limits.head_s)
+        connection.set_timeouts(self._limits.head_s, self._limits.head_s)
         (method, path, _), headers = connection.read_head()
-        admitted = self._access().admit(headers.get("ticket", ""), method, path.removeprefix(PATH))
+        admitted = self._access().verify_ticket(headers.get("ticket", ""), method, path.removeprefix(PATH))
         if admitted is None:
             return HTTPStatus.FORBIDDEN
         # `key` is the key that signed the ticket. A write uses it to read the next hop and sign the acknowledgement.
@@ -109,7 +114,7 @@ class DirectRequests:
         if not self._running.take(ticket.holder):
             return HTTPStatus.TOO_MANY_REQUESTS
         try:
-            connection.allow(self._limits.request_s, self._limits.silence_s)
+            connection.set_timeouts(self._limits.request_s, self._limits.silence_s)
             if method == tickets.WRITE:
                 return self._write(connection, ticket, key, headers)
             return self._read(connection, ticket)
@@ -123,7 +128,7 @@ class DirectRequests:
         except CloudError:
             return HTTPStatus.NOT_FOUND
         try:
-            connection.send_head(OK_LINE, ticket.length)
+            connection.send_head(OK_STATUS_LINE, ticket.length)
             connection.send_file(descriptor, HEADER.size, ticket.length)
         finally:
             os.close(descriptor)
@@ -137,29 +142,29 @@ class DirectRequests:
 
         `key` is the key that signed the ticket. Return an error status, or None if a response has been sent.
         """
-        hop = tickets.hop_in(headers.get("onward", ""), key, ticket.chunk_id)
+        hop = tickets.parse_hop(headers.get("onward", ""), key, ticket.chunk_id)
         try:
-            with self._buffer(ticket.length) as data:
+            with self._borrow_buffer(ticket.length) as data:
                 connection.read_body(data)
-                chunk = Chunk(ticket.chunk_id, data, headers.get("checksum", ""))
+                chunk = ChunkData(ticket.chunk_id, data, headers.get("checksum", ""))
                 self._store.put_new(chunk)
                 # The next hop's ticket was issued at the same time as this one, so it's useless once this one has
                 # expired.
                 is_fresh = self._access().clock_ms < ticket.expires_ms
-                further = self._onward.send(hop, chunk) if hop and is_fresh else {}
+                forwarded = self._onward.send(hop, chunk) if hop and is_fresh else {}
         except BadInput:
             return HTTPStatus.CONFLICT
         except CloudError:
             return HTTPStatus.INSUFFICIENT_STORAGE
         self._count_in(ticket.length)
-        self._count_out(ticket.length if further else 0)
-        receipt = tickets.receipt(key, ticket.chunk_id, ticket.length, chunk.checksum)
-        onward_receipts = " ".join(f"{node_id}={text}" for node_id, text in further.items())
-        connection.send_head(OK_LINE, 0, receipt=receipt, onward_receipts=onward_receipts)
+        self._count_out(ticket.length if forwarded else 0)
+        receipt = tickets.sign_acknowledgement(key, ticket.chunk_id, ticket.length, chunk.checksum)
+        onward_receipts = " ".join(f"{node_id}={text}" for node_id, text in forwarded.items())
+        connection.send_head(OK_STATUS_LINE, 0, receipt=receipt, onward_receipts=onward_receipts)
         return None
 
     @contextmanager
-    def _buffer(self, length: int) -> Iterator[memoryview]:
+    def _borrow_buffer(self, length: int) -> Iterator[memoryview]:
         try:
             buffer = self._buffers.pop()
         except IndexError:

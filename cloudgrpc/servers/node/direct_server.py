@@ -15,22 +15,22 @@ from typing import TYPE_CHECKING
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.core.transfers.tickets import DirectAccess, keys_at
 from cloudgrpc.network import rpc
-from cloudgrpc.network.accepting import accept
 from cloudgrpc.network.chunk_http import ChunkConnection, tune
+from cloudgrpc.network.tcp_acceptor import accept
 from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.servers.node.chunk_forwarding import ChunkForwarder
 from cloudgrpc.servers.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
-from cloudgrpc.servers.node.onward import Onward
 from cloudgrpc.system import clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Node
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.system.meters import ProcessMetrics
 
 log = logging.getLogger(__name__)
 
-LIMITS = DirectLimits()
+DEFAULT_LIMITS = DirectLimits()
 
 
 class DirectServer:
@@ -40,12 +40,12 @@ class DirectServer:
         self,
         store: object,
         settings: Node,
-        meters: Meters,
+        meters: ProcessMetrics,
         tls: Callable[[], rpc.Tls] | None,
-        limits: DirectLimits = LIMITS,
+        limits: DirectLimits = DEFAULT_LIMITS,
     ) -> None:
         # Connections for forwarding uploaded chunks to the next node.
-        self._onward = Onward(tls, limits.onward_s)
+        self._onward = ChunkForwarder(tls, limits.onward_s)
         self._requests = None
         if isinstance(store, DiskStore):
             self._requests = DirectRequests(store, self.access, self._onward, meters, limits)
@@ -85,7 +85,7 @@ class DirectServer:
         try:
             while True:
                 accepted, (peer, *_) = await accept(self._listener)
-                self._start(self._requests, accepted, peer)
+                self._start_connection(self._requests, accepted, peer)
                 # Yield to the event loop. `accept` never waits while clients are queued, which would block heartbeats.
                 await asyncio.sleep(0)
         finally:
@@ -95,7 +95,7 @@ class DirectServer:
                 connection.interrupt()
                 thread.join(self._limits.head_s)
 
-    def _start(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
+    def _start_connection(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
         """Serve a new connection in its own thread, or close it if the per-IP or total limit has been reached."""
         if not self._connection_limit.take(peer):
             accepted.close()
@@ -108,20 +108,20 @@ class DirectServer:
             thread.start()
         except (OSError, RuntimeError):
             # The client disconnected, or the system ran out of threads.
-            self._end(connection, peer)
+            self._close_connection(connection, peer)
 
     def _serve(self, requests: DirectRequests, connection: ChunkConnection, peer: str) -> None:
         try:
             if self._context:
-                connection.allow(self._limits.head_s, self._limits.head_s)
-                connection.secure(self._context)
+                connection.set_timeouts(self._limits.head_s, self._limits.head_s)
+                connection.start_tls(self._context)
             requests.serve(connection)
         except OSError as error:
             log.debug("client %s: %r", peer, error)
         finally:
-            self._end(connection, peer)
+            self._close_connection(connection, peer)
 
-    def _end(self, connection: ChunkConnection, peer: str) -> None:
+    def _close_connection(self, connection: ChunkConnection, peer: str) -> None:
         self._connection_limit.release(peer)
         connection.close()
         self._threads.pop(connection, None)

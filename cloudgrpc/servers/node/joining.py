@@ -32,12 +32,12 @@ from cloudgrpc.terminal.language import tr
 from cloudgrpc.text import text_files
 from cloudgrpc.text.reasons import system_reason
 from cloudgrpc.trust import private_files
-from cloudgrpc.trust.authority import KEY_FILE, request_digest
 from cloudgrpc.trust.ca_bundle import CA_FILE, bundle_digest
-from cloudgrpc.trust.credentials import FOLDER, Credentials
-from cloudgrpc.trust.identity import RESERVED, node_identity
-from cloudgrpc.trust.join_record import JoinRecord, Use, read_joined, write_joined
-from cloudgrpc.trust.secrets import CLUSTER, file_of, is_generated
+from cloudgrpc.trust.certificate_authority import KEY_FILE, csr_key_digest
+from cloudgrpc.trust.credentials import CERTS_FOLDER, Credentials
+from cloudgrpc.trust.identity import RESERVED_NODE_IDS, node_identity
+from cloudgrpc.trust.join_record import JoinCodeUse, JoinRecord, read_join_record, write_join_record
+from cloudgrpc.trust.secrets import CLUSTER, is_generated, secret_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -47,9 +47,9 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-CALL_S = 20.0
-MAX_BYTES = 64 << 10
-WAY_OUT = "start the node without --join"
+CALL_TIMEOUT_S = 20.0
+MAX_CODE_BYTES = 64 << 10
+FALLBACK_ADVICE = "start the node without --join"
 
 
 def read_code(source: str) -> str:
@@ -62,12 +62,12 @@ def read_code(source: str) -> str:
     if source != "-":
         try:
             with Path(source).open("rb") as file:
-                return text_files.decode_leniently(file.read(MAX_BYTES))
+                return text_files.decode_leniently(file.read(MAX_CODE_BYTES))
         except OSError as error:
             raise LocalFile(path=source, reason=system_reason(error)) from error
     # With piped input, the code is the first line.
     if not sys.stdin.isatty():
-        return sys.stdin.readline(MAX_BYTES)
+        return sys.stdin.readline(MAX_CODE_BYTES)
     try:
         return getpass.getpass(tr("Join code from cloudgrpc certs invite (input hidden): "))
     except EOFError:
@@ -80,9 +80,9 @@ def load_credentials(config: Config, node_id: str) -> Credentials | None:
     Raises: SettingsWrong, LocalFile.
     """
     # Files with these names belong to the gateway or the CA.
-    if node_id in RESERVED:
+    if node_id in RESERVED_NODE_IDS:
         return None
-    return Credentials.open(config.data_folder / FOLDER, node_identity(node_id))
+    return Credentials.open(config.data_folder / CERTS_FOLDER, node_identity(node_id))
 
 
 async def join(config: Config, node_id: str, code_text: str) -> bool:
@@ -94,35 +94,35 @@ async def join(config: Config, node_id: str, code_text: str) -> bool:
     Raises: JoinCodeUnreadable, JoinCodeForOther, FolderForeign, SettingsWrong, LocalFile, errors from the gateway, and
     TLS handshake errors.
     """
-    code = join_code.decoded(code_text)
+    code = join_code.decode(code_text)
     if code.node_id != node_id:
         raise JoinCodeForOther(node_id=node_id)
-    if node_id in RESERVED:
+    if node_id in RESERVED_NODE_IDS:
         raise UsageWrong(
             reason=f"{node_id} can't be used as a node ID because it's reserved for the cluster's own files"
         )
-    folder = config.data_folder / FOLDER
+    folder = config.data_folder / CERTS_FOLDER
     credentials = Credentials(folder, node_identity(node_id))
     digest = hashlib.sha256(code.secret.encode()).hexdigest()
     private_files.make_folder(folder)
-    record = read_joined(folder)
+    record = read_join_record(folder)
     if record is not None and record.cluster_id != code.cluster_id:
         raise FolderForeign(folder=folder, owner="a node in a different cluster")
-    if record is not None and credentials.is_certified:
+    if record is not None and credentials.has_certificate:
         use = record.uses.get(node_id)
         # If the recorded key is still pending, the join was interrupted by a crash and must be retried.
-        if use is not None and use.code == digest and use.key != credentials.pending:
+        if use is not None and use.code == digest and use.key != credentials.pending_key_digest:
             print(f"{node_id} has already joined with this code, so you no longer need it", flush=True)
             return False
-    request = credentials.request()
+    request = credentials.create_csr()
     reply = await _request_certificate(code, pb.JoinRequest(secret=code.secret, node_id=node_id, csr=request))
-    _check_authority(folder, reply.authorities)
-    _keep_secrets(config, list(reply.cluster_secrets))
-    with private_files.changing(folder):
-        record = read_joined(folder)
-        uses = (record.uses if record else {}) | {node_id: Use(digest, request_digest(request))}
-        place = reply.cluster_host or code.host, reply.cluster_port
-        write_joined(folder, JoinRecord(code.cluster_id, code.host, code.port, *place, uses))
+    _check_ca(folder, reply.authorities)
+    _save_secrets(config, list(reply.cluster_secrets))
+    with private_files.lock_folder(folder):
+        record = read_join_record(folder)
+        uses = (record.uses if record else {}) | {node_id: JoinCodeUse(digest, csr_key_digest(request))}
+        cluster_address = reply.cluster_host or code.host, reply.cluster_port
+        write_join_record(folder, JoinRecord(code.cluster_id, code.host, code.port, *cluster_address, uses))
     credentials.accept(reply.certificate, reply.authorities)
     until = time.strftime("%Y-%m-%d", time.localtime(credentials.expires_at))
     print(
@@ -153,11 +153,13 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
     options = [*rpc.CHANNEL_OPTIONS, rpc.as_named(code.name)]
     async with grpc.aio.secure_channel(address, rpc.channel_credentials(tls), options=options) as channel:
         try:
-            reply: pb.JoinResponse = await JoinServiceStub(channel).Join(request, timeout=CALL_S)
+            reply: pb.JoinResponse = await JoinServiceStub(channel).Join(request, timeout=CALL_TIMEOUT_S)
         except grpc.aio.AioRpcError as failure:
             problem = None
             if failure.code() is grpc.StatusCode.UNAVAILABLE:
-                problem = await asyncio.to_thread(tls_diagnosis.diagnose, code.host, code.port, tls, code.name, WAY_OUT)
+                problem = await asyncio.to_thread(
+                    tls_diagnosis.diagnose, code.host, code.port, tls, code.name, FALLBACK_ADVICE
+                )
             if isinstance(problem, (CertificateUntrusted, CertificateElsewhere)):
                 is_other_name = isinstance(problem, CertificateElsewhere)
                 reason = (
@@ -170,31 +172,31 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
     return reply
 
 
-def _check_authority(folder: Path, authorities: bytes) -> None:
+def _check_ca(folder: Path, authorities: bytes) -> None:
     """If this folder contains a CA, check that it matches the CA of the gateway that responded.
 
     Raises: FolderForeign.
     """
     if (folder / KEY_FILE).exists():
-        ours = private_files.read(folder / CA_FILE, is_secret=False) or b""
-        if bundle_digest(ours) != bundle_digest(authorities):
+        local_ca = private_files.read(folder / CA_FILE, is_secret=False) or b""
+        if bundle_digest(local_ca) != bundle_digest(authorities):
             raise FolderForeign(folder=folder, owner="a gateway in a different cluster")
 
 
-def _keep_secrets(config: Config, accepted: Sequence[str]) -> None:
+def _save_secrets(config: Config, accepted: Sequence[str]) -> None:
     """Save the cluster secret to the file that the node reads it from.
 
     Raises: SettingsWrong if a different secret is configured; LocalFile.
     """
-    path = file_of(config, CLUSTER)
+    path = secret_path(config, CLUSTER)
     if path is None or not is_generated(config, CLUSTER):
         if config.cluster.secret not in accepted:
             raise SettingsWrong(
                 faults="[cluster] secret: doesn't match the cluster's secret; remove the setting and join again"
             )
         return
-    with private_files.changing(path.parent):
+    with private_files.lock_folder(path.parent):
         stored = private_files.read(path)
         # A gateway or another node on this machine may have stored the secret already.
         if stored is None or stored.decode(errors="replace").split()[:1] != list(accepted[:1]):
-            private_files.write(path, "".join(f"{each}\n" for each in accepted).encode())
+            private_files.write(path, "".join(f"{secret}\n" for secret in accepted).encode())

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.nodes.node_registration import TUNNEL
-from cloudgrpc.core.nodes.upgrades import Order, Report, Upgrader
+from cloudgrpc.core.nodes.upgrades import UpgradeInstruction, Upgrader, UpgradeReport
 from cloudgrpc.errors import (
     BadInput,
     CertificateRevoked,
@@ -29,38 +29,38 @@ from cloudgrpc.errors import (
 from cloudgrpc.network import rpc
 from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.servers.node.kit_file import KitFile
-from cloudgrpc.servers.node.own_address import OwnAddress
-from cloudgrpc.servers.node.storage import follow_disk
+from cloudgrpc.servers.node.local_address import LocalAddressTracker
+from cloudgrpc.servers.node.recovery_kit_file import RecoveryKitFile
+from cloudgrpc.servers.node.storage import update_capacity
 from cloudgrpc.system import clock
 from cloudgrpc.system.machine_clocks import clock_id
 from cloudgrpc.trust.ca_bundle import bundle_digest
-from cloudgrpc.trust.identity import THE_GATEWAY
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Iterable
 
-    from cloudgrpc.actions.nodes.refusals import Refusals
+    from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.servers.node.dialing import Dialer
+    from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
     from cloudgrpc.trust.credentials import Credentials
     from cloudgrpc.trust.identity import PresentedCertificate
 
 log = logging.getLogger(__name__)
 
-FIRST_WAIT_S = 0.2
-LONGEST_WAIT_S = 5.0
-CALL_S = 5.0
+INITIAL_BACKOFF_S = 0.2
+MAX_BACKOFF_S = 5.0
+CALL_TIMEOUT_S = 5.0
 
 # Includes the time the gateway spends trying to connect back to the node.
-REGISTER_S = 10.0
+REGISTER_TIMEOUT_S = 10.0
 
 # Stops the node from flooding a gateway that doesn't specify an interval.
-SHORTEST_HEARTBEAT_S = 0.05
+MIN_HEARTBEAT_S = 0.05
 
 # Errors that need manual intervention. Retrying won't help, so the node stops.
-FINAL = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong)
+FATAL_ERRORS = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong)
 
 
 @dataclass(frozen=True)
@@ -82,25 +82,25 @@ class NodeProfile:
 
 
 @dataclass
-class Trust:
+class NodeTrustState:
     """The node's credentials, the calls it has rejected, and the revoked certificates it must reject."""
 
     credentials: Credentials
-    refusals: Refusals
+    refusals: RejectedRequestLog
     # Serial numbers of revoked certificates, as last reported by the gateway.
     revoked: frozenset[str] = frozenset()
 
     def tls(self) -> rpc.Tls:
         return self.credentials.tls
 
-    async def refusal(self, presented: PresentedCertificate) -> CloudError | None:
+    async def check_revoked(self, presented: PresentedCertificate) -> CloudError | None:
         """Return the error to reject an unexpired certificate with, or None to accept it."""
         if presented.serial not in self.revoked:
             return None
         return CertificateRevoked(name=presented.identity.host, serial=presented.serial)
 
 
-class Membership:
+class ClusterMembership:
     """Keep a node registered with its cluster.
 
     `gateway_address` is a HOST:PORT, or a comma-separated list of them. `on_joined` is called after every registration
@@ -117,8 +117,8 @@ class Membership:
         secret: AnySecret,
         on_joined: Callable[[int], None],
         *,
-        trust: Trust | None = None,
-        dialer: Dialer | None = None,
+        trust: NodeTrustState | None = None,
+        dialer: TunnelDialer | None = None,
         on_renamed: Callable[[str, str], None] | None = None,
         upgrader: Upgrader | None = None,
     ) -> None:
@@ -134,8 +134,8 @@ class Membership:
         self._is_leaving = False
         self._upgrader = upgrader
         # An object store has no folder to keep the sealed recovery kit in.
-        self._kit = KitFile(store.path) if isinstance(store.path, Path) else None
-        self._own = OwnAddress(profile.host, gateway_address)
+        self._kit = RecoveryKitFile(store.path) if isinstance(store.path, Path) else None
+        self._own = LocalAddressTracker(profile.host, gateway_address)
         # The node's own host at the time it registered.
         self._host = ""
         # The node's address as seen by the gateway. Behind NAT, it's the router's address.
@@ -146,18 +146,18 @@ class Membership:
         # The type of the last error logged, used to suppress repeats.
         self._logged: type[CloudError] | None = None
 
-    async def keep(self) -> None:
+    async def run(self) -> None:
         """Stay registered until cancelled.
 
         Raises: ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong. These errors
         need manual intervention.
         """
-        tasks = [asyncio.create_task(self._own.follow())]
+        tasks = [asyncio.create_task(self._own.keep_refreshed())]
         if self._kit:
             tasks.append(asyncio.create_task(self._kit.run()))
         try:
             while True:
-                async with self._channel_to(address := self.gateway) as channel:
+                async with self._open_channel(address := self.gateway) as channel:
                     while address == self.gateway:
                         await self._heartbeat_while_registered(channel, await self._register(channel))
         finally:
@@ -165,14 +165,14 @@ class Membership:
                 task.cancel()
 
     @contextlib.asynccontextmanager
-    async def _channel_to(self, gateways: str) -> AsyncIterator[GatewayChannels]:
-        channel = GatewayChannels(gateways, self._trust.tls if self._trust else None, THE_GATEWAY.host)
+    async def _open_channel(self, gateways: str) -> AsyncIterator[GatewayChannels]:
+        channel = GatewayChannels(gateways, self._trust.tls if self._trust else None, GATEWAY_IDENTITY.host)
         try:
             yield channel
         finally:
             await channel.close()
 
-    async def _follow(self, current: GatewayChannels, response: pb.HeartbeatResponse) -> None:
+    async def _follow_gateway_move(self, current: GatewayChannels, response: pb.HeartbeatResponse) -> None:
         """Reconnect if the gateway is moving to a new server, and switch to its new hostname if that responds."""
         if response.is_stopped:
             # The gateway's hostname may point to the new server by now.
@@ -180,11 +180,11 @@ class Membership:
         host = response.new_host
         if not (host and self._on_renamed):
             return
-        ((former, port),) = rpc.places(self.gateway)
+        ((old_host, port),) = rpc.places(self.gateway)
         try:
-            async with self._channel_to(address := rpc.address(host, port)) as channel:
-                await self._heartbeat(channel)
-            await asyncio.to_thread(self._on_renamed, former, host)
+            async with self._open_channel(address := rpc.address(host, port)) as channel:
+                await self._send_heartbeat(channel)
+            await asyncio.to_thread(self._on_renamed, old_host, host)
         except CloudError as error:
             log.debug("couldn't switch to the gateway's new hostname %s: %s", host, error)
             return
@@ -196,14 +196,16 @@ class Membership:
 
     async def _register(self, channel: GatewayChannels) -> float:
         """Register with the gateway, retrying until it succeeds. Return the heartbeat interval in seconds."""
-        wait_s = FIRST_WAIT_S
+        wait_s = INITIAL_BACKOFF_S
         while True:
             try:
-                response = await self._call(channel, "RegisterNode", await self._registration(), REGISTER_S)
+                response = await self._call(
+                    channel, "RegisterNode", await self._build_register_request(), REGISTER_TIMEOUT_S
+                )
                 # Binds the store to the cluster, or raises NodeForeign if it belongs to a different one.
                 await self._store.adopt(response.cluster_id)
                 self._set_revoked(response.revoked_serials)
-            except FINAL as error:
+            except FATAL_ERRORS as error:
                 # Keep retrying these two errors if the node has registered before. A wrong secret means that the secret
                 # is being rotated: the node rereads the secret file, and an admin may correct it. A different cluster
                 # means that the gateway was set up from scratch, and may still be restored.
@@ -216,22 +218,22 @@ class Membership:
                 self._logged = None
                 self._has_joined = True
                 if self._dialer:
-                    self._dialer.dial_again(has_moved=self._is_leaving or self._peer not in {"", response.peer})
+                    self._dialer.redial(has_moved=self._is_leaving or self._peer not in {"", response.peer})
                 self._peer = response.peer
                 self._way = ""
                 self._is_leaving = False
                 self._on_joined(response.pool_capacity_bytes)
-                self._learn(response)
-                return max(float(response.heartbeat_s), SHORTEST_HEARTBEAT_S)
+                self._update_routes(response)
+                return max(float(response.heartbeat_s), MIN_HEARTBEAT_S)
             await asyncio.sleep(wait_s)
-            wait_s = min(wait_s * 2, LONGEST_WAIT_S)
+            wait_s = min(wait_s * 2, MAX_BACKOFF_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
         """Send heartbeats until the node needs to register again.
 
         That happens when the gateway no longer accepts the registration, this machine's address changes, or the gateway
-        gets a new hostname. Errors in `FINAL` are raised, except for a wrong cluster secret, since a rotation may be in
-        progress. Other errors are logged and retried.
+        gets a new hostname. Errors in `FATAL_ERRORS` are raised, except for a wrong cluster secret, since a rotation
+        may be in progress. Other errors are logged and retried.
         """
         sent_at = clock.monotonic()
         address = self.gateway
@@ -240,10 +242,10 @@ class Membership:
             await asyncio.sleep(sent_at + heartbeat_s - clock.monotonic())
             sent_at = clock.monotonic()
             try:
-                response = await self._heartbeat(channel)
+                response = await self._send_heartbeat(channel)
             except ClusterSecretWrong as error:
                 self._log_once(error)
-            except FINAL:
+            except FATAL_ERRORS:
                 raise
             except Disagreed as error:
                 self._log_once(error)
@@ -256,7 +258,7 @@ class Membership:
                 if self._logged:
                     log.info("the gateway at %s is responding again", self.gateway)
                 # Some ISPs give each connection a different address, so a change only counts after a failed heartbeat
-                # (when `_logged` is set).
+                # (when `_log_rejection` is set).
                 has_moved = self._logged and response.peer != self._peer
                 self._logged = None
                 if has_moved or self._own.host != self._host:
@@ -264,20 +266,20 @@ class Membership:
                     return
                 self._peer = response.peer
                 self._is_leaving = response.is_stopped
-                self._learn(response)
-                await self._follow(channel, response)
+                self._update_routes(response)
+                await self._follow_gateway_move(channel, response)
 
-    async def _heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
+    async def _send_heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
         """Send a heartbeat, and apply the response's upgrade order, revoked certificates and trusted CAs.
 
         The heartbeat also reports the calls this node has rejected, for the gateway's audit log. They're only cleared
         once the gateway has responded.
         """
-        refused = self._trust.refusals.waiting() if self._trust else []
-        request = await self._heartbeat_request()
+        rejected = self._trust.refusals.pending() if self._trust else []
+        request = await self._build_heartbeat_request()
         request.refused.extend(
-            pb.RefusedCall(error_code=one.error_code, message=one.message, method=one.method, peer=one.peer)
-            for one in refused
+            pb.RefusedCall(error_code=call.error_code, message=call.message, method=call.method, peer=call.peer)
+            for call in rejected
         )
         if self._trust:
             request.authorities_digest = bundle_digest(self._trust.credentials.bundle)
@@ -285,32 +287,34 @@ class Membership:
         if self._kit and response.sealed_kit:
             self._kit.receive(response.sealed_kit)
         if self._upgrader:
-            self._upgrader.hear(Order(response.upgrade.step, response.upgrade.version, response.upgrade.command))
+            self._upgrader.hear(
+                UpgradeInstruction(response.upgrade.step, response.upgrade.version, response.upgrade.command)
+            )
         self._set_revoked(response.revoked_serials)
         if self._trust:
-            self._trust.refusals.forget_reported(refused)
+            self._trust.refusals.remove_reported(rejected)
             if response.authorities:
-                self._trust.credentials.learn(response.authorities)
+                self._trust.credentials.update_bundle(response.authorities)
         return response
 
-    def _learn(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
+    def _update_routes(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
         """Dial the other gateways listed in the response, and print the route to this node if it has changed.
 
         `way` says whether the gateway connects to the node's address or uses tunnels. Older gateways send neither
         field.
         """
         if self._dialer:
-            self._dialer.learn(response.other_gateways)
+            self._dialer.update_gateways(response.other_gateways)
         if response.way not in {"", self._way}:
             self._way = response.way
-            address = rpc.address(*self._place())
+            address = rpc.address(*self._advertised_address())
             if self._way == TUNNEL:
-                words = f"can't reach it at {address}, so the node will use tunnels (outgoing connections) instead"
+                route = f"can't reach it at {address}, so the node will use tunnels (outgoing connections) instead"
             else:
-                words = f"connects to it at {address}"
-            print(f"  route to {self._store.name}: the gateway {words}", flush=True)
+                route = f"connects to it at {address}"
+            print(f"  route to {self._store.name}: the gateway {route}", flush=True)
 
-    def _place(self) -> tuple[str, int]:
+    def _advertised_address(self) -> tuple[str, int]:
         profile = self._profile
         return rpc.places(profile.address)[0] if profile.address else (self._host, profile.port)
 
@@ -318,23 +322,23 @@ class Membership:
         if self._trust:
             self._trust.revoked = frozenset(serials)
 
-    async def _registration(self) -> pb.RegisterNodeRequest:
+    async def _build_register_request(self) -> pb.RegisterNodeRequest:
         """Refresh this machine's address, and build the request that describes the node and its store.
 
         `clock_id` is the same for all processes on a machine. `instance_id` distinguishes this store from another with
         the same node ID.
         """
-        await self._own.look()
+        await self._own.refresh()
         self._host = self._own.host
         usage = await self._store.usage()
         identity = self._store.identity
-        (host, port) = self._place()
+        (host, port) = self._advertised_address()
         http_port = self._profile.http_port
         return pb.RegisterNodeRequest(
             node_id=identity.node_id,
             host=host,
             port=port,
-            storage_capacity=await self._capacity_bytes(),
+            storage_capacity=await self._refresh_capacity_bytes(),
             clock_id=clock_id(),
             cpu_cores=self._profile.cpu_cores,
             instance_id=identity.instance_id,
@@ -347,19 +351,19 @@ class Membership:
             zone=self._profile.zone,
             metrics_address=rpc.address(self._host, http_port) if http_port else "",
             opens_tunnels=self._dialer is not None,
-            program=self._program(),
+            program=self._program_report(),
         )
 
-    async def _heartbeat_request(self) -> pb.HeartbeatRequest:
+    async def _build_heartbeat_request(self) -> pb.HeartbeatRequest:
         usage = await self._store.usage()
         return pb.HeartbeatRequest(
             gateway_host=rpc.places(self.gateway)[0][0],
             kit=self._kit.held if self._kit else None,
             clock_us=clock.wall_us(),
-            program=self._program(),
+            program=self._program_report(),
             clock_id=clock_id(),
             node_id=self._store.name,
-            storage_capacity=await self._capacity_bytes(),
+            storage_capacity=await self._refresh_capacity_bytes(),
             storage_used=usage.used_bytes,
             chunk_count=usage.chunk_count,
             instance_id=self._store.identity.instance_id,
@@ -368,21 +372,23 @@ class Membership:
             problem=pb.Coded(**usage.problem.coded()) if usage.problem else None,
         )
 
-    def _program(self) -> pb.NodeProgram:
-        return pb.NodeProgram(**asdict(self._upgrader.report if self._upgrader else Report()))
+    def _program_report(self) -> pb.NodeProgram:
+        return pb.NodeProgram(**asdict(self._upgrader.report if self._upgrader else UpgradeReport()))
 
-    async def _capacity_bytes(self) -> int:
+    async def _refresh_capacity_bytes(self) -> int:
         """Return the capacity, capped at what the disk can fit. Update it first if it tracks the disk's space."""
         store = self._store
         if share := self._profile.disk_share:
-            await follow_disk(store, share)
+            await update_capacity(store, share)
         if self._profile.reserve_bytes is not None:
             with contextlib.suppress(DiskFailed):
                 spare_bytes = max(0, (await store.free_space()).free_bytes - self._profile.reserve_bytes)
                 self._offered_bytes = min(store.capacity_bytes, max(1, store.used_bytes + spare_bytes))
         return self._offered_bytes
 
-    async def _call(self, channel: GatewayChannels, method: str, request: object, timeout_s: float = CALL_S) -> Any:
+    async def _call(
+        self, channel: GatewayChannels, method: str, request: object, timeout_s: float = CALL_TIMEOUT_S
+    ) -> Any:
         return await channel.call(method, request, self._secret.current, timeout_s)
 
     def _log_once(self, error: CloudError) -> None:

@@ -18,22 +18,22 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
 from cloudgrpc.trust import key_proof
-from cloudgrpc.trust.authority import KEY_FILE
-from cloudgrpc.trust.credentials import FOLDER
-from cloudgrpc.trust.gateway_credentials import EVERYWHERE, public_certificate
-from cloudgrpc.trust.identity import THE_GATEWAY
-from cloudgrpc.trust.join_record import read_joined
+from cloudgrpc.trust.certificate_authority import KEY_FILE
+from cloudgrpc.trust.credentials import CERTS_FOLDER
+from cloudgrpc.trust.gateway_credentials import WILDCARD_HOSTS, public_certificate
+from cloudgrpc.trust.identity import GATEWAY_IDENTITY
+from cloudgrpc.trust.join_record import read_join_record
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.trust.credentials import Credentials
 
-CALL_S = 20.0
-UNANSWERED = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
+CALL_TIMEOUT_S = 20.0
+NO_RESPONSE_CODES = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 
 @dataclass(frozen=True)
-class Endpoint:
+class RejoinEndpoint:
     """A gateway's main port, the hostname in its certificate, and the CAs to trust (b"" for the system's)."""
 
     address: str
@@ -43,16 +43,16 @@ class Endpoint:
 
 async def rejoin(config: Config, credentials: Credentials) -> None:
     """Get a new certificate from the first endpoint that responds, and store it. Raises: CloudError."""
-    csr = await asyncio.to_thread(credentials.request)
+    csr = await asyncio.to_thread(credentials.create_csr)
     tls = credentials.tls
     request = pb.RejoinRequest(certificate=tls.certificate, csr=csr, signature=key_proof.sign(tls.key, csr))
     errors = []
-    for endpoint in _endpoints(config, credentials):
+    for endpoint in _list_endpoints(config, credentials):
         try:
             reply = await _call(endpoint, request)
         except grpc.aio.AioRpcError as failure:
             error = rpc.error_of(failure, endpoint.address)
-            if failure.code() not in UNANSWERED:
+            if failure.code() not in NO_RESPONSE_CODES:
                 raise error from failure
             errors.append(error)
         else:
@@ -61,36 +61,39 @@ async def rejoin(config: Config, credentials: Credentials) -> None:
     raise errors[0]
 
 
-async def _call(endpoint: Endpoint, request: pb.RejoinRequest) -> pb.RejoinResponse:
+async def _call(endpoint: RejoinEndpoint, request: pb.RejoinRequest) -> pb.RejoinResponse:
     trust = rpc.channel_credentials(rpc.Tls(b"", b"", endpoint.roots))
     options = [*rpc.CHANNEL_OPTIONS, rpc.as_named(endpoint.name)]
     async with grpc.aio.secure_channel(endpoint.address, trust, options=options) as channel:
-        reply: pb.RejoinResponse = await JoinServiceStub(channel).Rejoin(request, timeout=CALL_S)
+        reply: pb.RejoinResponse = await JoinServiceStub(channel).Rejoin(request, timeout=CALL_TIMEOUT_S)
     return reply
 
 
-def _endpoints(config: Config, credentials: Credentials) -> list[Endpoint]:
+def _list_endpoints(config: Config, credentials: Credentials) -> list[RejoinEndpoint]:
     """Return the endpoints to try.
 
     The main port may present either the cluster's own certificate or a public one, as a proxy does.
     """
-    folder = config.data_folder / FOLDER
-    joined = read_joined(folder)
+    folder = config.data_folder / CERTS_FOLDER
+    joined = read_join_record(folder)
     if joined is None:
         return [_configured_endpoint(config, credentials)]
     configured_hosts = [host for host, _ in rpc.places(config.node.gateways)] if config.node.gateways else []
     endpoints = [_configured_endpoint(config, credentials)] if (folder / KEY_FILE).exists() else []
     for host in dict.fromkeys([joined.host, *configured_hosts]):
         address = rpc.address(host, joined.port)
-        endpoints += [Endpoint(address, THE_GATEWAY.host, credentials.bundle), Endpoint(address, host, b"")]
+        endpoints += [
+            RejoinEndpoint(address, GATEWAY_IDENTITY.host, credentials.bundle),
+            RejoinEndpoint(address, host, b""),
+        ]
     return endpoints
 
 
-def _configured_endpoint(config: Config, credentials: Credentials) -> Endpoint:
+def _configured_endpoint(config: Config, credentials: Credentials) -> RejoinEndpoint:
     """Return the endpoint of the gateway that shares this node's settings."""
-    host = "127.0.0.1" if config.gateway.host in EVERYWHERE else config.gateway.host
+    host = "127.0.0.1" if config.gateway.host in WILDCARD_HOSTS else config.gateway.host
     address = rpc.address(host, config.gateway.port)
     if not config.tls.certificate_file:
-        return Endpoint(address, THE_GATEWAY.host, credentials.bundle)
+        return RejoinEndpoint(address, GATEWAY_IDENTITY.host, credentials.bundle)
     root, name = public_certificate(config, credentials)
-    return Endpoint(address, name, ssl.DER_cert_to_PEM_cert(root).encode())
+    return RejoinEndpoint(address, name, ssl.DER_cert_to_PEM_cert(root).encode())

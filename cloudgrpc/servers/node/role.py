@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.actions.nodes.refusals import Refusals
-from cloudgrpc.api.grpc.health import HealthReporter, services_of
-from cloudgrpc.api.grpc.identities import AT_NODES, Identities
-from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter
+from cloudgrpc.actions.nodes.rejected_requests import RejectedRequestLog
+from cloudgrpc.api.grpc.health import HealthReporter, full_service_names
+from cloudgrpc.api.grpc.identities import ALLOWED_ON_NODES, CertificateInterceptor
+from cloudgrpc.api.grpc.interceptors import ClusterSecretInterceptor, ErrorInterceptor, RequestMeter
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import GIB
@@ -22,16 +22,16 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CertificateRevoked, NodeRemoved, PapersExpired, UsageWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, rejoining, storage
-from cloudgrpc.servers.node.dialing import Dialer
 from cloudgrpc.servers.node.direct_server import DirectServer
-from cloudgrpc.servers.node.membership import Membership, NodeProfile, Trust
-from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
-from cloudgrpc.servers.renewal import by_gateway, keep_renewed, renew_if_due
-from cloudgrpc.servers.tls_failures import METHOD, heard
-from cloudgrpc.system.meters import Meters
-from cloudgrpc.trust.credentials import FOLDER
+from cloudgrpc.servers.node.membership import ClusterMembership, NodeProfile, NodeTrustState
+from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
+from cloudgrpc.servers.process import create_stop_event, run_async, run_until_stopped, stop_on_parent_exit
+from cloudgrpc.servers.renewal import keep_renewed, make_node_renewer, renew_if_due
+from cloudgrpc.servers.tls_failures import METHOD, watch_handshakes
+from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.trust.credentials import CERTS_FOLDER
 from cloudgrpc.trust.identity import node_identity
-from cloudgrpc.trust.join_record import read_joined, rename_gateway
+from cloudgrpc.trust.join_record import read_join_record, rename_gateway
 from cloudgrpc.trust.secrets import cluster_secret
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from cloudgrpc.servers.tls_failures import FailedHandshake
     from cloudgrpc.trust.credentials import Credentials
 
-GRACE_S = 1.0
+SHUTDOWN_GRACE_S = 1.0
 
 
 def run(config: Config, args: argparse.Namespace, upgrader: Upgrader | None = None) -> None:
@@ -104,39 +104,41 @@ async def serve(
     """
     _check_usage(node_id, port, capacity_gb, zone, http_port)
     await storage.wait_for_disk(config, node_id, store_url)
-    refusals = Refusals()
+    refusals = RejectedRequestLog()
 
-    def note(failed: FailedHandshake) -> None:
-        refusals.note(METHOD, failed.error(f"node {node_id}"), failed.visitor.host)
+    def on_failed_handshake(failed: FailedHandshake) -> None:
+        refusals.record(METHOD, failed.error(f"node {node_id}"), failed.visitor.host)
 
-    with heard(note):
+    with watch_handshakes(on_failed_handshake):
         if code is not None:
             await joining.join(config, node_id, code)
         credentials = joining.load_credentials(config, node_id)
-        trust = Trust(credentials, refusals) if credentials else None
+        trust = NodeTrustState(credentials, refusals) if credentials else None
         _check_plaintext(config, host, http_port, trust)
         secret = cluster_secret(config)
-        stop = stop_event()
+        stop = create_stop_event()
         if credentials and credentials.expires_at < time.time():
-            await until_stopped(stop, _rejoin(config, credentials))
+            await run_until_stopped(stop, _rejoin(config, credentials))
         store = await storage.open_store(config, node_id, store_url, int(capacity_gb * GIB), stop)
         if store is None:
             return
         try:
             readiness = NodeReadyInterceptor(node_id)
-            meters = Meters()
-            health = HealthReporter(readiness.look, services_of("NodeService"))
+            meters = ProcessMetrics()
+            health = HealthReporter(readiness.check_readiness, full_service_names("NodeService"))
             direct = DirectServer(store, config.node, meters, trust.tls if trust else None)
             server = _build_server(store, readiness, secret, config, meters, trust=trust, direct=direct)
             health.add_to(server)
             port = _listen(server, direct, host, port, trust)
-            http = _http_listener(meters, store, readiness, host, http_port) if http_port else None
+            http = _build_http_listener(meters, store, readiness, host, http_port) if http_port else None
             if http is not None:
                 await http.start()
             await server.start()
-            gateway = config.node.gateways or rpc.address(*_gateway_place(config, trust))
+            gateway = config.node.gateways or rpc.address(*_gateway_address(config, trust))
             http_address = rpc.address(host, http_port) if http_port else ""
-            _announce(store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason)
+            _print_startup_summary(
+                store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason
+            )
             profile = NodeProfile(
                 host,
                 port,
@@ -147,45 +149,45 @@ async def serve(
                 storage.reserve_bytes(config, store),
                 storage.disk_share(config, store),
             )
-            dialer = Dialer(
+            dialer = TunnelDialer(
                 (node_id, store.identity.instance_id), (host, port), gateway, secret, trust.tls if trust else None
             )
 
-            def joined(pool_bytes: int) -> None:
+            def on_joined(pool_bytes: int) -> None:
                 readiness.open()
                 print(
                     f"{node_id} joined the gateway at {gateway}; the pool size is now {format_size(pool_bytes)}",
                     flush=True,
                 )
 
-            membership = Membership(
+            membership = ClusterMembership(
                 store,
                 profile,
                 gateway,
                 secret,
-                joined,
+                on_joined,
                 trust=trust,
                 dialer=dialer,
-                on_renamed=_renaming(config, trust),
+                on_renamed=_make_rename_callback(config, trust),
                 upgrader=upgrader,
             )
             try:
-                await until_stopped(
+                await run_until_stopped(
                     stop,
-                    membership.keep(),
+                    membership.run(),
                     dialer.run(),
                     health.run(),
                     *storage.background_work(store, config),
                     *([_keep_renewed(config, credentials, membership, secret)] if credentials else []),
                     direct.run(),
                     *([upgrader.run()] if upgrader else []),
-                    *([parent_gone(stop)] if exit_with_parent else []),
+                    *([stop_on_parent_exit(stop)] if exit_with_parent else []),
                 )
             finally:
                 await health.stop()
                 if http is not None:
                     await http.stop()
-                await server.stop(GRACE_S)
+                await server.stop(SHUTDOWN_GRACE_S)
         finally:
             store.close()
 
@@ -199,12 +201,14 @@ async def _rejoin(config: Config, credentials: Credentials) -> None:
     await renew_if_due(credentials, rejoin, final=(PapersExpired, CertificateRevoked, NodeRemoved))
 
 
-async def _keep_renewed(config: Config, credentials: Credentials, membership: Membership, secret: AnySecret) -> None:
+async def _keep_renewed(
+    config: Config, credentials: Credentials, membership: ClusterMembership, secret: AnySecret
+) -> None:
     rejoin = partial(rejoining.rejoin, config, credentials)
-    await keep_renewed(credentials, by_gateway(credentials, lambda: membership.gateway, secret, rejoin))
+    await keep_renewed(credentials, make_node_renewer(credentials, lambda: membership.gateway, secret, rejoin))
 
 
-def _check_plaintext(config: Config, host: str, http_port: int, trust: Trust | None) -> None:
+def _check_plaintext(config: Config, host: str, http_port: int, trust: NodeTrustState | None) -> None:
     """Reject listening on a non-loopback address without TLS, unless the settings allow it."""
     if trust is None:
         rpc.check_listen(host, config.cluster.allow_plaintext)
@@ -237,33 +241,33 @@ def _build_server(
     readiness: NodeReadyInterceptor,
     secret: AnySecret,
     config: Config,
-    meters: Meters,
+    meters: ProcessMetrics,
     *,
-    trust: Trust | None,
+    trust: NodeTrustState | None,
     direct: DirectServer,
 ) -> grpc.aio.Server:
     """Build the gRPC server that serves chunks to gateways and other nodes. `trust` is None for plaintext."""
     interceptors = [
         RequestMeter(meters),
-        ErrorsToStatuses(trust.refusals.note) if trust else ErrorsToStatuses(),
-        *([Identities(AT_NODES, trust.refusal)] if trust else []),
-        ClusterSecret(secret),
+        ErrorInterceptor(trust.refusals.record) if trust else ErrorInterceptor(),
+        *([CertificateInterceptor(ALLOWED_ON_NODES, trust.check_revoked)] if trust else []),
+        ClusterSecretInterceptor(secret),
         readiness,
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.cluster_options() if trust else rpc.SERVER_OPTIONS)
 
     # Used to fetch a chunk from another node when a gateway asks this node to make a copy.
-    def reach(node_id: str, host: str, port: int) -> RemoteStore:
+    def connect_to_node(node_id: str, host: str, port: int) -> RemoteStore:
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
         return RemoteStore(
             node_id, host, port, secret, config.cluster.node_timeout_s, current_tls=tls, expected=expected
         )
 
-    add_node_disk(NodeDisk(store, reach, config.node), server, meters, direct.access)
+    add_node_disk(NodeDisk(store, connect_to_node, config.node), server, meters, direct.access)
     return server
 
 
-def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int, trust: Trust | None) -> int:
+def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int, trust: NodeTrustState | None) -> int:
     """Open the cluster port and the direct client port, and return the cluster port."""
     credentials = rpc.server_credentials(trust.tls, demand=True) if trust else None
     port = rpc.listen(server, host, port, "the PORT in: cloudgrpc node ID PORT CAPACITY_GB", credentials)
@@ -271,18 +275,20 @@ def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int,
     return port
 
 
-def _http_listener(
-    meters: Meters, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
+def _build_http_listener(
+    meters: ProcessMetrics, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
 ) -> HttpListener:
     # Imported here, so that nodes without an HTTP port start faster.
-    from cloudgrpc.api.http.metrics import NodeFigures
+    from cloudgrpc.api.http.metrics import NodeMetrics
     from cloudgrpc.api.http.monitoring import build_app
     from cloudgrpc.servers.http_listener import HttpListener
 
-    return HttpListener(build_app(NodeFigures(meters, store, readiness.look)), host, port, "--http-port")
+    return HttpListener(build_app(NodeMetrics(meters, store, readiness.check_readiness)), host, port, "--http-port")
 
 
-def _announce(store: NodeStore, address: str, gateway: str, http_address: str, read_only_reason: str) -> None:
+def _print_startup_summary(
+    store: NodeStore, address: str, gateway: str, http_address: str, read_only_reason: str
+) -> None:
     print(
         f"{store.name} listens on {address}, stores up to {format_size(store.capacity_bytes)} in {store.path}\n  "
         f"using {format_size(store.used_bytes)} in {store.chunk_count} chunks; joining the gateway at {gateway}"
@@ -292,17 +298,17 @@ def _announce(store: NodeStore, address: str, gateway: str, http_address: str, r
     )
 
 
-def _renaming(config: Config, trust: Trust | None) -> Callable[[str, str], None] | None:
+def _make_rename_callback(config: Config, trust: NodeTrustState | None) -> Callable[[str, str], None] | None:
     """Return a callback that saves the gateway's new hostname, or None if the settings specify the gateway."""
-    return partial(rename_gateway, config.data_folder / FOLDER) if trust and not config.node.gateways else None
+    return partial(rename_gateway, config.data_folder / CERTS_FOLDER) if trust and not config.node.gateways else None
 
 
-def _gateway_place(config: Config, trust: Trust | None) -> tuple[str, int]:
+def _gateway_address(config: Config, trust: NodeTrustState | None) -> tuple[str, int]:
     """Return the host and port of the gateway that this node connects to.
 
     A node with a certificate received these when it joined, and keeps using them until it joins again.
     """
     if trust is None:
         return config.gateway.host, config.gateway.port
-    joined = read_joined(config.data_folder / FOLDER)
-    return (joined.cluster_host, joined.cluster_port) if joined else config.cluster_place
+    joined = read_join_record(config.data_folder / CERTS_FOLDER)
+    return (joined.cluster_host, joined.cluster_port) if joined else config.cluster_endpoint

@@ -17,12 +17,12 @@ import msgspec
 from cloudgrpc.chunks.bucket import Bucket, BucketError
 from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.chunks.disk import DiskStore
-from cloudgrpc.chunks.durable import NewFile, Os, write_durably
+from cloudgrpc.chunks.durable_io import DiskOperations, NewFile, write_durably
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts import shared_quotas
 from cloudgrpc.errors import DiskFailed, LocalFile, StoreMismatch, StoreUnusable
-from cloudgrpc.servers.node import heirs_note, own_disk
-from cloudgrpc.servers.process import until_stopped
+from cloudgrpc.servers.node import disk_readme, mount_check
+from cloudgrpc.servers.process import run_until_stopped
 from cloudgrpc.text.reasons import system_reason
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ class UsedStore(msgspec.Struct, frozen=True):
 async def wait_for_disk(config: Config, node_id: str, url: str | None) -> None:
     """Wait until the node's disk is mounted. Call this first: it may also contain certificates and secrets."""
     if url is None:
-        await own_disk.wait_mounted(_folder(config, node_id))
+        await mount_check.wait_mounted(_node_folder(config, node_id))
 
 
 async def open_store(
@@ -59,19 +59,19 @@ async def open_store(
 
     Raises: StoreMismatch, StoreForeign, StoreUnusable, UsageWrong, and errors from `DiskStore.open`.
     """
-    folder = _folder(config, node_id)
+    folder = _node_folder(config, node_id)
     record = config.data_folder / f"node_store_{node_id}.json"
-    used = _read(record)
+    previous = _read_record(record)
     if url is None:
-        if used:
-            raise StoreMismatch(node_id=node_id, reason=f"it needs --store {used.url}")
-        kept_bytes = config.node.disk_reserve_mb * MIB
-        on_disk = DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=kept_bytes)
-        own_disk.remember(folder)
-        heirs_note.leave(folder)
-        if share := disk_share(config, on_disk):
-            await follow_disk(on_disk, share)
-        return on_disk
+        if previous:
+            raise StoreMismatch(node_id=node_id, reason=f"it needs --store {previous.url}")
+        reserved_bytes = config.node.disk_reserve_mb * MIB
+        disk_store = DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=reserved_bytes)
+        mount_check.remember(folder)
+        disk_readme.write(folder)
+        if share := disk_share(config, disk_store):
+            await update_capacity(disk_store, share)
+        return disk_store
     bucket = Bucket(url, config.store)
     if (folder / "identity.json").exists():
         raise StoreMismatch(node_id=node_id, reason=f"they're stored in {folder}")
@@ -79,11 +79,11 @@ async def open_store(
 
     async def open_and_record() -> None:
         nonlocal store
-        store = await _wait_for(bucket, node_id, capacity_bytes, used.instance_id if used else "")
-        if (using := UsedStore(bucket.url, store.identity.instance_id)) != used:
-            _write(record, using)
+        store = await _open_bucket_store(bucket, node_id, capacity_bytes, previous.instance_id if previous else "")
+        if (current := UsedStore(bucket.url, store.identity.instance_id)) != previous:
+            _write_record(record, current)
 
-    await until_stopped(stop, open_and_record())
+    await run_until_stopped(stop, open_and_record())
     return store
 
 
@@ -102,27 +102,25 @@ def disk_share(config: Config, store: NodeStore) -> float | None:
     is_following = shared_quotas.has_shared_quotas(config) and shared_quotas.is_measured_capacity(os.environ)
     if not is_following or reserve_bytes(config, store) is None:
         return None
-    has_data_folder = _folder(config, store.name).stat().st_dev == config.data_folder.stat().st_dev
-    return shared_quotas.SYSTEM_SHARE_OF_FREE if has_data_folder else shared_quotas.SHARE_OF_FREE
+    has_data_folder = _node_folder(config, store.name).stat().st_dev == config.data_folder.stat().st_dev
+    return shared_quotas.SYSTEM_DISK_FRACTION if has_data_folder else shared_quotas.FREE_SPACE_FRACTION
 
 
-async def follow_disk(store: NodeStore, share: float) -> None:
+async def update_capacity(store: NodeStore, share: float) -> None:
     """Set the store's capacity to a fraction of the space not used by other files.
 
     If the disk has failed, leave the capacity unchanged.
     """
     with suppress(DiskFailed):
         free_bytes = (await store.free_space()).free_bytes
-        store.capacity_bytes = shared_quotas.followed_capacity(
-            store.capacity_bytes, store.used_bytes, free_bytes, share
-        )
+        store.capacity_bytes = shared_quotas.next_capacity(store.capacity_bytes, store.used_bytes, free_bytes, share)
 
 
-def _folder(config: Config, node_id: str) -> Path:
+def _node_folder(config: Config, node_id: str) -> Path:
     return config.data_folder / f"node_storage_{node_id}"
 
 
-async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:
+async def _open_bucket_store(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:
     """Open the node's object store, retrying on transient errors. Raises: StoreUnusable.
 
     `instance_id` identifies the store that the node used before, and is "" on the first start.
@@ -140,7 +138,7 @@ async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_
         await asyncio.sleep(RETRY_S)
 
 
-def _read(path: Path) -> UsedStore | None:
+def _read_record(path: Path) -> UsedStore | None:
     try:
         return msgspec.json.decode(path.read_bytes(), type=UsedStore)
     except (FileNotFoundError, NotADirectoryError):
@@ -151,11 +149,11 @@ def _read(path: Path) -> UsedStore | None:
         raise LocalFile(path=path, reason=error) from error
 
 
-def _write(path: Path, used: UsedStore) -> None:
-    aside = path.with_suffix(".json.new")
+def _write_record(path: Path, used: UsedStore) -> None:
+    temp_path = path.with_suffix(".json.new")
     try:
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        aside.unlink(missing_ok=True)
-        write_durably(Os(), NewFile(aside, path, [msgspec.json.encode(used) + b"\n"]))
+        temp_path.unlink(missing_ok=True)
+        write_durably(DiskOperations(), NewFile(temp_path, path, [msgspec.json.encode(used) + b"\n"]))
     except OSError as error:
         raise LocalFile(path=path, reason=system_reason(error)) from error

@@ -13,8 +13,8 @@ from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.system.files import write_private
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -24,19 +24,19 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
-CLOSING = (
+CLOSE_WARNING = (
     "You're about to close the account for {email}:",
     "- Your other sessions will be signed out, and you'll lose access to your files.",
     "- Your files will be permanently deleted after a grace period. You'll see the date once the account is closed.",
     "- Until then, you can reopen your account with: account reopen",
     "- Download your files first. To save your account data, run: account export FILE",
 )
-NOT_PAID_BACK = "- Paid storage won't be refunded or paused."
-CONFIRMING = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
+NO_REFUND_WARNING = "- Paid storage won't be refunded or paused."
+CODE_PROMPT = "We're sending you a code. Enter it to confirm, or press Ctrl-D to cancel."
 
 
-def _whoami_parser() -> Parser:
-    parser = Parser("whoami", "Show who is signed in and when the session expires.", "whoami\nwhoami --json")
+def _whoami_parser() -> CommandParser:
+    parser = CommandParser("whoami", "Show who is signed in and when the session expires.", "whoami\nwhoami --json")
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -54,8 +54,8 @@ class AccountCommands:
             Command("Rename, export, close or reopen your account.", self._account_parser(), run_action),
         ]
 
-    def _account_parser(self) -> Parser:
-        parser = Parser(
+    def _account_parser(self) -> CommandParser:
+        parser = CommandParser(
             "account",
             "View or manage your account.",
             """
@@ -68,11 +68,11 @@ class AccountCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        actions = Actions(parser, self._show)
+        actions = SubcommandSet(parser, self._show)
         name = actions.add("name", self._rename, "Change your name.", 'account name "Alice Ndi"')
         name.add_argument("full_name", metavar="NAME", nargs="+", help="your new name")
-        words = "Change your email address. You'll need the codes sent to your old and new addresses."
-        email = actions.add("email", self._change_email, words, "account email alice@example.cm")
+        description = "Change your email address. You'll need the codes sent to your old and new addresses."
+        email = actions.add("email", self._change_email, description, "account email alice@example.cm")
         email.add_argument("email", metavar="EMAIL", help="your new email address")
         export = actions.add(
             "export",
@@ -91,7 +91,7 @@ class AccountCommands:
         session = self._session()
         me = account.who_am_i(session)
         if args.json:
-            render.print_json(_facts(me, session.gateway.address))
+            render.print_json(_account_to_json(me, session.gateway.address))
             return
         print(f"{render.printable(me.full_name)} <{render.printable(me.email)}>")
         print(f"on {session.gateway.address}, account created {render.local_time(me.created_at)}")
@@ -142,12 +142,12 @@ class AccountCommands:
         me = account.who_am_i(session)
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
-        for line in CLOSING:
+        for line in CLOSE_WARNING:
             self._user.tell(line.format(email=me.email))
         if not is_without_purchases(tiers(session.gateway, session.token)):
-            self._user.tell(NOT_PAID_BACK)
-        self._user.tell(CONFIRMING)
-        closes_at = account.close(session, self._sign_in.prove(me.email))
+            self._user.tell(NO_REFUND_WARNING)
+        self._user.tell(CODE_PROMPT)
+        closes_at = account.close(session, self._sign_in.verify_email(me.email))
         print(
             f"Your account is closed. Your files will be deleted on {render.local_time(closes_at)}. To keep them, "
             "run: account reopen"
@@ -158,7 +158,7 @@ class AccountCommands:
         print("Your account has been reopened.")
 
 
-def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
+def _account_to_json(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
     """Return the account as JSON data.
 
     user_id email full_name

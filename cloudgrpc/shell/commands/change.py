@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.shell.files.changes import Changes
-from cloudgrpc.shell.files.removal import Manner, Removal
+from cloudgrpc.shell.files.changes import ShellFileOperations
+from cloudgrpc.shell.files.removal import EntryRemover, RemoveOptions
 from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, Parser, add_if_version
+from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version
 
 if TYPE_CHECKING:
     import argparse
@@ -19,8 +19,8 @@ if TYPE_CHECKING:
 PERMANENT_HELP = "delete permanently and free up storage now; this can't be undone"
 
 
-def _mkdir_parser() -> Parser:
-    parser = Parser(
+def _mkdir_parser() -> CommandParser:
+    parser = CommandParser(
         "mkdir",
         "Create folders in your drive, or in a shared folder that you can edit.",
         """
@@ -29,7 +29,7 @@ def _mkdir_parser() -> Parser:
         mkdir -- -odd-                anything after -- is a name, not an option
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="folders to create"))
+    REMOTE.apply_to(parser.add_argument("paths", metavar="PATH", nargs="+", help="folders to create"))
     parser.add_argument(
         "-p",
         "--parents",
@@ -39,8 +39,8 @@ def _mkdir_parser() -> Parser:
     return parser
 
 
-def _mv_parser() -> Parser:
-    parser = Parser(
+def _mv_parser() -> CommandParser:
+    parser = CommandParser(
         "mv",
         """
         Move files and folders into a folder, or rename one. Versions and shares are
@@ -58,8 +58,8 @@ def _mv_parser() -> Parser:
     return parser
 
 
-def _cp_parser() -> Parser:
-    parser = Parser(
+def _cp_parser() -> CommandParser:
+    parser = CommandParser(
         "cp",
         """
         Copy files within your drive, or copy files shared with you. Use -r for folders.
@@ -82,8 +82,8 @@ def _cp_parser() -> Parser:
     return parser
 
 
-def _rm_parser() -> Parser:
-    parser = Parser(
+def _rm_parser() -> CommandParser:
+    parser = CommandParser(
         "rm",
         """
         Move files and folders to the trash, or delete them permanently. You can restore
@@ -96,7 +96,7 @@ def _rm_parser() -> Parser:
         rm -r --permanent /old          asks for confirmation in a terminal
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="files and folders to delete"))
+    REMOTE.apply_to(parser.add_argument("paths", metavar="PATH", nargs="+", help="files and folders to delete"))
     parser.add_argument("-r", "--recursive", action="store_true", help="delete folders and their contents")
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
     add_yes(parser)
@@ -104,8 +104,8 @@ def _rm_parser() -> Parser:
     return parser
 
 
-def _delete_parser() -> Parser:
-    parser = Parser(
+def _delete_parser() -> CommandParser:
+    parser = CommandParser(
         "delete",
         "Move a file or an entire folder to the trash, or delete it permanently.",
         """
@@ -113,21 +113,21 @@ def _delete_parser() -> Parser:
         delete --permanent 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607   even if it's in the trash
         """,
     )
-    REMOTE.on(parser.add_argument("path", metavar="PATH_OR_ID", help="file or folder to delete"))
+    REMOTE.apply_to(parser.add_argument("path", metavar="PATH_OR_ID", help="file or folder to delete"))
     parser.add_argument("--permanent", action="store_true", help=PERMANENT_HELP)
     return parser
 
 
-def _add_sources_and_target(parser: Parser) -> None:
-    REMOTE.on(
+def _add_sources_and_target(parser: CommandParser) -> None:
+    REMOTE.apply_to(
         parser.add_argument(
             "sources", metavar="SRC", nargs="+", help="files and folders; wildcards * ? [abc] are supported"
         )
     )
-    REMOTE.on(parser.add_argument("target", metavar="DST", help="an existing folder, or a new name"))
+    REMOTE.apply_to(parser.add_argument("target", metavar="DST", help="an existing folder, or a new name"))
 
 
-def add_yes(parser: Parser) -> None:
+def add_yes(parser: CommandParser) -> None:
     parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt (always skipped in scripts)")
 
 
@@ -156,11 +156,11 @@ class ChangeCommands:
         self._changes().copy(args.sources, args.target, args.recursive, args.replace, args.if_version)
 
     def _rm(self, args: argparse.Namespace) -> None:
-        removal = Removal(self._session(), self._places())
-        removal.remove(args.paths, Manner(args.recursive, args.permanent, args.yes, args.if_version))
+        removal = EntryRemover(self._session(), self._places())
+        removal.remove(args.paths, RemoveOptions(args.recursive, args.permanent, args.yes, args.if_version))
 
     def _delete(self, args: argparse.Namespace) -> None:
-        Removal(self._session(), self._places()).delete(args.path, args.permanent)
+        EntryRemover(self._session(), self._places()).delete(args.path, args.permanent)
 
-    def _changes(self) -> Changes:
-        return Changes(self._session(), self._places())
+    def _changes(self) -> ShellFileOperations:
+        return ShellFileOperations(self._session(), self._places())

@@ -11,11 +11,11 @@ from cloudgrpc.client.address import ID, SHARED
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import dates, render
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
-from cloudgrpc.terminal.parser import Command, Parser, whole_number
-from cloudgrpc.terminal.sizes import size
+from cloudgrpc.terminal.parser import Command, CommandParser, whole_number
+from cloudgrpc.terminal.sizes import parse_size
 from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
-    from cloudgrpc.shell.files.usage import Sums
+    from cloudgrpc.shell.files.usage import FolderSizeTotals
 
 KINDS = {"file": "file", "f": "file", "folder": "folder", "d": "folder"}
 TYPES = {
@@ -36,8 +36,8 @@ TYPES = {
 }
 
 
-def _find_parser() -> Parser:
-    parser = Parser(
+def _find_parser() -> CommandParser:
+    parser = CommandParser(
         "find",
         """
         Search a folder and its subfolders by partial name (ignoring case and accents),
@@ -54,10 +54,10 @@ def _find_parser() -> Parser:
         find . --type folder
         """,
     )
-    words = parser.add_argument(
+    positional = parser.add_argument(
         "words", metavar="FOLDER NAME", nargs="*", help="folder to search in and name to search for"
     )
-    REMOTE_FOLDER.on(words)
+    REMOTE_FOLDER.apply_to(positional)
     parser.add_argument("--name", metavar="NAME", help="name to search for, even if it looks like a folder path")
     kind = parser.add_argument(
         "--type", metavar="TYPE", help=f"file, folder, {', '.join(TYPES)}, or a MIME type such as image/png"
@@ -67,7 +67,7 @@ def _find_parser() -> Parser:
     for option in ("name", "type"):
         parser.add_argument(f"-{option}", dest=option, help=argparse.SUPPRESS)
     parser.add_argument(
-        "--larger", metavar="SIZE", type=size, default=0, help="only files larger than this size, such as 10M"
+        "--larger", metavar="SIZE", type=parse_size, default=0, help="only files larger than this size, such as 10M"
     )
     parser.add_argument(
         "--newer",
@@ -78,8 +78,8 @@ def _find_parser() -> Parser:
     return parser
 
 
-def _du_parser() -> Parser:
-    parser = Parser(
+def _du_parser() -> CommandParser:
+    parser = CommandParser(
         "du",
         """
         Show folder sizes, largest first, with the total on the last line. Only the latest
@@ -92,7 +92,7 @@ def _du_parser() -> Parser:
         du -d 0 /photos /music  totals only
         """,
     )
-    REMOTE.on(
+    REMOTE.apply_to(
         parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders (default: current folder)")
     )
     parser.add_argument(
@@ -107,8 +107,8 @@ def _du_parser() -> Parser:
     return parser
 
 
-def _favourites_parser() -> Parser:
-    parser = Parser(
+def _favourites_parser() -> CommandParser:
+    parser = CommandParser(
         "favourites",
         """
         List your favourites, or add files and folders to them. Only you can see your
@@ -120,7 +120,7 @@ def _favourites_parser() -> Parser:
         favourites --remove *.jpg
         """,
     )
-    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders to add"))
+    REMOTE.apply_to(parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders to add"))
     parser.add_argument("--remove", action="store_true", help="remove items from your favourites without deleting them")
     parser.add_argument("--json", action="store_true", help="print the list as JSON")
     return parser
@@ -142,48 +142,48 @@ class FindCommands:
     def _find(self, args: argparse.Namespace) -> None:
         from cloudgrpc.client.search import search
 
-        where, name = split_words(args.words, args.name)
+        folder, name = split_arguments(args.words, args.name)
         now = self._session().now() if args.newer else datetime.now(UTC)
         request = wanted(name, args.type or "", args.larger, args.newer, now)
-        found = (place for page in search(self._session(), self._places().folder(where), request) for place in page)
-        self._print(sorted(found, key=lambda place: path_key(place.path)), as_json=args.json)
+        matches = (place for page in search(self._session(), self._places().folder(folder), request) for place in page)
+        self._print(sorted(matches, key=lambda place: path_key(place.path)), as_json=args.json)
 
     def _favourites(self, args: argparse.Namespace) -> None:
         """Add or remove the given favourites. Without paths, or with --json, print all favourites.
 
         `attempts` lets the remaining items continue after a failure, and `finish` reports the failures.
         """
-        from cloudgrpc.client.favourites import favourites, set_favourite
+        from cloudgrpc.client.favourites import list_favourites, set_favourite
 
         if args.remove and not args.paths:
             raise UsageWrong(reason="--remove requires the files or folders to remove from your favourites")
-        attempts = Attempts()
-        for place in attempts.named(self._places(), args.paths):
-            with attempts.one():
+        attempts = BulkOperation()
+        for place in attempts.resolve(self._places(), args.paths):
+            with attempts.attempt():
                 set_favourite(self._session(), place, is_favourite=not args.remove)
                 if not args.json:
                     print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}in your favourites.")
         if args.json or not args.paths:
-            self._print(favourites(self._session()), as_json=args.json)
+            self._print(list_favourites(self._session()), as_json=args.json)
         attempts.finish("changed")
 
-    def _print(self, found: list[RemotePlace], *, as_json: bool) -> None:
+    def _print(self, items: list[RemotePlace], *, as_json: bool) -> None:
         places = self._places()
         if as_json:
-            render.print_json_list(_found_facts(found))
+            render.print_json_list(_items_to_json(items))
         elif sys.stdout.isatty():
-            _print_table(found, places)
+            _print_table(items, places)
         else:
-            for place in found:
+            for place in items:
                 print(render.printable(places.near(place)))
 
     def _du(self, args: argparse.Namespace) -> None:
         places = self._places()
-        attempts = Attempts()
-        totals: list[Sums] = []
-        for place in attempts.named(places, args.paths or ["."]):
-            with attempts.one():
-                totals.append(self._sums(place, args.depth))
+        attempts = BulkOperation()
+        totals: list[FolderSizeTotals] = []
+        for place in attempts.resolve(places, args.paths or ["."]):
+            with attempts.attempt():
+                totals.append(self._sum_sizes(place, args.depth))
         lines = [line for sums in totals for line in sums.largest_first()]
         if args.json:
             render.print_json([{"path": path, "size": total.size, "files": total.files} for path, total in lines])
@@ -195,15 +195,15 @@ class FindCommands:
             render.print_table(["Size", "Files", "Path"], rows, right=["Size", "Files"])
         attempts.finish("measured")
 
-    def _sums(self, place: RemotePlace, depth: int) -> Sums:
+    def _sum_sizes(self, place: RemotePlace, depth: int) -> FolderSizeTotals:
         """Add up the sizes of all files under a path, with totals for `depth` levels of subfolders.
 
         A search with no criteria returns everything under the folder, which avoids listing each subfolder.
         """
         from cloudgrpc.client.search import search
-        from cloudgrpc.shell.files.usage import Sums
+        from cloudgrpc.shell.files.usage import FolderSizeTotals
 
-        sums = Sums(place.path, depth)
+        sums = FolderSizeTotals(place.path, depth)
         if place.file:
             sums.add(place)
             return sums
@@ -212,12 +212,12 @@ class FindCommands:
                 reason=f"{place.path} is only a list of what's shared with you; specify a folder inside it"
             )
         for page in search(self._session(), place, pb.SearchFilesRequest()):
-            for inner in page:
-                sums.add(inner)
+            for descendant in page:
+                sums.add(descendant)
         return sums
 
 
-def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
+def split_arguments(words: Sequence[str], name: str | None) -> tuple[str, str]:
     """Split the `find` arguments into the folder to search and the name to look for ("" matches any name).
 
     `name` is the value of --name. Raises: UsageWrong.
@@ -227,7 +227,7 @@ def split_words(words: Sequence[str], name: str | None) -> tuple[str, str]:
             return ".", name or ""
         case [folder] if name is not None:
             return folder, name
-        case [word] if _is_folder_word(word):
+        case [word] if _is_folder_argument(word):
             return word, ""
         case [word]:
             return ".", word
@@ -256,22 +256,22 @@ def wanted(name: str, kind: str, larger_than: int, newer: str | None, now: datet
     return request
 
 
-def _is_folder_word(word: str) -> bool:
+def _is_folder_argument(word: str) -> bool:
     return word.startswith(("/", SHARED)) or word in {".", ".."} or word.endswith("/") or ID.fullmatch(word) is not None
 
 
-def _found_facts(found: list[RemotePlace]) -> Iterator[dict[str, object]]:
-    from cloudgrpc.shell.files.entries import facts
+def _items_to_json(items: list[RemotePlace]) -> Iterator[dict[str, object]]:
+    from cloudgrpc.shell.files.entries import to_json
 
-    return map(facts, found)
+    return map(to_json, items)
 
 
-def _print_table(found: list[RemotePlace], places: Places) -> None:
+def _print_table(items: list[RemotePlace], places: Places) -> None:
     from cloudgrpc.shell.files.entries import modified_cell, name_cell, name_style, size_cell
     from cloudgrpc.terminal.stream_table import StreamTable
 
-    if not found:
+    if not items:
         print("No matches found.")
         return
-    rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in found]
-    StreamTable(["Size", "Modified", "Path"], right=["Size"]).add(rows, [name_style(place) for place in found])
+    rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in items]
+    StreamTable(["Size", "Modified", "Path"], right=["Size"]).add(rows, [name_style(place) for place in items])

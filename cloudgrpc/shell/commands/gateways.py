@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import GatewayUnknown
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -26,13 +26,13 @@ class GatewayCommands:
         self._connected = connected
 
     def commands(self) -> list[Command]:
-        parser = Parser(
+        parser = CommandParser(
             "gateways",
             "List the gateways saved on this computer, or forget one.",
             "gateways\ngateways forget 127.0.0.1:50051",
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        forget = Actions(parser, self._list).add(
+        forget = SubcommandSet(parser, self._list).add(
             "forget",
             self._forget,
             "Remove a gateway's saved sign-in and forget that it uses TLS.",
@@ -46,7 +46,7 @@ class GatewayCommands:
     def _addresses(self) -> list[str]:
         return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
 
-    def _facts(self, address: str) -> dict[str, object]:
+    def _gateway_to_json(self, address: str) -> dict[str, object]:
         """Return the details saved on this computer for a gateway, as JSON data.
 
         "tls" is "ca" for stored CA certificates, "system" for the CAs that the system trusts, or null if the gateway
@@ -63,11 +63,11 @@ class GatewayCommands:
         }
 
     def _list(self, args: argparse.Namespace) -> None:
-        gateways = [self._facts(address) for address in self._addresses()]
+        gateways = [self._gateway_to_json(address) for address in self._addresses()]
         if args.json:
             render.print_json(gateways)
         elif gateways:
-            render.print_table(["Gateway", "TLS", "Signed in"], [_row(each) for each in gateways])
+            render.print_table(["Gateway", "TLS", "Signed in"], [_row(gateway) for gateway in gateways])
         else:
             print("No gateways are saved on this computer.")
 
@@ -85,5 +85,5 @@ class GatewayCommands:
 
 
 def _row(facts: dict[str, object]) -> list[str]:
-    who = f"{facts['email'] or 'no'}{'  (last sign-in)' if facts['is_last'] else ''}"
-    return [render.printable(str(cell)) for cell in (facts["address"], facts["tls"] or "no", who)]
+    signed_in = f"{facts['email'] or 'no'}{'  (last sign-in)' if facts['is_last'] else ''}"
+    return [render.printable(str(cell)) for cell in (facts["address"], facts["tls"] or "no", signed_in)]

@@ -8,13 +8,13 @@ from cloudgrpc.client import history
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.commands.change import add_yes
 from cloudgrpc.shell.files import rewinding
-from cloudgrpc.shell.files.restoring import RestoreOptions, Restoring
-from cloudgrpc.shell.files.trash import Trash
-from cloudgrpc.shell.files.versions import Versions
+from cloudgrpc.shell.files.trash import ShellTrash
+from cloudgrpc.shell.files.trash_restore import RestoreOptions, TrashRestorer
+from cloudgrpc.shell.files.versions import ShellVersions
 from cloudgrpc.terminal import dates
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
-from cloudgrpc.terminal.parser import Command, Parser, add_if_version, version_number
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, version_number
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -23,11 +23,11 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
 
-FROM_TRASH = "the item's name, original path, ID or ID prefix"
+TRASH_ITEM_HELP = "the item's name, original path, ID or ID prefix"
 
 
-def _restore_parser() -> Parser:
-    parser = Parser(
+def _restore_parser() -> CommandParser:
+    parser = CommandParser(
         "restore",
         """
         Restore files and folders from the trash to their original location. If the name
@@ -43,12 +43,12 @@ def _restore_parser() -> Parser:
         restore --since 2h                 everything deleted in the last two hours
         """,
     )
-    TRASH.on(parser.add_argument("names", metavar="NAME", nargs="*", help=FROM_TRASH))
-    words = (
+    TRASH.apply_to(parser.add_argument("names", metavar="NAME", nargs="*", help=TRASH_ITEM_HELP))
+    since_help = (
         "instead of NAME, restore everything deleted since DATE: 30m, yesterday, '2026-12-31 18:00'; implies --anyway"
     )
-    parser.add_argument("--since", metavar="DATE", help=words)
-    REMOTE_FOLDER.on(parser.add_argument("--to", metavar="FOLDER", help="restore to this existing folder"))
+    parser.add_argument("--since", metavar="DATE", help=since_help)
+    REMOTE_FOLDER.apply_to(parser.add_argument("--to", metavar="FOLDER", help="restore to this existing folder"))
     parser.add_argument("--as", metavar="NAME", dest="name", default="", help="restore with this name")
     parser.add_argument(
         "--anyway",
@@ -58,8 +58,8 @@ def _restore_parser() -> Parser:
     return parser
 
 
-def _rewind_parser() -> Parser:
-    parser = Parser(
+def _rewind_parser() -> CommandParser:
+    parser = CommandParser(
         "rewind",
         """
         Rewind a folder's contents, names and locations to a point in the last 30 days.
@@ -73,7 +73,7 @@ def _rewind_parser() -> Parser:
         rewind --undo                      undo the last rewind
         """,
     )
-    REMOTE_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", help="a folder in your drive"))
+    REMOTE_FOLDER.apply_to(parser.add_argument("path", metavar="FOLDER", nargs="?", help="a folder in your drive"))
     parser.add_argument(
         "--to",
         metavar="DATE",
@@ -95,7 +95,7 @@ def _rewind_parser() -> Parser:
     return parser
 
 
-class _VersionsParser(Parser):
+class _VersionsParser(CommandParser):
     """A parser that reads `versions PATH` as `versions list PATH`."""
 
     ACTIONS = ("list", "restore", "rm")
@@ -121,8 +121,8 @@ class HistoryCommands:
             Command("Rewind a folder to an earlier point in time.", _rewind_parser(), self._rewind),
         ]
 
-    def _trash_parser(self) -> Parser:
-        parser = Parser(
+    def _trash_parser(self) -> CommandParser:
+        parser = CommandParser(
             "trash",
             """
             List the deleted items you can restore, newest first, with their expiry dates.
@@ -136,7 +136,7 @@ class HistoryCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON, with full IDs")
-        actions = Actions(parser, self._trash)
+        actions = SubcommandSet(parser, self._trash)
         empty = actions.add(
             "empty", self._empty, "Permanently delete everything in the trash.", "trash empty\ntrash empty --yes"
         )
@@ -144,11 +144,11 @@ class HistoryCommands:
         remove = actions.add(
             "rm", self._remove, "Permanently delete items from the trash.", "trash rm old.iso\ntrash rm 3f9c2a17"
         )
-        TRASH.on(remove.add_argument("names", metavar="NAME", nargs="+", help=FROM_TRASH))
+        TRASH.apply_to(remove.add_argument("names", metavar="NAME", nargs="+", help=TRASH_ITEM_HELP))
         add_yes(remove)
         return parser
 
-    def _versions_parser(self) -> Parser:
+    def _versions_parser(self) -> CommandParser:
         parser = _VersionsParser(
             "versions",
             """
@@ -172,10 +172,10 @@ class HistoryCommands:
             "\n       versions rm PATH --older [--yes]"
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        actions = Actions(parser, self._versions)
-        REMOTE.on(actions.added)
+        actions = SubcommandSet(parser, self._versions)
+        REMOTE.apply_to(actions.added)
         listing = actions.add("list", self._versions, "List a file's versions.", "versions list plan.odt")
-        REMOTE.on(listing.add_argument("path", metavar="PATH", help="a file"))
+        REMOTE.apply_to(listing.add_argument("path", metavar="PATH", help="a file"))
         listing.add_argument("--json", action="store_true", help="print as JSON")
         restore = actions.add(
             "restore",
@@ -183,7 +183,7 @@ class HistoryCommands:
             "Restore a previous version by saving a copy as the latest version. No versions are lost.",
             "versions restore plan.odt 3",
         )
-        REMOTE.on(restore.add_argument("path", metavar="PATH", help="a file"))
+        REMOTE.apply_to(restore.add_argument("path", metavar="PATH", help="a file"))
         restore.add_argument("number", metavar="N", type=version_number, help="version number")
         add_if_version(restore, "restore only if the file's latest version is N")
         add_yes(restore)
@@ -193,7 +193,7 @@ class HistoryCommands:
             "Permanently delete previous versions.",
             "versions rm plan.odt 1 2\nversions rm / --older",
         )
-        REMOTE.on(remove.add_argument("path", metavar="PATH", help="a file (or a folder, with --older)"))
+        REMOTE.apply_to(remove.add_argument("path", metavar="PATH", help="a file (or a folder, with --older)"))
         remove.add_argument("numbers", metavar="N", nargs="*", type=version_number, help="version numbers")
         remove.add_argument(
             "--older",
@@ -204,17 +204,17 @@ class HistoryCommands:
         return parser
 
     def _trash(self, args: argparse.Namespace) -> None:
-        trash = Trash(self._session(), self._places())
+        trash = ShellTrash(self._session(), self._places())
         if args.json:
             trash.print_json()
         else:
             trash.print()
 
     def _empty(self, args: argparse.Namespace) -> None:
-        Trash(self._session(), self._places()).empty(args.yes)
+        ShellTrash(self._session(), self._places()).empty(args.yes)
 
     def _remove(self, args: argparse.Namespace) -> None:
-        Trash(self._session(), self._places()).remove(args.names, args.yes)
+        ShellTrash(self._session(), self._places()).remove(args.names, args.yes)
 
     def _restore(self, args: argparse.Namespace) -> None:
         if bool(args.names) == (args.since is not None):
@@ -225,36 +225,38 @@ class HistoryCommands:
             )
         places = self._places()
         if args.since is not None:
-            Restoring(self._session(), places).restore_since(args.since)
+            TrashRestorer(self._session(), places).restore_since(args.since)
             return
         folder = None if args.to is None else places.folder(args.to)
-        Restoring(self._session(), places).restore(args.names, RestoreOptions(folder, args.name, args.anyway))
+        TrashRestorer(self._session(), places).restore(args.names, RestoreOptions(folder, args.name, args.anyway))
 
     def _rewind(self, args: argparse.Namespace) -> None:
-        given = (args.path is not None, args.to is not None, args.undo)
-        if given not in {(True, True, False), (False, False, True)}:
+        provided = (args.path is not None, args.to is not None, args.undo)
+        if provided not in {(True, True, False), (False, False, True)}:
             raise UsageWrong(reason="specify either FOLDER with --to DATE, or --undo")
         session = self._session()
         folder = None if args.undo else self._places().folder(args.path)
-        moment = "" if args.undo else dates.start(args.to, session.now())
-        preview = history.preview_rewind(session, folder, moment, reveal=args.reveal, trash_photos=args.trash_photos)
+        timestamp = "" if args.undo else dates.start(args.to, session.now())
+        preview = history.preview_rewind(session, folder, timestamp, reveal=args.reveal, trash_photos=args.trash_photos)
         rewinding.rewind(session, preview, is_dry_run=args.dry_run, is_sure=args.yes)
 
     def _versions(self, args: argparse.Namespace) -> None:
-        versions = Versions(self._session(), self._places())
+        versions = ShellVersions(self._session(), self._places())
         if args.json:
             versions.print_json(args.path)
         else:
             versions.print(args.path)
 
     def _restore_version(self, args: argparse.Namespace) -> None:
-        Versions(self._session(), self._places()).restore(args.path, args.number, args.if_version, is_sure=args.yes)
+        ShellVersions(self._session(), self._places()).restore(
+            args.path, args.number, args.if_version, is_sure=args.yes
+        )
 
     def _remove_versions(self, args: argparse.Namespace) -> None:
         if bool(args.numbers) == args.older:
             raise UsageWrong(reason="specify either version numbers or --older")
-        versions = Versions(self._session(), self._places())
+        versions = ShellVersions(self._session(), self._places())
         if args.older:
-            versions.remove_older(args.path, args.yes)
+            versions.remove_previous(args.path, args.yes)
         else:
             versions.remove(args.path, args.numbers)

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.terminal import key_text, render
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -21,7 +21,7 @@ class KeyCommands:
         self._session = session
 
     def commands(self) -> list[Command]:
-        parser = Parser(
+        parser = CommandParser(
             "keys",
             "List, create or revoke access keys. An access key lets an app use your files without signing in.",
             """
@@ -32,30 +32,33 @@ class KeyCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        actions = Actions(parser, self._list)
+        actions = SubcommandSet(parser, self._list)
         example = "keys add frame --folder /photos --read-only --until 90d"
         key_text.add_options(
             actions.add("add", self._add, "Create an access key. It will only be shown once.", example)
         )
-        end = actions.add(
-            "end", self._end, "Revoke an access key. It will stop working everywhere immediately.", "keys end nightly"
+        revoke = actions.add(
+            "end",
+            self._revoke,
+            "Revoke an access key. It will stop working everywhere immediately.",
+            "keys end nightly",
         )
-        end.add_argument("name", metavar="NAME", help="key name or ID")
-        end.add_argument(
+        revoke.add_argument("name", metavar="NAME", help="key name or ID")
+        revoke.add_argument(
             "--with-links", action="store_true", help="also disable the public links created with this key"
         )
         return [Command("Manage access keys for apps.", parser, run_action)]
 
     def _list(self, args: argparse.Namespace) -> None:
-        found = account.keys(self._session())
+        response = account.list_keys(self._session())
         key_text.print_all(
-            found.keys, "You don't have any access keys. Create one with: keys add NAME", is_json=args.json
+            response.keys, "You don't have any access keys. Create one with: keys add NAME", is_json=args.json
         )
 
     def _add(self, args: argparse.Namespace) -> None:
         session = self._session()
-        key_text.print_added(account.add_key(session, key_text.options(args, session.now)), is_json=args.json)
+        key_text.print_added(account.add_key(session, key_text.parse_options(args, session.now)), is_json=args.json)
 
-    def _end(self, args: argparse.Namespace) -> None:
-        account.end_key(self._session(), args.name, with_links=args.with_links)
+    def _revoke(self, args: argparse.Namespace) -> None:
+        account.revoke_key(self._session(), args.name, with_links=args.with_links)
         print(f"Access key {render.printable(args.name)} revoked.")

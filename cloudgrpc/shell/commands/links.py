@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.files.links import OwnLinks
+from cloudgrpc.shell.files.links import ShellLinks
 from cloudgrpc.terminal import dates, sizes, terminal
 from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
 
-LINK = "the link's ID (shown by the links command) or URL, or the path of a file or folder that has only one link"
+LINK_HELP = "the link's ID (shown by the links command) or URL, or the path of a file or folder that has only one link"
 MAX_DOWNLOADS = 1_000_000_000
 
 
-def _link_parser() -> Parser:
-    parser = Parser(
+def _link_parser() -> CommandParser:
+    parser = CommandParser(
         "link",
         """
         Create a public link to a file or folder and print its URL. Anyone with the link
@@ -40,12 +40,12 @@ def _link_parser() -> Parser:
         link /class --join-write --until 14d
         """,
     )
-    REMOTE.on(parser.add_argument("path", metavar="PATH", help="the file or folder"))
+    REMOTE.apply_to(parser.add_argument("path", metavar="PATH", help="the file or folder"))
     _add_options(parser)
     return parser
 
 
-def _add_options(parser: Parser) -> None:
+def _add_options(parser: CommandParser) -> None:
     parser.add_argument(
         "--until", metavar="DATE", help="when the link expires: 2026-12-31, '2026-12-31 18:00', 12h, 7d, never"
     )
@@ -56,14 +56,14 @@ def _add_options(parser: Parser) -> None:
     )
     parser.add_argument("--downloads", type=int, metavar="N", help="limit the link to N downloads; 0 for no limit")
     access = parser.add_mutually_exclusive_group()
-    for flag, value, words in [
+    for flag, value, help_text in [
         ("--read-only", "read", "visitors can only download (default)"),
         ("--upload", "upload", "visitors can also upload files to the folder"),
         ("--upload-only", "drop", "visitors can upload files to the folder but can't see its contents"),
         ("--join", "join_read", "make it an invitation link: anyone who opens it and signs in can view the folder"),
         ("--join-write", "join_write", "like --join, but people can also edit"),
     ]:
-        access.add_argument(flag, dest="access", action="store_const", const=value, help=words)
+        access.add_argument(flag, dest="access", action="store_const", const=value, help=help_text)
     parser.add_argument("--upload-limit", metavar="SIZE", help="upload limit for all visitors combined, such as 2GB")
     parser.add_argument(
         "--notify", action=argparse.BooleanOptionalAction, help="get an email when files are uploaded (default: yes)"
@@ -88,8 +88,8 @@ class LinkCommands:
             Command("List, change or disable your public links.", self._links_parser(), run_action),
         ]
 
-    def _links_parser(self) -> Parser:
-        parser = Parser(
+    def _links_parser(self) -> CommandParser:
+        parser = CommandParser(
             "links",
             "List your public links and their usage, or change or disable a link.",
             """
@@ -99,16 +99,16 @@ class LinkCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        actions = Actions(parser, lambda args: self._links().print_all(is_json=args.json))
-        words = "Change a link. Only the options you specify are updated, and the URL stays the same."
-        change = actions.add("change", self._change, words, "links change 8c0e5f2d --downloads 10")
-        REMOTE.on(change.add_argument("link", metavar="LINK", help=LINK))
+        actions = SubcommandSet(parser, lambda args: self._links().print_all(is_json=args.json))
+        description = "Change a link. Only the options you specify are updated, and the URL stays the same."
+        change = actions.add("change", self._change, description, "links change 8c0e5f2d --downloads 10")
+        REMOTE.apply_to(change.add_argument("link", metavar="LINK", help=LINK_HELP))
         _add_options(change)
         # The usage is written by hand, because argparse does not wrap the long group of options.
         change.usage = "%(prog)s [OPTION ...] LINK"
-        end = actions.add("end", self._end, "Permanently disable a link.", "links end 8c0e5f2d")
-        REMOTE.on(end.add_argument("link", metavar="LINK", help=LINK))
-        end.add_argument("--json", action="store_true", help="print as JSON")
+        disable = actions.add("end", self._disable, "Permanently disable a link.", "links end 8c0e5f2d")
+        REMOTE.apply_to(disable.add_argument("link", metavar="LINK", help=LINK_HELP))
+        disable.add_argument("--json", action="store_true", help="print as JSON")
         return parser
 
     def _create(self, args: argparse.Namespace) -> None:
@@ -118,7 +118,7 @@ class LinkCommands:
         links = self._links()
         links.change(links.find(args.link), self._options(args), is_json=args.json)
 
-    def _end(self, args: argparse.Namespace) -> None:
+    def _disable(self, args: argparse.Namespace) -> None:
         links = self._links()
         links.end(links.find(args.link), is_json=args.json)
 
@@ -134,15 +134,15 @@ class LinkCommands:
         if args.hide_position is not None:
             options.hide_position = args.hide_position
         if args.until is not None:
-            options.until = "" if args.until == "never" else dates.end(args.until, self._session().now())
+            options.until = "" if args.until == "never" else dates.parse_expiry(args.until, self._session().now())
         if args.upload_limit is not None:
-            options.max_upload_bytes = sizes.size(args.upload_limit)
+            options.max_upload_bytes = sizes.parse_size(args.upload_limit)
         if args.password is not None:
             options.password = _read_password() if args.password else ""
         return options
 
-    def _links(self) -> OwnLinks:
-        return OwnLinks(self._session(), self._places())
+    def _links(self) -> ShellLinks:
+        return ShellLinks(self._session(), self._places())
 
 
 def _read_password() -> str:

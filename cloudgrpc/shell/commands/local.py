@@ -14,14 +14,14 @@ from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import LOCAL_FOLDER
 from cloudgrpc.terminal.home_paths import expand_home
-from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.parser import Command, CommandParser
 
 if TYPE_CHECKING:
     import argparse
 
 
-def _lcd_parser() -> Parser:
-    parser = Parser(
+def _lcd_parser() -> CommandParser:
+    parser = CommandParser(
         "lcd",
         "Change the local folder used by upload, download, sync and !COMMAND.",
         """
@@ -30,7 +30,7 @@ def _lcd_parser() -> Parser:
         lcd              to your home folder
         """,
     )
-    LOCAL_FOLDER.on(
+    LOCAL_FOLDER.apply_to(
         parser.add_argument("path", metavar="FOLDER", nargs="?", help="folder to change to (default: your home folder)")
     )
     return parser
@@ -41,10 +41,10 @@ class LocalCommands:
         self._previous = "."
 
     def commands(self) -> list[Command]:
-        shows = "Show the current folder on this computer."
+        summary = "Show the current folder on this computer."
         return [
             Command("Change the current folder on this computer.", _lcd_parser(), self._lcd),
-            Command(shows, Parser("lpwd", f"{shows} Use !ls to list its contents.", "lpwd"), self._lpwd),
+            Command(summary, CommandParser("lpwd", f"{summary} Use !ls to list its contents.", "lpwd"), self._lpwd),
         ]
 
     def _lcd(self, args: argparse.Namespace) -> None:
@@ -74,12 +74,12 @@ def run_local(command: str, *, is_prompting: bool) -> None:
         raise UsageWrong(reason="!cd has no lasting effect; use lcd to change the local folder")
     if not words and not is_prompting:
         raise UsageWrong(reason="! must be followed by a command")
-    started = console.shell_command(command if words else "", is_interactive=is_prompting)
+    shell_command = console.shell_command(command if words else "", is_interactive=is_prompting)
     # The command mustn't consume the rest of the script from standard input.
     stdin = None if is_prompting else subprocess.DEVNULL
     sys.stdout.flush()
     try:
-        process = subprocess.Popen(started, stdin=stdin)  # noqa: S603 - the user typed it
+        process = subprocess.Popen(shell_command, stdin=stdin)  # noqa: S603 - the user typed it
     except OSError as error:
         raise LocalFile(path=error.filename or "System shell", reason=error.strerror or error) from error
     while is_prompting and process.returncode is None:

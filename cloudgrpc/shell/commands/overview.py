@@ -12,7 +12,7 @@ from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
 from cloudgrpc.errors import SessionNeeded
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import REMOTE_FOLDER
-from cloudgrpc.terminal.parser import Command, Parser, whole_number
+from cloudgrpc.terminal.parser import Command, CommandParser, whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -22,26 +22,26 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LINES = 20
+DEFAULT_LINES = 20
 
 
-def _storage_parser() -> Parser:
-    parser = Parser(
+def _storage_parser() -> CommandParser:
+    parser = CommandParser(
         "storage",
         "Show how much storage you have and what's using it.",
         "storage\nstorage --json\nstorage --auto-free on",
     )
-    words = (
+    help_text = (
         "free up space automatically: if your upload doesn't fit, permanently delete the oldest trash items and "
         "previous versions"
     )
-    parser.add_argument("--auto-free", choices=("on", "off"), help=words)
+    parser.add_argument("--auto-free", choices=("on", "off"), help=help_text)
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
 
-def _history_parser() -> Parser:
-    parser = Parser(
+def _history_parser() -> CommandParser:
+    parser = CommandParser(
         "history",
         "Show activity in your drive and account, or who changed what in a folder, newest first.",
         """
@@ -51,15 +51,15 @@ def _history_parser() -> Parser:
         history shared:alice@example.org/trip
         """,
     )
-    words = "show only changes in this folder, made by anyone"
-    REMOTE_FOLDER.on(parser.add_argument("folder", metavar="FOLDER", nargs="?", help=words))
+    help_text = "show only changes in this folder, made by anyone"
+    REMOTE_FOLDER.apply_to(parser.add_argument("folder", metavar="FOLDER", nargs="?", help=help_text))
     parser.add_argument(
         "-n",
         "--lines",
         metavar="N",
         type=whole_number,
-        default=LINES,
-        help=f"number of events to show (default: {LINES}); 0 for all",
+        default=DEFAULT_LINES,
+        help=f"number of events to show (default: {DEFAULT_LINES}); 0 for all",
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
@@ -84,7 +84,7 @@ class OverviewCommands:
         versions are deleted when an upload doesn't fit.
         """
         from cloudgrpc.shell.files import storage_bar
-        from cloudgrpc.shell.payments import sources
+        from cloudgrpc.shell.payments import quota_breakdown
 
         session = self._session()
         if args.auto_free:
@@ -97,36 +97,36 @@ class OverviewCommands:
             # Access keys aren't allowed to see payments.
             offer = None
         if args.json:
-            render.print_json(storage_bar.facts(info, usage) | sources.facts(offer))
+            render.print_json(storage_bar.to_json(info, usage) | quota_breakdown.to_json(offer))
             return
         storage_bar.show(info, usage)
         if offer:
-            sources.show(offer)
+            quota_breakdown.show(offer)
 
     def _history(self, args: argparse.Namespace) -> None:
         session = self._session()
         pages = event_pages(session, args.lines, self._places().folder(args.folder).entry_id if args.folder else "")
         if args.json:
-            render.print_json_list(_facts(entry) for page in pages for entry in page)
+            render.print_json_list(_event_to_json(entry) for page in pages for entry in page)
         else:
-            _show(session, pages)
+            _print_history(session, pages)
 
 
-def _show(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
+def _print_history(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
     from cloudgrpc.terminal.stream_table import StreamTable
 
-    me = account.who_am_i(session).email
+    own_email = account.who_am_i(session).email
     table = StreamTable(["Date", "Activity"])
     for page in pages:
-        table.add([(render.local_time(entry.timestamp), _words(entry, me)) for entry in page])
+        table.add([(render.local_time(entry.timestamp), _describe_event(entry, own_email)) for entry in page])
 
 
-def _words(entry: pb.HistoryEntry, me: str) -> str:
-    by = "" if entry.by_email in {"", me} else f" (by {entry.by_email})"
+def _describe_event(entry: pb.HistoryEntry, own_email: str) -> str:
+    by = "" if entry.by_email in {"", own_email} else f" (by {entry.by_email})"
     return render.printable(entry.message + by)
 
 
-def _facts(entry: pb.HistoryEntry) -> dict[str, object]:
+def _event_to_json(entry: pb.HistoryEntry) -> dict[str, object]:
     """Return an event as JSON data.
 
     time

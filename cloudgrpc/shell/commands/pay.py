@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import Payments, short, tiers
+from cloudgrpc.client.payments import PaymentClient, short, tiers
 from cloudgrpc.client.session import Session
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotSelling, NotSignedIn, SessionEnded, UsageWrong
-from cloudgrpc.shell.payments import offers, sources, transfers
-from cloudgrpc.shell.payments.buying import PurchaseOptions, renewal
-from cloudgrpc.shell.payments.paying import WAIT_S
-from cloudgrpc.shell.payments.purchase import Purchase, show_gift
+from cloudgrpc.shell.payments import offers, quota_breakdown, transfers
+from cloudgrpc.shell.payments.checkout import PurchaseOptions, build_renewal_options
+from cloudgrpc.shell.payments.payment_polling import WAIT_S
+from cloudgrpc.shell.payments.purchase import PurchaseFlow, show_gift
 from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.completion_hints import PAYMENT, TIER
 from cloudgrpc.terminal.flags import add_yes
 from cloudgrpc.terminal.money import PROVIDERS
-from cloudgrpc.terminal.parser import Command, Parser, small_number, whole_number
-from cloudgrpc.terminal.sizes import size
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser, positive_int32, whole_number
+from cloudgrpc.terminal.sizes import parse_size
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -30,21 +30,21 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
-LINES = 20
+DEFAULT_LINES = 20
 ID_HELP = "payment ID or ID prefix (default: latest payment)"
 
 
-def _buy_words(buy: Parser) -> None:
-    TIER.on(buy.add_argument("--tier", metavar="T", help="ID of the plan to buy (see pay tiers)"))
-    words = "buy N times the plan's storage at N times the price, in one payment (default: 1)"
-    buy.add_argument("--quantity", metavar="N", type=small_number, default=1, help=words)
+def _add_buy_options(buy: CommandParser) -> None:
+    TIER.apply_to(buy.add_argument("--tier", metavar="T", help="ID of the plan to buy (see pay tiers)"))
+    help_text = "buy N times the plan's storage at N times the price, in one payment (default: 1)"
+    buy.add_argument("--quantity", metavar="N", type=positive_int32, default=1, help=help_text)
     buy.add_argument(
         "--gift", action="store_true", help="buy a gift voucher for someone else instead of storage for yourself"
     )
-    _paying_words(buy)
+    _add_payment_options(buy)
 
 
-def _paying_words(buy: Parser) -> None:
+def _add_payment_options(buy: CommandParser) -> None:
     buy.add_argument("--provider", choices=sorted(PROVIDERS), help="mobile network (default: detected from the number)")
     buy.add_argument("--phone", metavar="N", help="mobile number to pay from, such as 670000001")
     buy.add_argument("--to", metavar="PLACE", help="send the money yourself to this payment number (see pay tiers)")
@@ -64,15 +64,15 @@ def _paying_words(buy: Parser) -> None:
         const=0,
         help="start the payment without waiting for confirmation",
     )
-    _json(buy)
+    _add_json_option(buy)
 
 
-def _json(parser: Parser) -> None:
+def _add_json_option(parser: CommandParser) -> None:
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
 
-def _payment_id(parser: Parser, words: str) -> None:
-    PAYMENT.on(parser.add_argument("--payment-id", metavar="ID", help=words))
+def _add_payment_id_option(parser: CommandParser, words: str) -> None:
+    PAYMENT.apply_to(parser.add_argument("--payment-id", metavar="ID", help=words))
 
 
 class PayCommands:
@@ -85,8 +85,8 @@ class PayCommands:
     def commands(self) -> list[Command]:
         return [Command("Buy storage with mobile money.", self._parser(), run_action)]
 
-    def _parser(self) -> Parser:
-        parser = Parser(
+    def _parser(self) -> CommandParser:
+        parser = CommandParser(
             "pay",
             "Buy storage with mobile money and manage your payments.",
             """
@@ -97,18 +97,18 @@ class PayCommands:
             pay status
             """,
         )
-        actions = Actions(parser, lambda _: parser.print_help())
+        actions = SubcommandSet(parser, lambda _: parser.print_help())
         listing = actions.add("tiers", self._tiers, "Show storage plans and prices.", _TIERS_EXAMPLES)
-        words = "also suggest the cheapest way to add this much storage, such as 6.35GB"
-        listing.add_argument("--need", metavar="SIZE", type=size, help=words)
-        _json(listing)
-        buy = actions.add("buy", self._buy, _BUY, _BUY_EXAMPLES)
-        buy.description = f"{buy.description}\n\n{_BUY_EXITS}"
-        _buy_words(buy)
-        renew = actions.add("renew", self._renew, _RENEW, "pay renew\npay renew --phone 690000001 --yes")
-        renew.description = f"{renew.description}\n\n{_BUY_EXITS}"
-        _paying_words(renew)
-        claim = actions.add("claim", self._claim, _CLAIM, "pay claim SGH7K2LM9P")
+        help_text = "also suggest the cheapest way to add this much storage, such as 6.35GB"
+        listing.add_argument("--need", metavar="SIZE", type=parse_size, help=help_text)
+        _add_json_option(listing)
+        buy = actions.add("buy", self._buy, _BUY_HELP, _BUY_EXAMPLES)
+        buy.description = f"{buy.description}\n\n{_BUY_EXIT_CODES}"
+        _add_buy_options(buy)
+        renew = actions.add("renew", self._renew, _RENEW_HELP, "pay renew\npay renew --phone 690000001 --yes")
+        renew.description = f"{renew.description}\n\n{_BUY_EXIT_CODES}"
+        _add_payment_options(renew)
+        claim = actions.add("claim", self._claim, _CLAIM_HELP, "pay claim SGH7K2LM9P")
         claim.add_argument("text", metavar="TEXT", nargs="*", help="the transaction ID, or the whole SMS in quotes")
         claim.add_argument(
             "--payer",
@@ -116,62 +116,62 @@ class PayCommands:
             default="",
             help="payer's name or number; use the number if you don't have a transaction ID",
         )
-        _payment_id(claim, "payment ID or ID prefix (default: your pending order)")
-        _json(claim)
+        _add_payment_id_option(claim, "payment ID or ID prefix (default: your pending order)")
+        _add_json_option(claim)
         redeem = actions.add("redeem", self._redeem, "Redeem a voucher.", "pay redeem 7K2M-QX9D-04TB-HW3E")
         redeem.add_argument("code", metavar="CODE", nargs="+", help="voucher code; case, spaces and dashes are ignored")
         redeem.add_argument("--yes", action="store_true", help="skip the preview (always skipped without a terminal)")
-        _json(redeem)
-        gift = actions.add("gift", self._gift, _GIFT, "pay gift\npay gift --payment-id 3f9c2a17")
-        _payment_id(gift, "payment ID or ID prefix (default: your latest unused gift)")
-        _json(gift)
+        _add_json_option(redeem)
+        gift = actions.add("gift", self._gift, _GIFT_HELP, "pay gift\npay gift --payment-id 3f9c2a17")
+        _add_payment_id_option(gift, "payment ID or ID prefix (default: your latest unused gift)")
+        _add_json_option(gift)
         status = actions.add("status", self._status, "Show the status of a payment.", _STATUS_EXAMPLES)
-        _payment_id(status, ID_HELP)
-        _json(status)
+        _add_payment_id_option(status, ID_HELP)
+        _add_json_option(status)
         history = actions.add("history", self._history, "List your payments, newest first.", _HISTORY_EXAMPLES)
         history.add_argument(
             "-n",
             "--lines",
             metavar="N",
             type=whole_number,
-            default=LINES,
-            help=f"number of payments to show (default: {LINES}); 0 for all",
+            default=DEFAULT_LINES,
+            help=f"number of payments to show (default: {DEFAULT_LINES}); 0 for all",
         )
-        _json(history)
+        _add_json_option(history)
         cancel = actions.add("cancel", self._cancel, "Cancel a pending payment.", _CANCEL_EXAMPLES)
-        _payment_id(cancel, "payment ID or ID prefix (default: your pending payment, if there's only one)")
+        _add_payment_id_option(cancel, "payment ID or ID prefix (default: your pending payment, if there's only one)")
         add_yes(cancel)
-        _json(cancel)
+        _add_json_option(cancel)
         for action in (listing, buy, renew, claim, redeem, gift, status, history, cancel):
             action.add_argument("--email", metavar="WHO", help="account to use; signs you in first if needed")
         return parser
 
     def _tiers(self, args: argparse.Namespace) -> None:
         """Show the tiers and suggest the cheapest purchase that covers --need plus the account's shortfall."""
-        offer, is_mine = self._offers(args.email)
+        offer, is_mine = self._fetch_tiers(args.email)
         if offer.has_no_shop and not args.json:
             raise NotSelling
         needed_bytes = (args.need or 0) + offer.needed_bytes
         if args.json:
-            found = offers.proposal(offer, needed_bytes) if needed_bytes > 0 else None
-            proposal = {"tier_id": found[0].tier_id, "quantity": found[1]} if found else None
-            render.print_json(offers.facts(offer, is_mine=is_mine) | {"proposal": proposal})
+            suggestion = offers.suggest_purchase(offer, needed_bytes) if needed_bytes > 0 else None
+            proposal = {"tier_id": suggestion[0].tier_id, "quantity": suggestion[1]} if suggestion else None
+            render.print_json(offers.to_json(offer, is_mine=is_mine) | {"proposal": proposal})
             return
         offers.show(offer, is_mine=is_mine)
         if needed_bytes > 0:
-            print(f"\n{offers.proposal_words(offer, needed_bytes)}")
+            print(f"\n{offers.describe_suggestion(offer, needed_bytes)}")
 
-    def _offers(self, email: str | None) -> tuple[pb.GetStorageTiersResponse, bool]:
+    def _fetch_tiers(self, email: str | None) -> tuple[pb.GetStorageTiersResponse, bool]:
         """Return the tiers on sale, and whether the response includes the user's purchases.
 
         Prices are public, so a session is only required if `email` is given.
         """
         if email:
             return tiers(self._gateway, self._session(email).token), True
-        known = self._store.known(self._gateway.address)
-        if known:
+        saved = self._store.known(self._gateway.address)
+        if saved:
             try:
-                return tiers(self._gateway, known.session_token), True
+                return tiers(self._gateway, saved.session_token), True
             except NotSignedIn:
                 pass
         return tiers(self._gateway, ""), False
@@ -179,27 +179,29 @@ class PayCommands:
     def _buy(self, args: argparse.Namespace) -> None:
         session = self._session(args.email)
         options = PurchaseOptions(args.tier, args.provider, args.phone, args.yes, args.quantity, args.to, args.gift)
-        Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+        PurchaseFlow(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
 
     def _renew(self, args: argparse.Namespace) -> None:
         session = self._session(args.email)
-        given = PurchaseOptions(None, args.provider, args.phone, args.yes, place=args.to)
+        overrides = PurchaseOptions(None, args.provider, args.phone, args.yes, place=args.to)
         offer = tiers(self._gateway, session.token)
         if offer.has_no_shop:
             raise NotSelling
-        options = renewal(offer, given)
-        Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+        options = build_renewal_options(offer, overrides)
+        PurchaseFlow(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
 
     def _claim(self, args: argparse.Namespace) -> None:
         if not args.text and not args.payer:
             raise UsageWrong(
                 reason="specify the transaction ID; if you didn't get one, use --payer with your phone number"
             )
-        payments = Payments(self._session(args.email))
-        payment_id = payments.id_of(args.payment_id) if args.payment_id else transfers.order_to_claim(payments)
+        payments = PaymentClient(self._session(args.email))
+        payment_id = (
+            payments.resolve_id(args.payment_id) if args.payment_id else transfers.find_order_to_claim(payments)
+        )
         payment = payments.claim(payment_id, " ".join(args.text), args.payer)
         if args.json:
-            render.print_json(receipt.facts(payment))
+            render.print_json(receipt.to_json(payment))
         else:
             print(render.printable(f"Payment {short(payment)}: {payment.message}"))
 
@@ -211,20 +213,22 @@ class PayCommands:
         session = self._session(args.email)
         code = "".join(args.code)
         if terminal.can_ask() and not (args.yes or args.json):
-            preview = Payments(session).preview(code)
+            preview = PaymentClient(session).preview(code)
             if not preview.payment_id:
-                sources.show_preview(preview)
+                quota_breakdown.show_preview(preview)
                 if not terminal.confirm_change("Redeem this voucher?"):
                     return
-        payment = Payments(session).redeem(code)
+        payment = PaymentClient(session).redeem(code)
         if args.json:
-            render.print_json(receipt.facts(payment))
+            render.print_json(receipt.to_json(payment))
         else:
-            Purchase(session, self._user).show_paid(payment, "Redeemed")
+            PurchaseFlow(session, self._user).show_paid(payment, "Redeemed")
 
     def _gift(self, args: argparse.Namespace) -> None:
-        payments = Payments(self._session(args.email))
-        payment_id = payments.id_of(args.payment_id) if args.payment_id else payments.newest_unused_gift().payment_id
+        payments = PaymentClient(self._session(args.email))
+        payment_id = (
+            payments.resolve_id(args.payment_id) if args.payment_id else payments.newest_unused_gift().payment_id
+        )
         voucher = payments.gift_voucher(payment_id)
         if args.json:
             render.print_json({"payment_id": payment_id, "code": voucher.code, "url": voucher.url or None})
@@ -233,48 +237,52 @@ class PayCommands:
 
     def _status(self, args: argparse.Namespace) -> None:
         session = self._session(args.email)
-        payments = Payments(session)
-        reply = payments.check(payments.id_of(args.payment_id))
+        payments = PaymentClient(session)
+        reply = payments.check(payments.resolve_id(args.payment_id))
         if args.json:
-            render.print_json(receipt.facts(reply.payment) | {"quota_bytes": reply.quota_bytes})
+            render.print_json(receipt.to_json(reply.payment) | {"quota_bytes": reply.quota_bytes})
             return
         receipt.show(reply.payment)
         print()
-        if reply.payment.mode == TRANSFER and reply.payment.status == State.PENDING:
+        if reply.payment.mode == TRANSFER and reply.payment.status == PaymentState.PENDING:
             # The admin may have removed the payment number since the order was placed.
-            places = tiers(self._gateway, session.token).places
-            print("\n".join(transfers.instructions(reply.payment, places)))
+            payment_numbers = tiers(self._gateway, session.token).places
+            print("\n".join(transfers.format_instructions(reply.payment, payment_numbers)))
         else:
-            print(render.printable(_next_words(reply)))
+            print(render.printable(_describe_next_step(reply)))
 
     def _history(self, args: argparse.Namespace) -> None:
-        pages = Payments(self._session(args.email)).pages(args.lines)
+        pages = PaymentClient(self._session(args.email)).pages(args.lines)
         if args.json:
-            render.print_json_list(receipt.facts(payment) for page in pages for payment in page)
+            render.print_json_list(receipt.to_json(payment) for page in pages for payment in page)
             return
         from cloudgrpc.terminal.stream_table import StreamTable
 
-        table = StreamTable(receipt.TITLES, right=receipt.FIGURES)
+        table = StreamTable(receipt.COLUMN_TITLES, right=receipt.NUMERIC_COLUMNS)
         rows = 0
         for page in pages:
-            table.add([receipt.row(payment) for payment in page])
+            table.add([receipt.format_row(payment) for payment in page])
             rows += len(page)
         if not rows:
             print("You haven't bought anything yet. To see the plans, run: pay tiers")
 
     def _cancel(self, args: argparse.Namespace) -> None:
-        payments = Payments(self._session(args.email))
+        payments = PaymentClient(self._session(args.email))
         if not args.yes and not terminal.can_ask():
             raise UsageWrong(reason="can't ask for confirmation without a terminal; add --yes")
-        payment_id = payments.id_of(args.payment_id) if args.payment_id else _only(payments.under_way())
+        payment_id = (
+            payments.resolve_id(args.payment_id)
+            if args.payment_id
+            else _choose_pending_payment(payments.list_pending())
+        )
         if payment_id and not args.yes:
-            self._user.tell(receipt.one_line(payments.check(payment_id).payment))
+            self._user.tell(receipt.format_summary(payments.check(payment_id).payment))
         if not payment_id or not (args.yes or terminal.confirm("Cancel this payment?")):
             self._user.tell("Nothing was cancelled.")
             return
         payment = payments.cancel(payment_id)
         if args.json:
-            render.print_json(receipt.facts(payment))
+            render.print_json(receipt.to_json(payment))
             return
         if payment.mode == TRANSFER:
             print(f"Payment {short(payment)}: {payment.message}")
@@ -290,17 +298,17 @@ class PayCommands:
         """
         if not email:
             return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
-        known = self._store.known(self._gateway.address)
-        if known and known.email.lower() == email.strip().lower():
-            return Session(self._gateway, known.session_token)
-        if not self._user.is_there:
+        saved = self._store.known(self._gateway.address)
+        if saved and saved.email.lower() == email.strip().lower():
+            return Session(self._gateway, saved.session_token)
+        if not self._user.is_interactive:
             raise SessionEnded.told(
                 f"This shell isn't signed in as {email}, and it can't ask for a sign-in code in a script."
             )
         return Session(self._gateway, self._sign_in.login(email).session_token)
 
 
-def _only(under_way: Sequence[pb.PaymentRecord]) -> str:
+def _choose_pending_payment(pending: Sequence[pb.PaymentRecord]) -> str:
     """Return the ID of the payment to cancel, asking the user to choose if several are pending.
 
     Return "" if the user doesn't choose one.
@@ -308,29 +316,29 @@ def _only(under_way: Sequence[pb.PaymentRecord]) -> str:
     Raises: UsageWrong if several payments are pending and this is a script.
     """
     index: int | None = 0
-    if len(under_way) > 1:
+    if len(pending) > 1:
         if not terminal.can_ask():
-            known = ", ".join(f"{short(payment)} ({payment.tier_name})" for payment in under_way)
-            raise UsageWrong(reason=f"{len(under_way)} payments are pending ({known}); choose one with --payment-id")
-        index = terminal.choose("Select a payment:", [receipt.one_line(each) for each in under_way])
-    return under_way[index].payment_id if index is not None else ""
+            summary = ", ".join(f"{short(payment)} ({payment.tier_name})" for payment in pending)
+            raise UsageWrong(reason=f"{len(pending)} payments are pending ({summary}); choose one with --payment-id")
+        index = terminal.choose("Select a payment:", [receipt.format_summary(payment) for payment in pending])
+    return pending[index].payment_id if index is not None else ""
 
 
-def _next_words(reply: pb.CheckPaymentStatusResponse) -> str:
+def _describe_next_step(reply: pb.CheckPaymentStatusResponse) -> str:
     payment = reply.payment
     if payment.status not in OPEN:
         return f"{payment.message.rstrip('.')}. Your total storage is {format_size(reply.quota_bytes)}."
     if payment.mode == TRANSFER:
         return payment.message
-    return receipt.UNCLEAR if payment.is_unclear else receipt.confirm_words(payment)
+    return receipt.UNCLEAR_MESSAGE if payment.is_unclear else receipt.confirmation_message(payment)
 
 
-_BUY = "Buy storage. Asks for any missing details, shows the price and waits for you to confirm on your phone."
-_CLAIM = "Submit or correct the transaction details for a payment you sent to the admin."
-_GIFT = "Show the link and code for a gift you've paid for."
-_RENEW = "Renew your most recent time-limited plan with the same payment method."
+_BUY_HELP = "Buy storage. Asks for any missing details, shows the price and waits for you to confirm on your phone."
+_CLAIM_HELP = "Submit or correct the transaction details for a payment you sent to the admin."
+_GIFT_HELP = "Show the link and code for a gift you've paid for."
+_RENEW_HELP = "Renew your most recent time-limited plan with the same payment method."
 _TIERS_EXAMPLES = "pay tiers\npay tiers --need 6.35GB\npay tiers --json"
-_BUY_EXITS = """exit codes: 0 paid   15 declined, failed or cancelled   17 not confirmed yet or
+_BUY_EXIT_CODES = """exit codes: 0 paid   15 declined, failed or cancelled   17 not confirmed yet or
 status unknown, check later   130 interrupted, payment still in progress"""
 _BUY_EXAMPLES = """
 pay buy

@@ -11,8 +11,8 @@ from cloudgrpc.client.session import Session
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.client_names import client_name
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -23,11 +23,11 @@ if TYPE_CHECKING:
     from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 # The number of session ID digits to display: enough to tell a user's sessions apart.
-SHOWN_ID = 8
+SHORT_ID_LENGTH = 8
 
 
-def _enroll_parser() -> Parser:
-    parser = Parser(
+def _enroll_parser() -> CommandParser:
+    parser = CommandParser(
         "enroll",
         "Create an account. You'll get a code by email; enter it to verify your email address.",
         'enroll alice@example.org "Alice Ndi"',
@@ -37,8 +37,8 @@ def _enroll_parser() -> Parser:
     return parser
 
 
-def _login_parser() -> Parser:
-    parser = Parser(
+def _login_parser() -> CommandParser:
+    parser = CommandParser(
         "login",
         "Sign in with a code sent to your email address. Sessions last 24 hours. If you don't have an account, you "
         "can create one with the same code. If the server doesn't send email, enter a sign-in link or pairing code "
@@ -52,8 +52,8 @@ def _login_parser() -> Parser:
     return parser
 
 
-def _logout_parser() -> Parser:
-    return Parser("logout", "Sign out of your current session.", "logout")
+def _logout_parser() -> CommandParser:
+    return CommandParser("logout", "Sign out of your current session.", "logout")
 
 
 class SessionCommands:
@@ -71,8 +71,8 @@ class SessionCommands:
             Command("List your sessions, or sign out of them.", self._sessions_parser(), run_action),
         ]
 
-    def _sessions_parser(self) -> Parser:
-        parser = Parser(
+    def _sessions_parser(self) -> CommandParser:
+        parser = CommandParser(
             "sessions",
             "List the devices where you're signed in, or sign out of a session, such as one on a lost device.",
             """
@@ -83,16 +83,16 @@ class SessionCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON, with full IDs")
-        actions = Actions(parser, self._list)
+        actions = SubcommandSet(parser, self._list)
         end = actions.add(
             "end",
-            self._end,
+            self._end_sessions,
             "Sign out of one session, or all sessions except this one.",
             "sessions end 3f9c2a17\nsessions end --others",
         )
-        which = end.add_mutually_exclusive_group(required=True)
-        which.add_argument("session_id", metavar="ID", nargs="?", help="session ID or ID prefix")
-        which.add_argument("--others", action="store_true", help="all sessions except this one")
+        target = end.add_mutually_exclusive_group(required=True)
+        target.add_argument("session_id", metavar="ID", nargs="?", help="session ID or ID prefix")
+        target.add_argument("--others", action="store_true", help="all sessions except this one")
         return parser
 
     def _enroll(self, args: argparse.Namespace) -> None:
@@ -103,7 +103,7 @@ class SessionCommands:
         )
 
     def _login(self, args: argparse.Namespace) -> None:
-        sign_in = self._sign_in.login(args.email or self._usual_email(), may_enroll=True)
+        sign_in = self._sign_in.login(args.email or self._get_default_email(), may_enroll=True)
         print(f"You're signed in as {render.printable(sign_in.email)}.")
 
     def _logout(self, _: argparse.Namespace) -> None:
@@ -115,21 +115,21 @@ class SessionCommands:
         print(f"Signed out of {render.printable(sign_in.email)}.")
 
     def _list(self, args: argparse.Namespace) -> None:
-        sessions = account.sessions(self._session())
+        sessions = account.list_sessions(self._session())
         if args.json:
-            print(json.dumps([_facts(session) for session in sessions], indent=2))
+            print(json.dumps([_session_to_json(session) for session in sessions], indent=2))
         else:
-            rows = [_row(session) for session in sessions]
+            rows = [_format_row(session) for session in sessions]
             render.print_table(["ID", "Signed in", "Last used", "From", "Client"], rows)
 
-    def _end(self, args: argparse.Namespace) -> None:
+    def _end_sessions(self, args: argparse.Namespace) -> None:
         if args.others:
-            ended = account.end_sessions(self._session(), None)
+            ended = account.sign_out_sessions(self._session(), None)
             print(f"Signed out of {render.count(ended, 'other session')}.")
             return
-        session = _named(args.session_id, account.sessions(self._session()))
-        account.end_sessions(self._session(), session.session_id)
-        print(f"Signed out of session {_short(session)}.")
+        session = _find_session(args.session_id, account.list_sessions(self._session()))
+        account.sign_out_sessions(self._session(), session.session_id)
+        print(f"Signed out of session {_short_id(session)}.")
         if session.is_current:
             self._store.forget(self._gateway.address)
             print("That was your current session, so you're now signed out.")
@@ -137,10 +137,10 @@ class SessionCommands:
     def _session(self) -> Session:
         return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
 
-    def _usual_email(self) -> str:
-        known = self._store.known(self._gateway.address)
-        if known:
-            return known.email
+    def _get_default_email(self) -> str:
+        saved = self._store.known(self._gateway.address)
+        if saved:
+            return saved.email
         try:
             email = self._user.ask("Email: ")
         except EOFError:
@@ -150,29 +150,29 @@ class SessionCommands:
         return email
 
 
-def _named(beginning: str, sessions: Sequence[pb.SessionInfo]) -> pb.SessionInfo:
+def _find_session(prefix: str, sessions: Sequence[pb.SessionInfo]) -> pb.SessionInfo:
     """Return the session whose ID starts with the given prefix.
 
     Raises: SessionUnknown; UsageWrong if several sessions match.
     """
-    found = [session for session in sessions if beginning and session.session_id.startswith(beginning)]
-    if not found:
-        raise SessionUnknown(session_id=beginning or repr(beginning))
-    if len(found) > 1:
-        raise UsageWrong(reason=f"{len(found)} session IDs start with {beginning}; enter more of the ID")
-    return found[0]
+    matches = [session for session in sessions if prefix and session.session_id.startswith(prefix)]
+    if not matches:
+        raise SessionUnknown(session_id=prefix or repr(prefix))
+    if len(matches) > 1:
+        raise UsageWrong(reason=f"{len(matches)} session IDs start with {prefix}; enter more of the ID")
+    return matches[0]
 
 
-def _row(session: pb.SessionInfo) -> tuple[str, str, str, str, str]:
+def _format_row(session: pb.SessionInfo) -> tuple[str, str, str, str, str]:
     mark = "  (this one)" if session.is_current else ""
     since = render.local_time(session.created_at)
     used = render.local_time(session.last_used_at)
-    return _short(session), since, used, render.printable(session.peer), client_name(session.client) + mark
+    return _short_id(session), since, used, render.printable(session.peer), client_name(session.client) + mark
 
 
-def _short(session: pb.SessionInfo) -> str:
-    return render.printable(session.session_id[:SHOWN_ID])
+def _short_id(session: pb.SessionInfo) -> str:
+    return render.printable(session.session_id[:SHORT_ID_LENGTH])
 
 
-def _facts(session: pb.SessionInfo) -> dict[str, object]:
+def _session_to_json(session: pb.SessionInfo) -> dict[str, object]:
     return {field.name: getattr(session, field.name) for field in session.DESCRIPTOR.fields}

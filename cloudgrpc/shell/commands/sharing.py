@@ -6,11 +6,11 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.files.sharing import ANSWERS, Sharing
+from cloudgrpc.shell.files.sharing import RESPONSES, ShellShares
 from cloudgrpc.terminal import dates
 from cloudgrpc.terminal.completion_hints import REMOTE
-from cloudgrpc.terminal.parser import Command, Parser
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     import argparse
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-def _share_parser() -> Parser:
-    parser = Parser(
+def _share_parser() -> CommandParser:
+    parser = CommandParser(
         "share",
         """
         Share a file or an entire folder with someone so they can view or edit it. If they
@@ -36,7 +36,7 @@ def _share_parser() -> Parser:
         """,
     )
     parser.add_argument("who", metavar="WHO", help="one or more email addresses, or - to read them from standard input")
-    REMOTE.on(parser.add_argument("path", metavar="PATH", help="files and folders to share"))
+    REMOTE.apply_to(parser.add_argument("path", metavar="PATH", help="files and folders to share"))
     parser.add_argument(
         "--write",
         action="store_true",
@@ -51,8 +51,8 @@ def _share_parser() -> Parser:
     return parser
 
 
-def _unshare_parser() -> Parser:
-    parser = Parser(
+def _unshare_parser() -> CommandParser:
+    parser = CommandParser(
         "unshare",
         """
         Stop sharing an item with someone, or remove an item that's shared with you.
@@ -65,12 +65,14 @@ def _unshare_parser() -> Parser:
         """,
     )
     parser.add_argument("who", metavar="WHO_OR_TOKEN", help="an email address, a token, or a path under shared:")
-    REMOTE.on(parser.add_argument("path", metavar="PATH", nargs="?", help="file or folder to stop sharing with WHO"))
+    REMOTE.apply_to(
+        parser.add_argument("path", metavar="PATH", nargs="?", help="file or folder to stop sharing with WHO")
+    )
     return parser
 
 
-def _shares_parser() -> Parser:
-    parser = Parser(
+def _shares_parser() -> CommandParser:
+    parser = CommandParser(
         "shares",
         "List what you've shared, who has access and when it expires.",
         """
@@ -79,7 +81,7 @@ def _shares_parser() -> Parser:
         shares --json                with tokens
         """,
     )
-    REMOTE.on(
+    REMOTE.apply_to(
         parser.add_argument("path", metavar="PATH", nargs="?", help="show only the shares for this file or folder")
     )
     parser.add_argument("--json", action="store_true", help="print as JSON")
@@ -105,8 +107,8 @@ class SharingCommands:
             Command("List items shared with you.", self._shared_parser(), run_action),
         ]
 
-    def _shared_parser(self) -> Parser:
-        parser = Parser(
+    def _shared_parser(self) -> CommandParser:
+        parser = CommandParser(
             "shared",
             """
             List items shared with you. Their paths start with shared: and work in any command
@@ -122,29 +124,29 @@ class SharingCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON, with tokens")
-        actions = Actions(parser, self._shared)
-        opened = actions.add(
+        actions = SubcommandSet(parser, self._shared)
+        open_parser = actions.add(
             "open",
             self._open,
             "Show the file or folder for a share token.",
             "shared open 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607",
         )
-        opened.add_argument("token", metavar="TOKEN", help="the token you received from the owner")
-        opened.add_argument("--json", action="store_true", help="print as JSON")
-        words = "Join a folder using an invitation link. The owner will see your email address."
-        join = actions.add("join", self._join, words, "shared join 'https://drive.example.org/join#TOKEN'")
+        open_parser.add_argument("token", metavar="TOKEN", help="the token you received from the owner")
+        open_parser.add_argument("--json", action="store_true", help="print as JSON")
+        help_text = "Join a folder using an invitation link. The owner will see your email address."
+        join = actions.add("join", self._join, help_text, "shared join 'https://drive.example.org/join#TOKEN'")
         join.add_argument("link", metavar="LINK", help="the invitation link's URL")
-        for verb, (words, _) in ANSWERS.items():
-            answer = actions.add(verb, partial(self._answer, verb), words, f"shared {verb} alice@example.org")
+        for verb, (help_text, _) in RESPONSES.items():
+            answer = actions.add(verb, partial(self._respond, verb), help_text, f"shared {verb} alice@example.org")
             answer.add_argument("who", metavar="WHO", help="their email address")
         actions.add(
             "blocked", lambda _: self._sharing().print_blocked(), "List the people you've blocked.", "shared blocked"
         )
-        words = (
+        help_text = (
             "List items that are no longer shared with you but are still on your synced computers. To remove one, run "
             "`unshare PATH`."
         )
-        actions.add("ended", lambda _: self._sharing().print_ended(), words, "shared ended")
+        actions.add("ended", lambda _: self._sharing().print_ended(), help_text, "shared ended")
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
@@ -153,28 +155,28 @@ class SharingCommands:
             raise UsageWrong(
                 reason="- can't be used in a script; instead, run: cloudgrpc shell share - PATH < list.txt"
             )
-        until = "" if args.until is None else dates.end(args.until, self._session().now())
+        until = "" if args.until is None else dates.parse_expiry(args.until, self._session().now())
         self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)
 
     def _unshare(self, args: argparse.Namespace) -> None:
         if args.path is None:
             self._sharing().end(args.who)
         else:
-            self._sharing().end_mine(args.who, args.path)
+            self._sharing().unshare(args.who, args.path)
 
     def _shares(self, args: argparse.Namespace) -> None:
         if args.json:
-            self._sharing().print_mine_json(args.path)
+            self._sharing().print_outgoing_json(args.path)
         else:
-            self._sharing().print_mine(args.path)
+            self._sharing().print_outgoing(args.path)
 
     def _shared(self, args: argparse.Namespace) -> None:
         if args.json:
-            self._sharing().print_with_me_json()
+            self._sharing().print_incoming_json()
         else:
-            self._sharing().print_with_me()
+            self._sharing().print_incoming()
 
-    def _answer(self, verb: str, args: argparse.Namespace) -> None:
+    def _respond(self, verb: str, args: argparse.Namespace) -> None:
         self._sharing().answer(args.who, verb)
 
     def _join(self, args: argparse.Namespace) -> None:
@@ -183,5 +185,5 @@ class SharingCommands:
     def _open(self, args: argparse.Namespace) -> None:
         self._sharing().open(args.token, args.json)
 
-    def _sharing(self) -> Sharing:
-        return Sharing(self._session(), self._places())
+    def _sharing(self) -> ShellShares:
+        return ShellShares(self._session(), self._places())

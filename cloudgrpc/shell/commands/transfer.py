@@ -8,56 +8,56 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.ranges import read_range
 from cloudgrpc.client.transfers.rate_limit import MIN_BYTES_S
 from cloudgrpc.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
-from cloudgrpc.terminal.parser import Command, Parser, add_if_version, version_number, version_or_none
-from cloudgrpc.terminal.sizes import size
-from cloudgrpc.terminal.subcommands import Actions, run_action
+from cloudgrpc.terminal.parser import Command, CommandParser, add_if_version, version_number, version_or_none
+from cloudgrpc.terminal.sizes import parse_size
+from cloudgrpc.terminal.subcommands import SubcommandSet, run_action
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
-    from cloudgrpc.shell.transfers.options import CommonOptions
-    from cloudgrpc.shell.transfers.unfinished import Unfinished
+    from cloudgrpc.shell.transfers.options import TransferOptions
+    from cloudgrpc.shell.transfers.unfinished_uploads import UnfinishedUploads
 
 
-def _rate(word: str) -> int:
-    bytes_s = size(word.removesuffix("/s"))
+def _parse_rate(text: str) -> int:
+    bytes_s = parse_size(text.removesuffix("/s"))
     if 0 < bytes_s < MIN_BYTES_S:
-        raise argparse.ArgumentTypeError(f"{word} is below the minimum of 1k per second; use a rate such as 500k or 2M")
+        raise argparse.ArgumentTypeError(f"{text} is below the minimum of 1k per second; use a rate such as 500k or 2M")
     return bytes_s
 
 
-def _with_common_options(parser: Parser) -> Parser:
+def _add_common_options(parser: CommandParser) -> CommandParser:
     parser.add_argument(
         "--exclude",
         metavar="PATTERN",
         action="append",
         help="skip files that match a .gitignore-style pattern, such as '*.tmp' or build/; can be repeated",
     )
-    LOCAL.on(
+    LOCAL.apply_to(
         parser.add_argument(
             "--exclude-from", metavar="FILE", action="append", help="read exclude patterns from FILE, one per line"
         )
     )
     parser.add_argument(
-        "--limit-rate", metavar="SIZE", type=_rate, help="maximum transfer rate per second, such as 500k"
+        "--limit-rate", metavar="SIZE", type=_parse_rate, help="maximum transfer rate per second, such as 500k"
     )
     return parser
 
 
-def _add_flush(parser: Parser) -> None:
+def _add_flush(parser: CommandParser) -> None:
     parser.add_argument("--flush", action="store_true", help="also wait for large downloads to be written to disk")
 
 
-def _common_options(args: argparse.Namespace) -> CommonOptions:
-    from cloudgrpc.shell.transfers.options import CommonOptions
+def _common_options(args: argparse.Namespace) -> TransferOptions:
+    from cloudgrpc.shell.transfers.options import TransferOptions
 
-    return CommonOptions(args.limit_rate, args.exclude or (), args.exclude_from or (), getattr(args, "flush", False))
+    return TransferOptions(args.limit_rate, args.exclude or (), args.exclude_from or (), getattr(args, "flush", False))
 
 
-def _upload_parser() -> Parser:
-    parser = Parser(
+def _upload_parser() -> CommandParser:
+    parser = CommandParser(
         "upload",
         """
         Upload files and folders to your drive, preserving timestamps and permissions. If a
@@ -82,10 +82,10 @@ def _upload_parser() -> Parser:
         upload -r --resume ~/photos /backup
         """,
     )
-    LOCAL_TO_REMOTE.on(
+    LOCAL_TO_REMOTE.apply_to(
         parser.add_argument("paths", metavar="PATH", nargs="+", help="local file or folder, or - for standard input")
     )
-    REMOTE.on(parser.add_argument("--to", metavar="FOLDER", help="existing folder in your drive"))
+    REMOTE.apply_to(parser.add_argument("--to", metavar="FOLDER", help="existing folder in your drive"))
     parser.add_argument("-r", "--recursive", action="store_true", help="upload folders and their contents")
     parser.add_argument("--resume", action="store_true", help="resume interrupted uploads")
     parser.add_argument(
@@ -97,11 +97,11 @@ def _upload_parser() -> Parser:
         "upload a single file only if its latest version is N; use 0 to upload only if it doesn't exist",
         version_or_none,
     )
-    return _with_common_options(parser)
+    return _add_common_options(parser)
 
 
-def _download_parser() -> Parser:
-    parser = Parser(
+def _download_parser() -> CommandParser:
+    parser = CommandParser(
         "download",
         """
         Download files, or folders with -r. If you give several arguments without -o, the
@@ -121,12 +121,12 @@ def _download_parser() -> Parser:
         download notes.txt --version 2 -   writes to standard output
         """,
     )
-    REMOTE_TO_LOCAL.on(
+    REMOTE_TO_LOCAL.apply_to(
         parser.add_argument(
             "words", metavar="PATH", nargs="+", help="path in your drive; supports the wildcards * ? [abc]"
         )
     )
-    LOCAL.on(
+    LOCAL.apply_to(
         parser.add_argument(
             "-o", "--output", metavar="OUTPUT", help="file, folder, or - for standard output (default: current folder)"
         )
@@ -143,18 +143,18 @@ def _download_parser() -> Parser:
         ),
     )
     existing = parser.add_mutually_exclusive_group()
-    for flag, effect in (
+    for flag, help_text in (
         ("--replace", "replace existing files without asking"),
         ("--skip-existing", "skip files that already exist"),
         ("--keep-both", "keep existing files and save downloads under a new name, such as 'a (2).txt'"),
     ):
-        existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=effect)
+        existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=help_text)
     _add_flush(parser)
-    return _with_common_options(parser)
+    return _add_common_options(parser)
 
 
-def _sync_parser() -> Parser:
-    parser = Parser(
+def _sync_parser() -> CommandParser:
+    parser = CommandParser(
         "sync",
         """
         Copy the contents of the SOURCE folder to the TARGET folder. One must be on this
@@ -179,12 +179,14 @@ def _sync_parser() -> Parser:
         sync ./drive:odd drive:/odd       syncs a local folder named drive:odd
         """,
     )
-    SIDE.on(
+    SIDE.apply_to(
         parser.add_argument(
             "source", metavar="SOURCE", help="folder to copy from, such as drive:/photos for a folder in your drive"
         )
     )
-    SIDE.on(parser.add_argument("target", metavar="TARGET", help="folder to copy to; created if it doesn't exist"))
+    SIDE.apply_to(
+        parser.add_argument("target", metavar="TARGET", help="folder to copy to; created if it doesn't exist")
+    )
     parser.add_argument("--delete", action="store_true", help="delete items that exist only in TARGET")
     parser.add_argument("--dry-run", action="store_true", help="show what would happen without making changes")
     parser.add_argument(
@@ -193,7 +195,7 @@ def _sync_parser() -> Parser:
     parser.add_argument("--yes", action="store_true", help="with --delete, continue even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
     _add_flush(parser)
-    return _with_common_options(parser)
+    return _add_common_options(parser)
 
 
 class TransferCommands:
@@ -217,8 +219,8 @@ class TransferCommands:
             Command("Sync a folder with your drive.", _sync_parser(), self._sync),
         ]
 
-    def _uploads_parser(self) -> Parser:
-        parser = Parser(
+    def _uploads_parser(self) -> CommandParser:
+        parser = CommandParser(
             "uploads",
             """
             List unfinished uploads, including other people's uploads to your drive. Each one is
@@ -233,7 +235,7 @@ class TransferCommands:
             """,
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
-        actions = Actions(parser, self._show_uploads)
+        actions = SubcommandSet(parser, self._show_uploads)
         drop = actions.add("drop", self._drop_uploads, "Discard unfinished uploads.", "uploads drop --all")
         drop.add_argument("ids", metavar="ID", nargs="*", help="upload ID, as shown by the uploads command")
         drop.add_argument("--all", action="store_true", help="discard all of your own resumable uploads")
@@ -242,31 +244,35 @@ class TransferCommands:
     # The methods below import the transfer modules lazily so that other commands start faster.
 
     def _upload(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.uploading import Uploading, UploadOptions
+        from cloudgrpc.shell.transfers.uploading import UploadCommand, UploadOptions
 
         options = UploadOptions(args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed())
-        Uploading(self._session(), self._places(), options, _common_options(args)).upload(args.paths, args.to)
+        UploadCommand(self._session(), self._places(), options, _common_options(args)).upload(args.paths, args.to)
 
     def _download(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.downloading import Downloading, DownloadOptions
-        from cloudgrpc.shell.transfers.overwriting import Existing
+        from cloudgrpc.shell.transfers.download_conflicts import ExistingFilePolicy
+        from cloudgrpc.shell.transfers.downloading import DownloadCommand, DownloadOptions
 
-        options = DownloadOptions(args.recursive, args.version, args.range, args.existing and Existing(args.existing))
-        Downloading(self._session(), self._places(), options, _common_options(args)).download(args.words, args.output)
+        options = DownloadOptions(
+            args.recursive, args.version, args.range, args.existing and ExistingFilePolicy(args.existing)
+        )
+        DownloadCommand(self._session(), self._places(), options, _common_options(args)).download(
+            args.words, args.output
+        )
 
     def _sync(self, args: argparse.Namespace) -> None:
-        from cloudgrpc.shell.transfers.syncing import Syncing, SyncOptions
+        from cloudgrpc.shell.transfers.syncing import SyncCommand, SyncOptions
 
         options = SyncOptions(args.delete, args.dry_run, args.checksum, args.yes, args.json)
-        Syncing(self._session(), self._places(), options, _common_options(args)).sync(args.source, args.target)
+        SyncCommand(self._session(), self._places(), options, _common_options(args)).sync(args.source, args.target)
 
     def _show_uploads(self, args: argparse.Namespace) -> None:
-        self._unfinished().show(args.json)
+        self._unfinished_uploads().show(args.json)
 
     def _drop_uploads(self, args: argparse.Namespace) -> None:
-        self._unfinished().drop(args.ids, args.all)
+        self._unfinished_uploads().drop(args.ids, args.all)
 
-    def _unfinished(self) -> Unfinished:
-        from cloudgrpc.shell.transfers.unfinished import Unfinished
+    def _unfinished_uploads(self) -> UnfinishedUploads:
+        from cloudgrpc.shell.transfers.unfinished_uploads import UnfinishedUploads
 
-        return Unfinished(self._session())
+        return UnfinishedUploads(self._session())

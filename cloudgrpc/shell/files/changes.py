@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import changes
 from cloudgrpc.client.address import ID
-from cloudgrpc.client.changes import Target
+from cloudgrpc.client.changes import MoveOrCopyTarget
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
-from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
-class Changes:
+class ShellFileOperations:
     """Creates, moves and copies the signed-in user's files and folders."""
 
     def __init__(self, session: Session, places: Places) -> None:
@@ -31,13 +31,13 @@ class Changes:
 
     def make_folders(self, words: Sequence[str], with_parents: bool) -> None:
         """Create folders. Raises: a single error covering all failures."""
-        attempts = Attempts()
-        for word in words:
-            with attempts.one():
+        attempts = BulkOperation()
+        for path in words:
+            with attempts.attempt():
                 if with_parents:
-                    changes.make_folders(self._places, word, _print_made)
+                    changes.make_folders(self._places, path, _print_created)
                 else:
-                    _print_made(changes.make_folder(self._places, word))
+                    _print_created(changes.make_folder(self._places, path))
         attempts.finish("created")
 
     def move(self, words: Sequence[str], to: str, if_version: int | None) -> None:
@@ -46,11 +46,11 @@ class Changes:
         Raises: UsageWrong; Missing if the target doesn't exist; a single error covering all failures.
         """
 
-        def move(source: RemotePlace, target: Target) -> None:
+        def move(source: RemotePlace, target: MoveOrCopyTarget) -> None:
             changes.move(self._session, source, target, if_version)
-            print(f"Moved {words_of(source)} to {render.path_words(target.path(source), source.is_folder)}")
+            print(f"Moved {format_path(source)} to {render.path_words(target.path(source), source.is_folder)}")
 
-        self._each(words, to, if_version, move, "moved")
+        self._apply_to_each(words, to, if_version, move, "moved")
 
     def copy(
         self, words: Sequence[str], to: str, is_recursive: bool, may_replace: bool, if_version: int | None
@@ -62,65 +62,69 @@ class Changes:
         if if_version is not None and not may_replace:
             raise UsageWrong(reason="--if-version requires --replace, because it applies to the file being replaced")
 
-        def copy(source: RemotePlace, target: Target) -> None:
+        def copy(source: RemotePlace, target: MoveOrCopyTarget) -> None:
             if source.is_folder and not is_recursive:
                 raise UsageWrong(reason=f"{source.path} is a folder; add -r to copy it and its contents")
             try:
                 copied = changes.copy(self._session, source, target, may_replace, if_version)
             except NameTaken as error:
-                raise _taken(target.path(source), source.is_folder or may_replace) from error
+                raise _name_taken_error(target.path(source), source.is_folder or may_replace) from error
             there = render.path_words(target.path(source), source.is_folder)
-            print(f"Copied {words_of(source)} to {there} ({_what(copied)})")
+            print(f"Copied {format_path(source)} to {there} ({_summarise_copy(copied)})")
 
-        self._each(words, to, if_version, copy, "copied")
+        self._apply_to_each(words, to, if_version, copy, "copied")
 
-    def _each(
+    def _apply_to_each(
         self,
         words: Sequence[str],
         to: str,
         if_version: int | None,
-        change: Callable[[RemotePlace, Target], None],
-        done: str,
+        change: Callable[[RemotePlace, MoveOrCopyTarget], None],
+        verb: str,
     ) -> None:
         """Apply `change` (a move or a copy) to each source, and report any failures at the end.
 
         `to` must be an existing folder or, if there's only one source, its new name. `if_version` is only used here to
-        check that the source is a single file. `done` is the past participle to use in the failure summary, such as
+        check that the source is a single file. `verb` is the past participle to use in the failure summary, such as
         "moved".
         """
-        attempts = Attempts()
-        sources = attempts.named(self._places, words)
+        attempts = BulkOperation()
+        sources = attempts.resolve(self._places, words)
         if sources:
-            is_one = len(words) == len(sources) == 1
-            target = self._target(to, sources[0]) if is_one else Target(self._places.folder(to), "")
+            is_single = len(words) == len(sources) == 1
+            target = (
+                self._resolve_target(to, sources[0]) if is_single else MoveOrCopyTarget(self._places.folder(to), "")
+            )
             check_if_version(if_version, sources)
         for source in sources:
-            with attempts.one():
+            with attempts.attempt():
                 change(source, target)
-        attempts.finish(done)
+        attempts.finish(verb)
 
-    def _target(self, word: str, source: RemotePlace) -> Target:
-        """Return the target for a single item. If `word` isn't an existing folder, it's the item's new name."""
+    def _resolve_target(self, path: str, source: RemotePlace) -> MoveOrCopyTarget:
+        """Return the target for a single item. If `path` isn't an existing folder, it's the item's new name."""
         try:
-            found = self._places.find(word)
+            existing = self._places.find(path)
         except Missing:
             # A file's new name can't end with a slash.
-            if ID.fullmatch(word) or (word.endswith("/") and not source.is_folder):
+            if ID.fullmatch(path) or (path.endswith("/") and not source.is_folder):
                 raise
-            return Target(*self._places.new(word))
-        # A folder can't be moved into itself. If `word` resolves to the source, it must be the same name in a different
+            return MoveOrCopyTarget(*self._places.new(path))
+        # A folder can't be moved into itself. If `path` resolves to the source, it must be the same name in a different
         # Unicode form, so treat this as a rename.
-        if found.is_folder and found.entry_id != source.entry_id:
-            return Target(self._places.folder(word), "")
-        if self._places.address(found.path).parent.is_shared_list:
-            raise UsageWrong(reason=f"{found.path} can't be replaced because it was shared without its parent folder")
+        if existing.is_folder and existing.entry_id != source.entry_id:
+            return MoveOrCopyTarget(self._places.folder(path), "")
+        if self._places.address(existing.path).parent.is_shared_list:
+            raise UsageWrong(
+                reason=f"{existing.path} can't be replaced because it was shared without its parent folder"
+            )
         # Never replace an item whose name only looks like the one the user typed.
-        is_exact = ID.fullmatch(word) or name_key(self._places.address(word).name) == name_key(found.name)
-        return Target(*self._places.new(found.path if is_exact else word))
+        is_exact = ID.fullmatch(path) or name_key(self._places.address(path).name) == name_key(existing.name)
+        return MoveOrCopyTarget(*self._places.new(existing.path if is_exact else path))
 
 
-def _print_made(folder: RemotePlace) -> None:
-    print(f"Created {words_of(folder)}, ID {folder.entry_id}")
+def _print_created(folder: RemotePlace) -> None:
+    print(f"Created {format_path(folder)}, ID {folder.entry_id}")
 
 
 def check_if_version(number: int | None, places: Sequence[RemotePlace]) -> None:
@@ -129,18 +133,18 @@ def check_if_version(number: int | None, places: Sequence[RemotePlace]) -> None:
         raise UsageWrong(reason="--if-version only works with a single file")
 
 
-def words_of(place: RemotePlace) -> str:
+def format_path(place: RemotePlace) -> str:
     return render.path_words(place.path, place.is_folder)
 
 
-def _taken(path: str, is_final: bool) -> CloudError:
+def _name_taken_error(path: str, is_final: bool) -> CloudError:
     """Return the error for a name conflict. Set `is_final` if --replace wouldn't help, to avoid suggesting it."""
     if is_final:
         return NameTaken(name=path)
     return NameTaken.told(f"{path} already exists. Add --replace to save the copy as a new version.")
 
 
-def _what(copied: pb.CopyFileResponse) -> str:
+def _summarise_copy(copied: pb.CopyFileResponse) -> str:
     counts = [render.count(copied.files, "file")] if copied.files != 1 or copied.folders else []
     if copied.folders:
         counts.append(render.count(copied.folders, "folder"))

@@ -9,7 +9,7 @@ from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.files.entries import facts, mode_cell, modified_cell
+from cloudgrpc.shell.files.entries import mode_cell, modified_cell, to_json
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -19,25 +19,25 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-LABEL_LETTERS = 13
-MAY = {"own": "do everything", "write": "edit", "read": "view"}
+LABEL_WIDTH = 13
+PERMISSION_LABELS = {"own": "do everything", "write": "edit", "read": "view"}
 
 
-class Details:
+class EntryDetailsPrinter:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
         self._is_key = is_access_key(session.token)
 
     def facts(self, place: RemotePlace) -> dict[str, object]:
-        """Return the details as JSON data: the fields from `entries.facts`, plus the following.
+        """Return the details as JSON data: the fields from `entries.to_json`, plus the following.
 
         owner        email address; null for the virtual folders that list other users' shares
         shared_with  a list of {"email", "permission", "shared_at", "until", "through"}. `until` is null if the share
                      never expires. `through` is the path of the shared folder that contains this item, or null if the
                      item itself is shared. The list is null for access keys, which can't see shares.
         """
-        whole = self._places.with_details(place)
+        detailed = self._places.with_details(place)
         shares = [
             {
                 "email": share.shared_with_email,
@@ -46,15 +46,19 @@ class Details:
                 "until": share.until or None,
                 "through": through or None,
             }
-            for share, through in self._shares(whole)
+            for share, through in self._get_shares(detailed)
         ]
-        return {**facts(whole), "owner": whole.owner_email or None, "shared_with": None if self._is_key else shares}
+        return {
+            **to_json(detailed),
+            "owner": detailed.owner_email or None,
+            "shared_with": None if self._is_key else shares,
+        }
 
     def show(self, place: RemotePlace) -> None:
-        for label, words in self._lines(self._places.with_details(place)):
-            print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{render.printable(words)}")
+        for label, value in self._iter_lines(self._places.with_details(place)):
+            print(f"{render.styled(label.ljust(LABEL_WIDTH), render.BOLD)}{render.printable(value)}")
 
-    def _lines(self, place: RemotePlace) -> Iterator[tuple[str, str]]:
+    def _iter_lines(self, place: RemotePlace) -> Iterator[tuple[str, str]]:
         """Yield the label and value of each line that `stat` prints.
 
         "Modified" is the file's original modification time, if known. In that case, "Uploaded" shows when the file
@@ -62,7 +66,7 @@ class Details:
         """
         yield "Path", place.path
         if place.file:
-            yield from _of_file(place.file)
+            yield from _iter_file_lines(place.file)
         elif place.folder:
             yield "Kind", "folder"
             if place.folder.HasField("total_bytes"):
@@ -83,14 +87,14 @@ class Details:
         yield "Owner", place.owner_email
         # This is the account's permission. An access key may be more restricted.
         if not self._is_key:
-            yield "You can", MAY.get(place.permission, place.permission)
-        for share, through in self._shares(place):
-            may = f"can {MAY.get(share.permission, share.permission)}"
-            end = f", until {render.local_time(share.until)}" if share.until else ""
-            way = f", inherited from {through}" if through else ""
-            yield "Shared with", f"{share.shared_with_email} {may}{end}{way}"
+            yield "You can", PERMISSION_LABELS.get(place.permission, place.permission)
+        for share, through in self._get_shares(place):
+            access = f"can {PERMISSION_LABELS.get(share.permission, share.permission)}"
+            expiry = f", until {render.local_time(share.until)}" if share.until else ""
+            origin = f", inherited from {through}" if through else ""
+            yield "Shared with", f"{share.shared_with_email} {access}{expiry}{origin}"
 
-    def _shares(self, place: RemotePlace) -> list[tuple[pb.ShareEntry, str]]:
+    def _get_shares(self, place: RemotePlace) -> list[tuple[pb.ShareEntry, str]]:
         """Return the shares that give other users access to a file or folder.
 
         Direct shares come first, followed by those inherited from parent folders, nearest first. Each share is paired
@@ -101,9 +105,9 @@ class Details:
         direct = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
 
         # The nearest parent folder has the longest path.
-        of_folders_above = [share for share in self._all_shares if _is_above(share, place.path)]
-        of_folders_above.sort(key=lambda share: len(share.path), reverse=True)
-        inherited = [(share, share.path) for share in of_folders_above]
+        parent_shares = [share for share in self._all_shares if _is_on_ancestor(share, place.path)]
+        parent_shares.sort(key=lambda share: len(share.path), reverse=True)
+        inherited = [(share, share.path) for share in parent_shares]
         return direct + inherited
 
     @cached_property
@@ -111,12 +115,12 @@ class Details:
         return list(shared_by_me(self._session))
 
 
-def _is_above(share: pb.ShareEntry, path: str) -> bool:
+def _is_on_ancestor(share: pb.ShareEntry, path: str) -> bool:
     """Return whether the share is on an ancestor of `path`. Shares on folders in the trash have no path."""
     return bool(share.path) and name_key(path).startswith(f"{name_key(share.path)}/")
 
 
-def _of_file(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
+def _iter_file_lines(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
     yield "Kind", f"symbolic link to {file.attributes.link_target}" if file.attributes.link_target else "file"
     exact = f" ({file.file_size:,} bytes)" if file.file_size >= 1024 else ""
     yield "Size", f"{format_size(file.file_size)}{exact}"

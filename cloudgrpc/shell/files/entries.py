@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
 
 
-def facts(place: RemotePlace) -> dict[str, object]:
+def to_json(place: RemotePlace) -> dict[str, object]:
     """Return a file or folder as JSON data.
 
     path, name   as a user would type them
@@ -73,7 +73,7 @@ def size_cell(place: RemotePlace) -> str:
     if place.file:
         return format_size(place.file.file_size)
     size = total_bytes(place) if sys.stdout.isatty() else None
-    return ", ".join(filter(None, [_counts(place), format_size(size) if size else ""]))
+    return ", ".join(filter(None, [_format_counts(place), format_size(size) if size else ""]))
 
 
 def total_bytes(place: RemotePlace) -> int | None:
@@ -81,7 +81,7 @@ def total_bytes(place: RemotePlace) -> int | None:
     return place.folder.total_bytes if place.folder and place.folder.HasField("total_bytes") else None
 
 
-def _counts(place: RemotePlace) -> str:
+def _format_counts(place: RemotePlace) -> str:
     files = file_count(place)
     if place.folder and place.folder.folder_count:
         folders = render.count(place.folder.folder_count, "folder")

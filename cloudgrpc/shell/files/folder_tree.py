@@ -13,11 +13,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
 
-Thing = TypeVar("Thing")
+T = TypeVar("T")
 
 
 @dataclass(frozen=True)
-class Branch:
+class TreeBranch:
     # The tree lines drawn before the name, such as "│   ├── ".
     lines: str
     place: RemotePlace
@@ -26,7 +26,7 @@ class Branch:
 
 
 @dataclass
-class Tree:
+class FolderTreePrinter:
     places: Places
     # The number of levels to draw, or 0 for all.
     depth: int
@@ -35,13 +35,13 @@ class Tree:
     folders: int = field(default=0, init=False)
     files: int = field(default=0, init=False)
 
-    def branches(self, top: RemotePlace) -> Iterator[Branch]:
+    def branches(self, top: RemotePlace) -> Iterator[TreeBranch]:
         """Yield the contents of the folder `top` in drawing order. Raises: Missing."""
-        stack = [(with_last(self._inside(top)), "")]
+        stack = [(mark_last(self._list_children(top)), "")]
         while stack:
-            inner, lines = stack[-1]
+            children, lines = stack[-1]
             try:
-                place, is_last = next(inner)
+                place, is_last = next(children)
             except StopIteration:
                 stack.pop()
                 continue
@@ -51,26 +51,26 @@ class Tree:
                 if not stack:
                     raise
                 continue
-            yield Branch(lines + ("└── " if is_last else "├── "), place, len(stack))
+            yield TreeBranch(lines + ("└── " if is_last else "├── "), place, len(stack))
             if not place.is_folder:
                 self.files += 1
                 continue
             self.folders += 1
             if not self.depth or len(stack) < self.depth:
-                stack.append((with_last(self._inside(place)), lines + ("    " if is_last else "│   ")))
+                stack.append((mark_last(self._list_children(place)), lines + ("    " if is_last else "│   ")))
 
-    def _inside(self, folder: RemotePlace) -> Iterator[RemotePlace]:
+    def _list_children(self, folder: RemotePlace) -> Iterator[RemotePlace]:
         children = self.places.children(folder)
         # Stop at the first file, because folders come before files.
         return takewhile(lambda place: place.is_folder, children) if self.are_files_left_out else children
 
 
-def with_last(things: Iterable[Thing]) -> Iterator[tuple[Thing, bool]]:
+def mark_last(items: Iterable[T]) -> Iterator[tuple[T, bool]]:
     """Yield `(item, is_last)` for each item."""
-    waiting: list[Thing] = []
-    for thing in things:
-        if waiting:
-            yield waiting.pop(), False
-        waiting.append(thing)
-    if waiting:
-        yield waiting.pop(), True
+    pending: list[T] = []
+    for item in items:
+        if pending:
+            yield pending.pop(), False
+        pending.append(item)
+    if pending:
+        yield pending.pop(), True

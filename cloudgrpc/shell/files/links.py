@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
-from cloudgrpc.core.files.link_addresses import token_in
+from cloudgrpc.core.files.link_urls import extract_token
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
 from cloudgrpc.text.collation import path_key
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-ID_LETTERS = 8
+SHORT_ID_LENGTH = 8
 
 
-class OwnLinks:
+class ShellLinks:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
@@ -28,8 +28,8 @@ class OwnLinks:
         _print(link, render.printable(link.url), is_json=is_json)
         if not is_json:
             terminal.hint(
-                f"Access for anyone with the link: {link_text.terms(link)}",
-                f"To disable it, run: links end {link.link_id[:ID_LETTERS]}",
+                f"Access for anyone with the link: {link_text.describe_access(link)}",
+                f"To disable it, run: links end {link.link_id[:SHORT_ID_LENGTH]}",
             )
 
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
@@ -37,53 +37,57 @@ class OwnLinks:
         if not options.ListFields() and link.state != "suspended":
             raise UsageWrong(reason="specify an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
-        _print(changed, _block(changed), is_json=is_json)
+        _print(changed, _format_link(changed), is_json=is_json)
 
     def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
-        sharing.end_link(self._session, link.link_id)
+        sharing.disable_link(self._session, link.link_id)
         link.state = "ended"
-        _print(link, f"Disabled the link to {link_text.title(link)}", is_json=is_json)
+        _print(link, f"Disabled the link to {link_text.format_title(link)}", is_json=is_json)
 
     def print_all(self, *, is_json: bool) -> None:
         if is_json:
-            render.print_json_list(map(link_text.facts, sharing.links(self._session)))
+            render.print_json_list(map(link_text.to_json, sharing.list_links(self._session)))
         else:
-            links = sorted(sharing.links(self._session), key=lambda link: path_key(link.path or link.name))
-            print("\n".join(map(_block, links)) or "You don't have any public links. To create one, run: link PATH")
+            links = sorted(sharing.list_links(self._session), key=lambda link: path_key(link.path or link.name))
+            print(
+                "\n".join(map(_format_link, links)) or "You don't have any public links. To create one, run: link PATH"
+            )
 
-    def find(self, word: str) -> pb.LinkInfo:
+    def find(self, query: str) -> pb.LinkInfo:
         """Return the link with this ID, URL or path. Raises: LinkUnknown; UsageWrong if several match."""
-        links = list(sharing.links(self._session))
-        found = [link for link in links if _is_named(link, word)]
-        if not found:
+        links = list(sharing.list_links(self._session))
+        matches = [link for link in links if _is_match(link, query)]
+        if not matches:
             try:
-                entry_id = self._places.find(word).entry_id
+                entry_id = self._places.find(query).entry_id
             except Missing as error:
                 raise LinkUnknown from error
-            found = [link for link in links if link.file_id == entry_id]
-        if not found:
+            matches = [link for link in links if link.file_id == entry_id]
+        if not matches:
             raise LinkUnknown
-        if len(found) > 1:
+        if len(matches) > 1:
             raise UsageWrong(
-                reason=f"{word} has more than one link: {', '.join(one.link_id[:ID_LETTERS] for one in found)}"
+                reason=(
+                    f"{query} has more than one link: {', '.join(link.link_id[:SHORT_ID_LENGTH] for link in matches)}"
+                )
             )
-        return found[0]
+        return matches[0]
 
 
-def _is_named(link: pb.LinkInfo, word: str) -> bool:
-    token = token_in(link.url)
-    return bool(token and token in word) or (len(word) >= ID_LETTERS and link.link_id.startswith(word))
+def _is_match(link: pb.LinkInfo, query: str) -> bool:
+    token = extract_token(link.url)
+    return bool(token and token in query) or (len(query) >= SHORT_ID_LENGTH and link.link_id.startswith(query))
 
 
-def _block(link: pb.LinkInfo) -> str:
+def _format_link(link: pb.LinkInfo) -> str:
     """Format a link as several lines. In a table row, the URL would be broken up and couldn't be copied."""
-    address = render.printable(link.url) or "(the URL can no longer be shown)"
-    about = f"{link_text.terms(link)}; {link_text.use(link)}"
-    return f"{link.link_id[:ID_LETTERS]}  {link_text.title(link)}\n  {address}\n  {about}"
+    url = render.printable(link.url) or "(the URL can no longer be shown)"
+    details = f"{link_text.describe_access(link)}; {link_text.describe_usage(link)}"
+    return f"{link.link_id[:SHORT_ID_LENGTH]}  {link_text.format_title(link)}\n  {url}\n  {details}"
 
 
 def _print(link: pb.LinkInfo, text: str, *, is_json: bool) -> None:
     if is_json:
-        render.print_json(link_text.facts(link))
+        render.print_json(link_text.to_json(link))
     else:
         print(text)

@@ -8,9 +8,8 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from msgspec import Struct
 
 from cloudgrpc.errors import Missing
-from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.entries import (
-    facts,
     id_cell,
     mode_cell,
     modified_cell,
@@ -18,10 +17,11 @@ from cloudgrpc.shell.files.entries import (
     name_style,
     shared_cell,
     size_cell,
+    to_json,
     version_cell,
 )
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.stream_table import GAP, StreamTable, cells, terminal_width
+from cloudgrpc.terminal.stream_table import GAP, StreamTable, display_width, terminal_width
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
     Columns: TypeAlias = "dict[str, Callable[[RemotePlace], str]]"
 
-SHORT: Columns = {"Size": size_cell, "Modified": modified_cell}
-LONG: Columns = {**SHORT, "Version": version_cell, "Shared": shared_cell}
+SHORT_COLUMNS: Columns = {"Size": size_cell, "Modified": modified_cell}
+LONG_COLUMNS: Columns = {**SHORT_COLUMNS, "Version": version_cell, "Shared": shared_cell}
 
 
 class ListOptions(Struct, frozen=True):
@@ -40,7 +40,7 @@ class ListOptions(Struct, frozen=True):
     with_trash: bool = False
 
 
-class Listing:
+class FolderLister:
     def __init__(self, places: Places, options: ListOptions) -> None:
         self._places = places
         self._options = options
@@ -50,53 +50,53 @@ class Listing:
 
         Raises: a single error covering all failures.
         """
-        attempts = Attempts()
-        self._places.expect_listing(**self._details(with_checksums=False))
-        found = attempts.named(self._places, words)
-        files = [place for place in found if not place.is_folder]
-        folders = [place for place in found if place.is_folder]
+        attempts = BulkOperation()
+        self._places.expect_listing(**self._request_options(with_checksums=False))
+        matches = attempts.resolve(self._places, words)
+        files = [place for place in matches if not place.is_folder]
+        folders = [place for place in matches if place.is_folder]
         if files:
-            self._print([files], self._places.near)
-        is_headed = len(found) > 1 or self._options.is_recursive
+            self._print_table([files], self._places.near)
+        with_heading = len(matches) > 1 or self._options.is_recursive
         for number, top in enumerate(folders):
-            with attempts.one():
-                self._show_folder(top, is_headed, is_first=not files and not number)
+            with attempts.attempt():
+                self._show_folder(top, with_heading, is_first=not files and not number)
         attempts.finish("listed")
 
     def facts(self, words: Sequence[str]) -> Iterator[dict[str, object]]:
         """Yield the given files and the contents of the given folders as JSON data. Raises: Missing."""
-        self._places.expect_listing(**self._details(with_checksums=True))
-        for found in self._places.expand(words):
-            if not found.is_folder:
-                yield facts(found)
+        self._places.expect_listing(**self._request_options(with_checksums=True))
+        for item in self._places.expand(words):
+            if not item.is_folder:
+                yield to_json(item)
                 continue
-            for _, pages in self._levels(found, with_checksums=True):
-                yield from (facts(place) for page in pages for place in page)
+            for _, pages in self._walk(item, with_checksums=True):
+                yield from (to_json(place) for page in pages for place in page)
 
-    def _show_folder(self, top: RemotePlace, is_headed: bool, is_first: bool) -> None:
-        for folder, pages in self._levels(top, with_checksums=False):
-            if is_headed:
+    def _show_folder(self, top: RemotePlace, with_heading: bool, is_first: bool) -> None:
+        for folder, pages in self._walk(top, with_checksums=False):
+            if with_heading:
                 print(("" if is_first else "\n") + f"{render.printable(folder.path)}:")
             is_first = False
-            self._print(pages, lambda place: place.name)
+            self._print_table(pages, lambda place: place.name)
 
-    def _levels(
+    def _walk(
         self, top: RemotePlace, with_checksums: bool
     ) -> Iterator[tuple[RemotePlace, Iterator[list[RemotePlace]]]]:
         """Yield `(folder, pages)` for `top` and, in a recursive listing, for every folder below it."""
-        waiting = [top]
-        while waiting:
-            folder = waiting.pop()
-            inner: list[RemotePlace] = []
-            yield folder, self._read_pages(inner, folder, folder is top, with_checksums)
-            waiting += reversed(inner)
+        stack = [top]
+        while stack:
+            folder = stack.pop()
+            subfolders: list[RemotePlace] = []
+            yield folder, self._read_pages(subfolders, folder, folder is top, with_checksums)
+            stack += reversed(subfolders)
 
     def _read_pages(
         self, inner: list[RemotePlace], folder: RemotePlace, is_top: bool, with_checksums: bool
     ) -> Iterator[list[RemotePlace]]:
         """Yield a folder's pages. In a recursive listing, also append its subfolders to `inner`."""
         try:
-            for page in self._places.pages(folder, ahead=True, **self._details(with_checksums)):
+            for page in self._places.pages(folder, ahead=True, **self._request_options(with_checksums)):
                 if self._options.is_recursive:
                     inner += [place for place in page if place.is_folder and not place.is_deleted]
                 yield page
@@ -106,28 +106,28 @@ class Listing:
             if is_top:
                 raise
 
-    def _details(self, with_checksums: bool) -> dict[str, Any]:
+    def _request_options(self, with_checksums: bool) -> dict[str, Any]:
         briefly = not (with_checksums or self._options.is_long)
         return {"with_trash": self._options.with_trash, "with_checksums": with_checksums, "briefly": briefly}
 
-    def _print(self, pages: Iterable[list[RemotePlace]], name: Callable[[RemotePlace], str]) -> None:
+    def _print_table(self, pages: Iterable[list[RemotePlace]], name: Callable[[RemotePlace], str]) -> None:
         """Print the pages as a single table as they arrive. The first page determines which columns fit.
 
         `name` returns the text to display for an entry.
         """
         table = None
-        columns = LONG
+        columns = LONG_COLUMNS
         for page in filter(None, pages):
             names = [name_cell(place, name(place)) for place in page]
             if table is None:
-                columns = self._columns(page, names)
+                columns = self._choose_columns(page, names)
                 table = StreamTable([*columns, "Name"], right=["Size", "Version"])
             rows = list(zip(*(map(cell, page) for cell in columns.values()), names, strict=True))
             table.add(rows, [name_style(place) for place in page])
         if table is None:
             print("This folder is empty.")
 
-    def _columns(self, page: Sequence[RemotePlace], names: Sequence[str]) -> Columns:
+    def _choose_columns(self, page: Sequence[RemotePlace], names: Sequence[str]) -> Columns:
         """Return the table's columns.
 
         The ID column is omitted if it wouldn't leave enough space for the names. It's always shown if deleted files are
@@ -135,13 +135,16 @@ class Listing:
         """
         if page[0].is_shared_list:
             return {}
-        without = LONG if self._options.is_long else SHORT
+        without_id = LONG_COLUMNS if self._options.is_long else SHORT_COLUMNS
         # Only add this column at a terminal, because scripts rely on the column positions.
         if self._options.is_long and sys.stdout.isatty():
-            without = {"Mode": mode_cell, **without}
-        columns = {**without, "ID": id_cell}
+            without_id = {"Mode": mode_cell, **without_id}
+        columns = {**without_id, "ID": id_cell}
         if not sys.stdout.isatty() or self._options.with_trash:
             return columns
-        widths = [max(cells(title), *(cells(cell(place)) for place in page)) for title, cell in columns.items()]
+        widths = [
+            max(display_width(title), *(display_width(cell(place)) for place in page))
+            for title, cell in columns.items()
+        ]
         name_width = terminal_width() - sum(widths) - len(GAP) * len(widths)
-        return columns if max(map(cells, names)) <= name_width else without
+        return columns if max(map(display_width, names)) <= name_width else without_id

@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
     from cloudgrpc.client.session import Session
 
-LAYOUT = set("\t\n\r\f")
-STEERING = {chr(code) for code in [*range(32), *range(0x7F, 0xA0)]} - LAYOUT
+LAYOUT_CHARS = set("\t\n\r\f")
+CONTROL_CHARS = {chr(code) for code in [*range(32), *range(0x7F, 0xA0)]} - LAYOUT_CHARS
 
 
 def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> None:
@@ -32,7 +32,7 @@ def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> Non
     pieces = iter(lambda: file.read(PIECE_BYTES) or b"", b"")
     sys.stdout.flush()
     last = b"\n"
-    for piece in checked(pieces, place.path) if is_checked else pieces:
+    for piece in ensure_plain_text(pieces, place.path) if is_checked else pieces:
         sys.stdout.buffer.write(piece)
         last = piece[-1:] or last
     sys.stdout.buffer.flush()
@@ -41,20 +41,20 @@ def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> Non
         print()
 
 
-def checked(pieces: Iterator[bytes], name: str) -> Iterator[bytes]:
+def ensure_plain_text(pieces: Iterator[bytes], name: str) -> Iterator[bytes]:
     """Yield each piece after checking that it's plain UTF-8 text. Raises: UsageWrong if it isn't."""
     decoder = codecs.getincrementaldecoder("utf-8")()
     for piece in pieces:
         try:
             text = decoder.decode(piece)
         except UnicodeDecodeError as error:
-            raise _not_text(name) from error
-        if not STEERING.isdisjoint(text):
-            raise _not_text(name)
+            raise _not_text_error(name) from error
+        if not CONTROL_CHARS.isdisjoint(text):
+            raise _not_text_error(name)
         yield piece
 
 
-def _not_text(name: str) -> UsageWrong:
+def _not_text_error(name: str) -> UsageWrong:
     return UsageWrong(
         reason=f"{name} isn't plain text and could garble your terminal; download it instead, or add --force"
     )

@@ -19,7 +19,7 @@ CHANGE_HEADINGS = {
     "moved": "Revert to earlier name or folder",
     "trashed": "Move to the trash",
 }
-LEFT_OUT_HEADINGS = {
+SKIPPED_HEADINGS = {
     "kept": "New photos and videos (kept unless you add --trash-photos)",
     "withheld": "Skipped because a link or share would expose them for the first time (add --reveal to rewind them)",
     "lost": "Can't be restored",
@@ -39,7 +39,7 @@ def rewind(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: b
 
 
 def _rewind_once(session: Session, preview: pb.PreviewRewindResponse, *, is_dry_run: bool, is_sure: bool) -> None:
-    for action, heading in (CHANGE_HEADINGS | LEFT_OUT_HEADINGS).items():
+    for action, heading in (CHANGE_HEADINGS | SKIPPED_HEADINGS).items():
         if preview.counts.get(action):
             _print_changes(preview, action, heading)
     if preview.reaches_others:
@@ -78,5 +78,5 @@ def _print_changes(preview: pb.PreviewRewindResponse, action: str, heading: str)
         print(f"  and {count - len(shown):,} more")
 
 
-def _print_progress(left_count: int) -> None:
-    terminal.hint(f"Changes remaining: {left_count:,}")
+def _print_progress(remaining: int) -> None:
+    terminal.hint(f"Changes remaining: {remaining:,}")

@@ -9,10 +9,10 @@ from cloudgrpc.client import sharing
 from cloudgrpc.client.address import ID, SHARED
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
-from cloudgrpc.core.accounts.operator_links import is_user_name
+from cloudgrpc.core.accounts.sign_in_links import is_user_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, Missing, ShareUnknown, UsageWrong
-from cloudgrpc.shell.files.changes import words_of
+from cloudgrpc.shell.files.changes import format_path
 from cloudgrpc.terminal import render, terminal, typed_text
 from cloudgrpc.text.collation import path_key, sort_key
 
@@ -27,55 +27,59 @@ if TYPE_CHECKING:
 PERMISSIONS = {"read": "can view", "write": "can edit"}
 
 # The help text and success message for each way of responding to a share.
-ANSWERS = {
+RESPONSES = {
     "accept": ("Accept current and future shares from someone.", "Shares from {} will now appear on your devices."),
     "decline": ("Decline pending shares from someone.", "Declined pending shares from {}."),
     "block": ("Remove all shares from someone, including from your devices, and hide future ones.", "Blocked {}."),
     "unblock": ("Unblock someone so you can accept or decline their shares again.", "Unblocked {}."),
 }
 
-LIST = re.compile(r"[\s,;<]|mailto:", re.IGNORECASE)
+LIST_PATTERN = re.compile(r"[\s,;<]|mailto:", re.IGNORECASE)
 
 
-class Sharing:
+class ShellShares:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
 
-    def share(self, who: str, word: str, permission: str, until: str, *, notify: bool = False) -> None:
+    def share(self, who: str, path: str, permission: str, until: str, *, notify: bool = False) -> None:
         """Share a file or folder with `who`: an email address, a list of them, or "-" to read a list from stdin.
 
         `permission` is "read" or "write". `until` is an RFC 3339 time in UTC, or "" for no expiry. If `notify` is set,
         the gateway emails the recipients.
         """
-        is_list = LIST.search(who) and ("@" in who or _are_user_names(who, word))
+        is_list = LIST_PATTERN.search(who) and ("@" in who or _are_user_names(who, path))
         if who == "-" or (is_list and not who.startswith((SHARED, "/"))):
-            self._share_with_list(who, word, permission, until, notify=notify)
+            self._share_with_list(who, path, permission, until, notify=notify)
             return
-        _check_recipient(who, word)
-        place = self._places.find(word)
+        _check_recipient(who, path)
+        place = self._places.find(path)
         try:
             token = sharing.share(self._session, place, who, permission, until, notify=notify)
         except InvalidField as error:
-            raise _naming_address(error, who) from error
-        print(f"Shared {words_of(place)} with {render.printable(who)} ({PERMISSIONS[permission]}){_ending(until)}")
+            raise _reword_email_error(error, who) from error
+        print(
+            f"Shared {format_path(place)} with {render.printable(who)} "
+            f"({PERMISSIONS[permission]}){_expiry_suffix(until)}"
+        )
         print(f"Token {render.printable(token)}")
         terminal.hint(
             "They can see it by running: shared",
-            f"To stop sharing, run: unshare {terminal.shell_quoted(who)} {terminal.shell_quoted(place.path)}",
+            f"To stop sharing, run: unshare {terminal.shell_quote(who)} {terminal.shell_quote(place.path)}",
         )
 
-    def _share_with_list(self, who: str, word: str, permission: str, until: str, *, notify: bool) -> None:
+    def _share_with_list(self, who: str, path: str, permission: str, until: str, *, notify: bool) -> None:
         """Share with every email address in `who`, or on stdin if it's "-". The gateway parses the list.
 
         If some entries contain no email address, InvalidField is raised, but only after sharing with the valid ones.
         """
-        place = self._places.find(word)
+        place = self._places.find(path)
         text = typed_text.from_file(who, "list") if who == "-" else typed_text.from_argument(who, "list")
         report = sharing.share_with_list(self._session, place, text, permission, until, notify=notify)
         for email in report.shared_with:
             print(
-                f"Shared {words_of(place)} with {render.printable(email)} ({PERMISSIONS[permission]}){_ending(until)}"
+                f"Shared {format_path(place)} with {render.printable(email)} "
+                f"({PERMISSIONS[permission]}){_expiry_suffix(until)}"
             )
         if report.not_mailed:
             print(
@@ -87,117 +91,127 @@ class Sharing:
 
     def join(self, link: str) -> None:
         place = self._places.by_id(sharing.join(self._session, link))
-        print(f"You now have access to {words_of(place)} ({PERMISSIONS.get(place.permission, 'owner')})")
+        print(f"You now have access to {format_path(place)} ({PERMISSIONS.get(place.permission, 'owner')})")
 
     def answer(self, who: str, verb: str) -> None:
-        sharing.answer(self._session, who, verb)
-        print(ANSWERS[verb][1].format(render.printable(who)))
+        sharing.respond_to_shares(self._session, who, verb)
+        print(RESPONSES[verb][1].format(render.printable(who)))
 
     def print_blocked(self) -> None:
-        print("\n".join(map(render.printable, sharing.blocked(self._session))) or "You haven't blocked anyone.")
+        print("\n".join(map(render.printable, sharing.list_blocked(self._session))) or "You haven't blocked anyone.")
 
     def print_ended(self) -> None:
-        rows = [(_until(one.kept_until), render.path_words(path, one.is_folder)) for path, one in self._ended().items()]
+        rows = [
+            (_expiry_cell(share.kept_until), render.path_words(path, share.is_folder))
+            for path, share in self._list_ended().items()
+        ]
         if not rows:
             print("Your computers don't have copies of anything that's no longer shared with you.")
             return
         render.print_table(["Kept until", "Path"], rows)
 
-    def end_mine(self, who: str, word: str) -> None:
+    def unshare(self, who: str, path: str) -> None:
         """Stop sharing one of the user's own files or folders with `who`."""
-        _check_recipient(who, word)
-        place = self._places.find(word)
+        _check_recipient(who, path)
+        place = self._places.find(path)
         sharing.unshare(self._session, place, who)
-        print(f"Stopped sharing {words_of(place)} with {render.printable(who)}")
+        print(f"Stopped sharing {format_path(place)} with {render.printable(who)}")
 
-    def end(self, word: str) -> None:
+    def end(self, token_or_path: str) -> None:
         """Remove a share, given its token or the path of an item that someone else shares with the user."""
-        if not word.startswith(SHARED):
-            if "@" in word:
-                raise UsageWrong(reason=f"specify what to stop sharing with {word}, or pass just a token")
-            sharing.end_share(self._session, _token(word))
+        if not token_or_path.startswith(SHARED):
+            if "@" in token_or_path:
+                raise UsageWrong(reason=f"specify what to stop sharing with {token_or_path}, or pass just a token")
+            sharing.unshare_by_token(self._session, _validate_token(token_or_path))
             print("The share was removed.")
             return
         try:
-            place = self._places.find(word)
+            place = self._places.find(token_or_path)
         except Missing:
             # The item may no longer be shared, but the user's synced computers may still have a copy.
-            if (ended := self._ended().get(word.rstrip("/"))) is None:
+            if (ended := self._list_ended().get(token_or_path.rstrip("/"))) is None:
                 raise
-            sharing.remove_ended(self._session, ended)
-            print(f"Your computers will delete their copy of {render.printable(word)}")
+            sharing.remove_ended_share(self._session, ended)
+            print(f"Your computers will delete their copy of {render.printable(token_or_path)}")
             return
-        entry = next((entry for _, entry in self._with_me() if entry.file_id == place.entry_id), None)
+        entry = next((entry for _, entry in self._iter_incoming() if entry.file_id == place.entry_id), None)
         if entry is None:
             raise UsageWrong(reason=f"{place.path} is part of a shared folder; specify that folder instead")
-        sharing.end_share(self._session, entry.share_token)
-        print(f"{words_of(place)} is no longer shared with you.")
+        sharing.unshare_by_token(self._session, entry.share_token)
+        print(f"{format_path(place)} is no longer shared with you.")
 
-    def print_mine(self, word: str | None) -> None:
-        shares = sorted(self._mine(word), key=lambda share: (path_key(share.path), sort_key(share.shared_with_email)))
+    def print_outgoing(self, path: str | None) -> None:
+        shares = sorted(
+            self._iter_outgoing(path), key=lambda share: (path_key(share.path), sort_key(share.shared_with_email))
+        )
         if not shares:
-            print("You aren't sharing anything." if word is None else "You aren't sharing this item.")
+            print("You aren't sharing anything." if path is None else "You aren't sharing this item.")
             return
-        render.print_table(["Shared with", "Access", "Expires", "Path"], [_my_row(share) for share in shares])
+        render.print_table(["Shared with", "Access", "Expires", "Path"], [_outgoing_row(share) for share in shares])
 
-    def print_mine_json(self, word: str | None) -> None:
-        render.print_json_list(_my_facts(share) for share in self._mine(word))
+    def print_outgoing_json(self, path: str | None) -> None:
+        render.print_json_list(_outgoing_to_json(share) for share in self._iter_outgoing(path))
 
-    def print_with_me(self) -> None:
-        found = list(self._with_me())
-        rows = [_row(path, entry) for path, entry in found]
+    def print_incoming(self) -> None:
+        shares = list(self._iter_incoming())
+        rows = [_incoming_row(path, entry) for path, entry in shares]
         if not rows:
             print("Nothing is shared with you.")
             return
         render.print_table(["Size", "Access", "Expires", "Path"], rows, right=["Size"])
-        if waiting := dict.fromkeys(entry.shared_by_email for _, entry in found if entry.is_waiting):
-            print(f"Pending shares from: {render.printable(', '.join(waiting))}")
+        if pending := dict.fromkeys(entry.shared_by_email for _, entry in shares if entry.is_waiting):
+            print(f"Pending shares from: {render.printable(', '.join(pending))}")
             terminal.hint("To respond, run: shared accept WHO, shared decline WHO or shared block WHO")
 
-    def print_with_me_json(self) -> None:
-        render.print_json_list(_facts(path, entry) for path, entry in self._with_me())
+    def print_incoming_json(self) -> None:
+        render.print_json_list(_incoming_to_json(path, entry) for path, entry in self._iter_incoming())
 
     def open(self, token: str, is_json: bool) -> None:
         """Print the file or folder for a share token. Raises: ShareUnknown if the user has no such share."""
-        opened = sharing.open_share(self._session, _token(token))
+        opened = sharing.open_share(self._session, _validate_token(token))
         # Look up the path in the full list of shares, because it depends on the other shares: two with the same name
         # get different paths.
-        entries = ((path, entry) for path, entry in self._with_me() if entry.share_token == opened.share_token)
-        found = next(entries, None)
-        if found is None:
+        entries = ((path, entry) for path, entry in self._iter_incoming() if entry.share_token == opened.share_token)
+        matching = next(entries, None)
+        if matching is None:
             raise ShareUnknown(what=f"Share {token}")
-        path, entry = found
+        path, entry = matching
         if is_json:
-            render.print_json(_facts(path, entry))
+            render.print_json(_incoming_to_json(path, entry))
         else:
-            words = render.path_words(path, entry.is_folder)
-            print(f"{words} is shared with you ({PERMISSIONS[entry.permission]}){_ending(entry.until)}")
-            terminal.hint(f"To view it, run: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quoted(path)}")
+            label = render.path_words(path, entry.is_folder)
+            print(f"{label} is shared with you ({PERMISSIONS[entry.permission]}){_expiry_suffix(entry.until)}")
+            terminal.hint(f"To view it, run: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quote(path)}")
 
-    def _ended(self) -> dict[str, pb.EndedShare]:
-        return {f"{SHARED}{one.owner_email}/{one.share_name}": one for one in sharing.ended(self._session)}
+    def _list_ended(self) -> dict[str, pb.EndedShare]:
+        return {
+            f"{SHARED}{share.owner_email}/{share.share_name}": share
+            for share in sharing.list_ended_shares(self._session)
+        }
 
-    def _mine(self, word: str | None) -> Iterator[pb.ShareEntry]:
-        return shared_by_me(self._session, "" if word is None else sharing.sharable(self._places.find(word)).entry_id)
+    def _iter_outgoing(self, path: str | None) -> Iterator[pb.ShareEntry]:
+        return shared_by_me(
+            self._session, "" if path is None else sharing.require_shareable(self._places.find(path)).entry_id
+        )
 
-    def _with_me(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
+    def _iter_incoming(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
         """Yield `(path, entry)` for each item shared with the user, with the path as they would type it."""
         for owner, shares in sorted(shared_with_me(self._session).items(), key=lambda pair: sort_key(pair[0])):
             for share in sorted(shares.values(), key=lambda share: (not share.entry.is_folder, sort_key(share.name))):
                 yield f"{SHARED}{owner}/{share.name}", share.entry
 
 
-def _are_user_names(who: str, word: str) -> bool:
+def _are_user_names(who: str, path: str) -> bool:
     """Return whether `who` looks like user names, rather than a path typed before an email address."""
-    return "@" not in word and all(map(is_user_name, re.split("[,;]", who)))
+    return "@" not in path and all(map(is_user_name, re.split("[,;]", who)))
 
 
-def _check_recipient(who: str, word: str) -> None:
+def _check_recipient(who: str, path: str) -> None:
     """Check that the recipient was typed before the path. The gateway does the remaining validation.
 
     Raises: InvalidField.
     """
-    if _are_user_names(who, word):
+    if _are_user_names(who, path):
         return
     if "@" not in who or who.startswith((SHARED, "/")) or not who.isprintable():
         raise InvalidField(
@@ -205,20 +219,20 @@ def _check_recipient(who: str, word: str) -> None:
         )
 
 
-def _naming_address(error: InvalidField, who: str) -> CloudError:
+def _reword_email_error(error: InvalidField, who: str) -> CloudError:
     """Reword the gateway's invalid email error to quote the typed address instead of the request field."""
     is_about_address = error.facts.get("field") == "share_with_email"
     return InvalidField.told(f"{who} {error.reason}.") if is_about_address and "reason" in error.facts else error
 
 
-def _token(word: str) -> str:
+def _validate_token(text: str) -> str:
     """Return the argument if it looks like a share token. Raises: ShareUnknown."""
-    if not ID.fullmatch(word):
-        raise ShareUnknown(what=f"Share {word}")
-    return word
+    if not ID.fullmatch(text):
+        raise ShareUnknown(what=f"Share {text}")
+    return text
 
 
-def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
+def _outgoing_to_json(share: pb.ShareEntry) -> dict[str, object]:
     """Return one of the user's shares as JSON data, for `shares --json`.
 
     path        in the user's drive; null while the item is in the trash
@@ -244,7 +258,7 @@ def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
     }
 
 
-def _facts(path: str, entry: pb.SharedFileEntry) -> dict[str, object]:
+def _incoming_to_json(path: str, entry: pb.SharedFileEntry) -> dict[str, object]:
     """Return an incoming share as JSON data, for `shared --json` and `shared open --json`.
 
     path        the path as the user would type it
@@ -274,25 +288,25 @@ def _facts(path: str, entry: pb.SharedFileEntry) -> dict[str, object]:
     }
 
 
-def _my_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
+def _outgoing_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
     path = render.path_words(share.path, share.is_folder) if share.path else "(in the trash)"
     if share.is_suspended:
         path += " (suspended after a restore; share it again to resume)"
-    return render.printable(share.shared_with_email), share.permission, _until(share.until), path
+    return render.printable(share.shared_with_email), share.permission, _expiry_cell(share.until), path
 
 
-def _row(path: str, entry: pb.SharedFileEntry) -> tuple[str, str, str, str]:
+def _incoming_row(path: str, entry: pb.SharedFileEntry) -> tuple[str, str, str, str]:
     size = "" if entry.is_folder else format_size(entry.file_size)
-    return size, entry.permission, _until(entry.until), render.path_words(path, entry.is_folder)
+    return size, entry.permission, _expiry_cell(entry.until), render.path_words(path, entry.is_folder)
 
 
 def _kind(is_folder: bool) -> str:
     return "folder" if is_folder else "file"
 
 
-def _until(until: str) -> str:
+def _expiry_cell(until: str) -> str:
     return render.local_time(until) if until else "-"
 
 
-def _ending(until: str) -> str:
+def _expiry_suffix(until: str) -> str:
     return f" until {render.local_time(until)}" if until else ""

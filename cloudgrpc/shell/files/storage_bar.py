@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-CELLS = 50
+BAR_WIDTH = 50
 
 
 @dataclass(frozen=True)
@@ -25,7 +25,7 @@ class BarSegment:
     style: str
 
 
-def parts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> list[BarSegment]:
+def build_segments(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> list[BarSegment]:
     return [
         BarSegment("your files", usage.live_bytes, "#", "32"),
         BarSegment("previous versions", usage.version_bytes, "v", "36"),
@@ -35,25 +35,25 @@ def parts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> list[
     ]
 
 
-def bar(shares: Sequence[BarSegment]) -> str:
+def draw_bar(segments: Sequence[BarSegment]) -> str:
     """Draw the bar. Each non-empty segment gets at least one cell, and the largest absorbs rounding errors."""
-    total = sum(part.size for part in shares) or 1
-    cells = [max(1, round(part.size / total * CELLS)) if part.size > 0 else 0 for part in shares]
-    largest = max(range(len(shares)), key=lambda index: (cells[index], index))
-    cells[largest] += CELLS - sum(cells)
-    return "".join(render.styled(part.sign * count, part.style) for part, count in zip(shares, cells, strict=True))
+    total = sum(part.size for part in segments) or 1
+    cells = [max(1, round(part.size / total * BAR_WIDTH)) if part.size > 0 else 0 for part in segments]
+    largest = max(range(len(segments)), key=lambda index: (cells[index], index))
+    cells[largest] += BAR_WIDTH - sum(cells)
+    return "".join(render.styled(part.sign * count, part.style) for part, count in zip(segments, cells, strict=True))
 
 
 def show_bar(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
-    share = info.used_bytes / info.allocated_bytes if info.allocated_bytes else float(info.used_bytes > 0)
-    print(f"{format_size(info.used_bytes)} of {format_size(info.allocated_bytes)} used ({share:.0%})")
-    print(f"[{bar(parts(info, usage))}]")
+    fraction = info.used_bytes / info.allocated_bytes if info.allocated_bytes else float(info.used_bytes > 0)
+    print(f"{format_size(info.used_bytes)} of {format_size(info.allocated_bytes)} used ({fraction:.0%})")
+    print(f"[{draw_bar(build_segments(info, usage))}]")
 
 
 def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
     show_bar(info, usage)
     print()
-    for part in parts(info, usage):
+    for part in build_segments(info, usage):
         print(f"  {render.styled(part.sign, part.style)}  {part.words:<18}{format_size(part.size):>10}")
     if info.auto_free:
         print(
@@ -69,7 +69,7 @@ def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
         render.print_table(["Size", "Type"], rows, right=["Size"])
 
 
-def facts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> dict[str, object]:
+def to_json(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> dict[str, object]:
     """Return the quota and usage as JSON data, in bytes.
 
     used_bytes is the sum of live_bytes (latest versions), version_bytes (previous versions), trash_bytes and

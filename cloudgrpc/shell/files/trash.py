@@ -13,7 +13,7 @@ from cloudgrpc.client.storage import storage_usage
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
-from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.confirmation import confirm_entries, delete_if_confirmed, needs_confirmation
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.stream_table import StreamTable
@@ -28,13 +28,13 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 # The number of ID digits to display: enough to tell the items in a user's trash apart.
-SHOWN_ID = 8
+SHORT_ID_LENGTH = 8
 
-SOME_OF_ID = re.compile(r"[0-9a-fA-F]{8,32}")
+ID_PREFIX = re.compile(r"[0-9a-fA-F]{8,32}")
 MAX_CHOICES = 9
 
 
-class Trash:
+class ShellTrash:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
@@ -42,7 +42,7 @@ class Trash:
     def print(self) -> None:
         """Print the trash by deletion date, newest first, with each day's items in natural sort order."""
         days = groupby(self.entries(), lambda entry: datetime.fromisoformat(entry.deleted_at).astimezone().date())
-        rows = [_row(entry) for _, day in days for entry in sorted(day, key=lambda entry: path_key(entry.path))]
+        rows = [_format_row(entry) for _, day in days for entry in sorted(day, key=lambda entry: path_key(entry.path))]
         if not rows:
             print("The trash is empty.")
             return
@@ -50,11 +50,11 @@ class Trash:
         if terminal.can_hint():
             terminal.hint(
                 "To restore an item, run: restore NAME_OR_ID",
-                f"To permanently delete everything ({format_size(self._bytes())}), run: trash empty",
+                f"To permanently delete everything ({format_size(self._total_bytes())}), run: trash empty",
             )
 
     def print_json(self) -> None:
-        render.print_json_list(facts(entry) for entry in self.entries())
+        render.print_json_list(to_json(entry) for entry in self.entries())
 
     def empty(self, is_sure: bool) -> None:
         """Empty the user's own trash. At a terminal, ask for confirmation first unless `is_sure` is set.
@@ -71,7 +71,7 @@ class Trash:
             print("Nothing was deleted.")
             return
         if emptied.entries:
-            print(f"Permanently deleted {counted_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
+            print(f"Permanently deleted {format_item_count(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         elif next(self.entries(), None):
             print(
                 "Items you deleted from shared folders are still in the trash. Only their owners can permanently "
@@ -82,90 +82,90 @@ class Trash:
 
     def remove(self, words: Sequence[str], is_sure: bool) -> None:
         """Permanently delete items from the trash. Raises: a single error covering all failures."""
-        attempts = Attempts()
-        found = self.named(words, attempts)
-        paths = {entry.file_id: words_of(entry) for entry in found}
+        attempts = BulkOperation()
+        matches = self.resolve(words, attempts)
+        paths = {entry.file_id: format_entry_path(entry) for entry in matches}
         if not is_sure and needs_confirmation(list(paths.values())) and confirm_entries(self._session, paths) is None:
             print("Nothing was deleted.")
             return
         # Read the trash again, because an older gateway ignores `if_match` and would delete an item that was restored.
-        still = {entry.file_id for entry in self.entries()}
-        for entry in found:
-            with attempts.one():
-                if entry.file_id not in still:
+        remaining_ids = {entry.file_id for entry in self.entries()}
+        for entry in matches:
+            with attempts.attempt():
+                if entry.file_id not in remaining_ids:
                     raise NotInTrash(name=entry.path)
                 # The item was deleted from someone else's shared folder.
                 if entry.owner_email:
                     raise OwnerOnly(name=entry.path)
                 changes.delete(self._session, entry.file_id, is_permanent=True, if_match=entry.change_token)
-                print(f"Permanently deleted {words_of(entry)}.")
+                print(f"Permanently deleted {format_entry_path(entry)}.")
         attempts.finish("deleted")
 
-    def named(self, words: Sequence[str], attempts: Attempts) -> list[pb.TrashEntry]:
+    def resolve(self, words: Sequence[str], attempts: BulkOperation) -> list[pb.TrashEntry]:
         """Resolve names, paths or IDs to unique trash entries. Each one that doesn't match is a failed attempt."""
         entries = list(self.entries())
-        found: dict[str, pb.TrashEntry] = {}
-        for word in words:
-            with attempts.naming():
-                entry = self._named(word, entries)
+        matches: dict[str, pb.TrashEntry] = {}
+        for query in words:
+            with attempts.catch_lookup_errors():
+                entry = self._resolve_one(query, entries)
                 if entry is not None:
-                    found[entry.file_id] = entry
-        return list(found.values())
+                    matches[entry.file_id] = entry
+        return list(matches.values())
 
     def entries(self) -> Iterator[pb.TrashEntry]:
         """Yield the items in the trash, newest first."""
         return (entry for page in history.trash_pages(self._session) for entry in page)
 
-    def _named(self, word: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
+    def _resolve_one(self, query: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
         """Return the matching item. If several match, ask the user to choose, and return None if they don't.
 
         Raises: NotInTrash; SeveralInTrash in a script.
         """
-        found = self._matching(word, entries)
-        if not found:
-            raise self._missing(word, entries)
-        if len(found) == 1:
-            return found[0]
-        newest = [_choice_words(entry) for entry in found[:MAX_CHOICES]]
+        matches = self._find_matches(query, entries)
+        if not matches:
+            raise self._not_found_error(query, entries)
+        if len(matches) == 1:
+            return matches[0]
+        newest = [_format_choice(entry) for entry in matches[:MAX_CHOICES]]
         if not terminal.can_ask():
-            raise SeveralInTrash(count=len(found), name=word, which="; ".join(newest))
-        title = f"{len(found)} items in the trash are named {word} (newest first):"
+            raise SeveralInTrash(count=len(matches), name=query, which="; ".join(newest))
+        title = f"{len(matches)} items in the trash are named {query} (newest first):"
         choice = terminal.choose(title, [*newest, "none of these"])
-        return found[choice] if choice is not None and choice < len(newest) else None
+        return matches[choice] if choice is not None and choice < len(newest) else None
 
-    def _matching(self, word: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
+    def _find_matches(self, query: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
         """Find items by original path, name, ID or ID prefix."""
-        if "/" in word:
-            typed = str(self._places.address(word))
+        if "/" in query:
+            typed = str(self._places.address(query))
             texts = [entry.path for entry in entries]
         else:
-            typed = word
+            typed = query
             texts = [entry.name for entry in entries]
 
         # Only fall back to loose matching if there's no exact match.
         for normalize in (name_key, loose_key):
             wanted = normalize(typed)
-            found = [entry for entry, text in zip(entries, texts, strict=True) if normalize(text) == wanted]
-            if found:
-                return found
+            matches = [entry for entry, text in zip(entries, texts, strict=True) if normalize(text) == wanted]
+            if matches:
+                return matches
 
-        if not SOME_OF_ID.fullmatch(word):
+        if not ID_PREFIX.fullmatch(query):
             return []
-        return [entry for entry in entries if entry.file_id.startswith(word.lower())]
+        return [entry for entry in entries if entry.file_id.startswith(query.lower())]
 
-    def _missing(self, word: str, entries: Sequence[pb.TrashEntry]) -> CloudError:
+    def _not_found_error(self, query: str, entries: Sequence[pb.TrashEntry]) -> CloudError:
         """Return the error for an item that wasn't found, mentioning any deleted folder that may contain it."""
-        path = f"{name_key(str(self._places.address(word)))}/" if "/" in word else ""
-        around = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
-        if around is None:
-            return NotInTrash(name=word)
-        return NotInTrash.told(f"{word} may be inside {around}, which is in the trash as a single item.")
+        path = f"{name_key(str(self._places.address(query)))}/" if "/" in query else ""
+        parent = next((entry.path for entry in entries if path.startswith(f"{name_key(entry.path)}/")), None)
+        if parent is None:
+            return NotInTrash(name=query)
+        return NotInTrash.told(f"{query} may be inside {parent}, which is in the trash as a single item.")
 
-    def _bytes(self) -> int:
+    def _total_bytes(self) -> int:
         return storage_usage(self._session).trash_bytes
 
 
-def facts(entry: pb.TrashEntry) -> dict[str, object]:
+def to_json(entry: pb.TrashEntry) -> dict[str, object]:
     """Return an item as JSON data, for `trash --json`.
 
     path, name  as they were before the item was deleted
@@ -186,23 +186,23 @@ def facts(entry: pb.TrashEntry) -> dict[str, object]:
     }
 
 
-def words_of(entry: pb.TrashEntry) -> str:
+def format_entry_path(entry: pb.TrashEntry) -> str:
     return render.path_words(entry.path, entry.is_folder)
 
 
-def _row(entry: pb.TrashEntry) -> tuple[str, str, str, str, str]:
+def _format_row(entry: pb.TrashEntry) -> tuple[str, str, str, str, str]:
     size = "" if entry.is_folder else format_size(entry.file_size)
-    goes = render.local_time(entry.ends_at)[: len("2026-12-31")]
-    return _short_id(entry), size, render.local_time(entry.deleted_at), goes, words_of(entry)
+    expires = render.local_time(entry.ends_at)[: len("2026-12-31")]
+    return _short_id(entry), size, render.local_time(entry.deleted_at), expires, format_entry_path(entry)
 
 
-def _choice_words(entry: pb.TrashEntry) -> str:
-    return f"{_short_id(entry)}  {words_of(entry)}, deleted {render.local_time(entry.deleted_at)}"
+def _format_choice(entry: pb.TrashEntry) -> str:
+    return f"{_short_id(entry)}  {format_entry_path(entry)}, deleted {render.local_time(entry.deleted_at)}"
 
 
 def _short_id(entry: pb.TrashEntry) -> str:
-    return render.printable(entry.file_id[:SHOWN_ID])
+    return render.printable(entry.file_id[:SHORT_ID_LENGTH])
 
 
-def counted_items(number: int) -> str:
+def format_item_count(number: int) -> str:
     return "1 file or folder" if number == 1 else f"{number:,} files and folders"

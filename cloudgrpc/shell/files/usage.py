@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class Sum:
+class FolderSize:
     # The size in bytes, excluding previous versions.
     size: int = 0
     files: int = 0
 
 
-class Sums:
+class FolderSizeTotals:
     """The total sizes of a folder and its subfolders, keyed by path.
 
     `depth` is the number of subfolder levels to list, or 0 for none.
@@ -28,7 +28,7 @@ class Sums:
     def __init__(self, top: str, depth: int) -> None:
         self._top = address_of(top)
         self._depth = depth
-        self.by_path = {str(self._top): Sum()}
+        self.by_path = {str(self._top): FolderSize()}
 
     def add(self, place: RemotePlace) -> None:
         """Add a file or folder from inside the top folder."""
@@ -39,12 +39,12 @@ class Sums:
         below = folder.names[len(self._top.names) :][: self._depth]
         for length in range(len(below) + 1):
             path = str(Address(self._top.names + below[:length], self._top.is_shared))
-            total = self.by_path.setdefault(path, Sum())
+            total = self.by_path.setdefault(path, FolderSize())
             if place.file:
                 total.size += place.file.file_size
                 total.files += 1
 
-    def largest_first(self) -> list[tuple[str, Sum]]:
+    def largest_first(self) -> list[tuple[str, FolderSize]]:
         """Return the totals, largest first, followed by the grand total for the top folder."""
         top = str(self._top)
         below = [(path, total) for path, total in self.by_path.items() if path != top]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import history, losses
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
 from cloudgrpc.shell.files.confirmation import delete_if_confirmed
 from cloudgrpc.terminal import render, terminal
 
@@ -20,25 +20,27 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
-class Versions:
+class ShellVersions:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
 
-    def print(self, word: str) -> None:
-        file = self._file(word)
-        versions = list(history.versions(self._session, file))
+    def print(self, path: str) -> None:
+        file = self._find_file(path)
+        versions = list(history.list_versions(self._session, file))
         columns = ["Version", "Size", "Created", "By"]
-        render.print_table(columns, [_row(version) for version in versions], right=["Version", "Size"])
+        render.print_table(columns, [_format_row(version) for version in versions], right=["Version", "Size"])
         if len(versions) > 1:
-            terminal.hint(f"To restore a version, run: versions restore {terminal.shell_quoted(file.path)} N")
+            terminal.hint(f"To restore a version, run: versions restore {terminal.shell_quote(file.path)} N")
 
-    def print_json(self, word: str) -> None:
-        render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
+    def print_json(self, path: str) -> None:
+        render.print_json_list(
+            _version_to_json(version) for version in history.list_versions(self._session, self._find_file(path))
+        )
 
-    def restore(self, word: str, number: int, if_version: int | None, *, is_sure: bool) -> None:
+    def restore(self, path_or_id: str, number: int, if_version: int | None, *, is_sure: bool) -> None:
         """Restore a version. At a terminal, ask first if a link or share would expose it for the first time."""
-        file = self._file(word)
+        file = self._find_file(path_or_id)
         path = render.printable(file.path)
         if not is_sure and terminal.can_ask() and self._is_unpublished(file, number):
             question = (
@@ -53,46 +55,48 @@ class Versions:
         else:
             print(f"Restored version {number} of {path} as version {newest}")
 
-    def remove(self, word: str, numbers: Sequence[int]) -> None:
+    def remove(self, path: str, numbers: Sequence[int]) -> None:
         """Permanently delete versions of a file. Raises: a single error covering all failures."""
-        file = self._file(word)
-        attempts = Attempts()
+        file = self._find_file(path)
+        attempts = BulkOperation()
         for number in dict.fromkeys(numbers):
-            with attempts.one():
+            with attempts.attempt():
                 history.delete_version(self._session, file, number)
                 print(f"Permanently deleted version {number} of {render.printable(file.path)}.")
         attempts.finish("deleted")
 
-    def remove_older(self, word: str, is_sure: bool) -> None:
+    def remove_previous(self, path: str, is_sure: bool) -> None:
         """Permanently delete the previous versions of a file, or of every file under a folder."""
-        place = self._places.find(word)
-        what = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
-        delete = partial(history.delete_older_versions, self._session, place)
+        place = self._places.find(path)
+        scope = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
+        delete = partial(history.delete_previous_versions, self._session, place)
         if is_sure or not terminal.can_ask():
             deleted: pb.DeleteOlderVersionsResponse | None = delete()
         else:
             preview = partial(losses.preview_previous_versions, self._session, place)
-            deleted = delete_if_confirmed(preview, delete, what="all previous versions", where=what)
+            deleted = delete_if_confirmed(preview, delete, what="all previous versions", where=scope)
         if deleted is None:
             print("Nothing was deleted.")
             return
         if deleted.versions:
             count = render.count(deleted.versions, "previous version")
-            print(f"Permanently deleted {count} {what} and freed {format_size(deleted.bytes)}.")
+            print(f"Permanently deleted {count} {scope} and freed {format_size(deleted.bytes)}.")
         else:
-            print(f"There are no previous versions {what}.")
+            print(f"There are no previous versions {scope}.")
 
     def _is_unpublished(self, file: RemotePlace, number: int) -> bool:
-        return any(one.version == number and one.is_unpublished for one in history.versions(self._session, file))
+        return any(
+            entry.version == number and entry.is_unpublished for entry in history.list_versions(self._session, file)
+        )
 
-    def _file(self, word: str) -> RemotePlace:
-        found = self._places.find(word)
-        if found.is_folder:
-            raise UsageWrong(reason=f"{found.path} is a folder; only files have versions")
-        return found
+    def _find_file(self, path: str) -> RemotePlace:
+        place = self._places.find(path)
+        if place.is_folder:
+            raise UsageWrong(reason=f"{place.path} is a folder; only files have versions")
+        return place
 
 
-def _facts(version: pb.VersionEntry) -> dict[str, object]:
+def _version_to_json(version: pb.VersionEntry) -> dict[str, object]:
     """Return a version as JSON data, for `versions --json`.
 
     version     1, 2, 3 ...
@@ -116,12 +120,12 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
     }
 
 
-def _row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
+def _format_row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
     if version.is_newest:
         mark = "  (latest)"
     elif version.is_extra:
         mark = "  (kept while storage is available)"
     else:
         mark = ""
-    made = render.local_time(version.created_at)
-    return str(version.version), format_size(version.file_size), made, render.printable(version.made_by_email) + mark
+    created = render.local_time(version.created_at)
+    return str(version.version), format_size(version.file_size), created, render.printable(version.made_by_email) + mark

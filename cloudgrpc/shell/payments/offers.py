@@ -5,21 +5,27 @@ from __future__ import annotations
 from copy import copy
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import SHOWN_ID
+from cloudgrpc.client.payments import SHORT_ID_DIGITS
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY, format_money
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.money import duration, mode_words, place_facts, place_words, tier_title
+from cloudgrpc.terminal.money import (
+    describe_mode,
+    format_payment_number,
+    format_validity,
+    payment_number_to_json,
+    tier_title,
+)
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-NOTHING_NOW = "You can't buy storage here right now. These plans are shown for reference:"
+UNAVAILABLE_MESSAGE = "You can't buy storage here right now. These plans are shown for reference:"
 
 
-def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
+def get_tier(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
     """Return the tier with this ID. Raises: TierUnknown."""
     for tier in offer.tiers:
         if tier.tier_id == tier_id.lower():
@@ -27,7 +33,7 @@ def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
     raise TierUnknown(tier_id=repr(tier_id), tiers=", ".join(tier.tier_id for tier in offer.tiers) or "none")
 
 
-def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> pb.StorageTier:
+def multiply_tier(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> pb.StorageTier:
     """Return a copy of the tier with storage, price and amount scaled by `quantity`. Raises: UsageWrong."""
     if quantity > _max_quantity(tier):
         raise UsageWrong(reason=f"--quantity must be between 1 and {_max_quantity(tier)}")
@@ -35,12 +41,12 @@ def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int
     total.storage_bytes = quantity * tier.storage_bytes
     total.price_xaf = quantity * tier.price_xaf
     # Outside production, the amount charged may be capped.
-    caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]
+    caps = [other.amount_xaf for other in offer.tiers if other.amount_xaf < other.price_xaf]
     total.amount_xaf = min([total.price_xaf, *caps])
     return total
 
 
-def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.StorageTier, int] | None:
+def suggest_purchase(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.StorageTier, int] | None:
     """Return the cheapest tier and quantity that add `needed_bytes`, or None if one payment isn't enough."""
     choices = []
     for tier in offer.tiers:
@@ -50,27 +56,29 @@ def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.S
     return min(choices, key=lambda choice: (choice[0].price_xaf * choice[1], choice[1]), default=None)
 
 
-def proposal_words(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> str:
-    if not (found := proposal(offer, needed_bytes)):
+def describe_suggestion(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> str:
+    if not (suggestion := suggest_purchase(offer, needed_bytes)):
         return f"You can't add {format_size(needed_bytes)} in a single payment."
-    tier = times(offer, *found)
-    quantity = found[1]
+    tier = multiply_tier(offer, *suggestion)
+    quantity = suggestion[1]
     command = f"pay buy --tier {tier.tier_id}" + (f" --quantity {quantity}" if quantity > 1 else "")
     price = format_money(tier.price_xaf, tier.currency)
     return (
-        f"{format_size(tier.storage_bytes)} {duration(tier.days)} would be enough. To buy it for {price}, run: "
+        f"{format_size(tier.storage_bytes)} {format_validity(tier.days)} would be enough. To buy it for {price}, run: "
         f"{command}"
     )
 
 
-def need_words(offer: pb.GetStorageTiersResponse) -> str:
+def describe_shortfall(offer: pb.GetStorageTiersResponse) -> str:
     return f"You need {format_size(offer.needed_bytes)} more for your files and upcoming photos."
 
 
-def purchase_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
-    """Describe what a purchase adds, and warn if it isn't enough. `tier` is the result of `times`."""
+def describe_purchase(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
+    """Describe what a purchase adds, and warn if it isn't enough. `tier` is the result of `multiply_tier`."""
     is_short = offer.needed_bytes > max(0, tier.storage_bytes - _replaced_bytes(offer, tier))
-    return _gain_words(offer, tier, quantity) + (f" That won't be enough. {need_words(offer)}" if is_short else "")
+    return _describe_gain(offer, tier, quantity) + (
+        f" That won't be enough. {describe_shortfall(offer)}" if is_short else ""
+    )
 
 
 def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> int:
@@ -78,59 +86,59 @@ def _replaced_bytes(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier) -> 
     return offer.plan.storage_bytes if tier.days else 0
 
 
-def _gain_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
+def _describe_gain(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
     name = f"{quantity} x {tier_title(tier)}" if quantity > 1 else tier_title(tier)
     size = format_size(tier.storage_bytes)
     price = format_money(tier.price_xaf, tier.currency)
-    held_bytes = offer.plan.storage_bytes
+    current_bytes = offer.plan.storage_bytes
     if not tier.days:
         return f"{name}: {size} of extra storage for {price}."
-    words = f"{name}: {size} {duration(tier.days)}, at {price}."
-    if tier.storage_bytes == held_bytes:
-        return f"{words} This will extend your current plan."
-    if tier.storage_bytes < held_bytes:
-        return f"{words} It will start when your current {format_size(held_bytes)} plan expires."
+    summary = f"{name}: {size} {format_validity(tier.days)}, at {price}."
+    if tier.storage_bytes == current_bytes:
+        return f"{summary} This will extend your current plan."
+    if tier.storage_bytes < current_bytes:
+        return f"{summary} It will start when your current {format_size(current_bytes)} plan expires."
     replaces = (
-        f" It will replace your current {format_size(held_bytes)} plan, and the remaining time will be converted into "
-        "extra days."
+        f" It will replace your current {format_size(current_bytes)} plan, and the remaining time will be converted "
+        "into extra days."
     )
-    return words + (replaces if held_bytes else "")
+    return summary + (replaces if current_bytes else "")
 
 
-def money_words(offer: pb.GetStorageTiersResponse) -> str:
+def describe_pricing(offer: pb.GetStorageTiersResponse) -> str:
     """Describe what the gateway actually charges, or return "" if it charges the listed prices."""
     if not offer.mode:
-        return NOTHING_NOW
-    test_words = mode_words(offer.mode, max((tier.amount_xaf for tier in offer.tiers), default=0))
-    if test_words and offer.places:
-        return f"{test_words} If you send money yourself, it's a real payment at full price."
-    return test_words
+        return UNAVAILABLE_MESSAGE
+    test_note = describe_mode(offer.mode, max((tier.amount_xaf for tier in offer.tiers), default=0))
+    if test_note and offer.places:
+        return f"{test_note} If you send money yourself, it's a real payment at full price."
+    return test_note
 
 
 def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
     """Print the tiers. `is_mine` is true if `offer` includes a signed-in user's data."""
     if is_mine:
         print(f"You're using {format_size(offer.used_bytes)} of your {format_size(offer.quota_bytes)} of storage.")
-    if words := money_words(offer):
-        print(words)
+    if pricing_note := describe_pricing(offer):
+        print(pricing_note)
     print()
     titles = ["ID", "Name", "Storage", "Duration", "Price", *(["Purchased"] if is_mine else []), "Description"]
     tiers = sorted(offer.tiers, key=lambda tier: (not tier.days, tier.days, tier.storage_bytes))
-    rows = [_row(tier, is_mine=is_mine) for tier in tiers]
+    rows = [_format_row(tier, is_mine=is_mine) for tier in tiers]
     render.print_table(titles, rows, right=["Storage", "Price", "Purchased"])
     if offer.places:
         print("\nPayment numbers:")
-    for place in offer.places:
-        print(f"  {place_words(place)}")
-    under_way = [tier for tier in offer.tiers if tier.open_payment_id]
-    if under_way:
+    for number in offer.places:
+        print(f"  {format_payment_number(number)}")
+    pending = [tier for tier in offer.tiers if tier.open_payment_id]
+    if pending:
         print("\nPending payments:")
-    for tier in under_way:
+    for tier in pending:
         name = render.printable(tier_title(tier))
-        print(f"  {name}; to check its status, run: pay status --payment-id {tier.open_payment_id[:SHOWN_ID]}")
+        print(f"  {name}; to check its status, run: pay status --payment-id {tier.open_payment_id[:SHORT_ID_DIGITS]}")
 
 
-def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, object]:
+def to_json(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, object]:
     """Return the tiers as JSON data.
 
     mode is "production", "demo", "sandbox" or "transfer", or null if nothing can be bought right now. amount is what's
@@ -142,7 +150,7 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
         "mode": offer.mode or None,
         "quota_bytes": offer.quota_bytes if is_mine else None,
         "used_bytes": offer.used_bytes if is_mine else None,
-        "places": [place_facts(place) for place in offer.places],
+        "places": [payment_number_to_json(place) for place in offer.places],
         "tiers": [
             {
                 "tier_id": tier.tier_id,
@@ -163,7 +171,7 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
     }
 
 
-def choice_words(tier: pb.StorageTier) -> str:
+def format_choice(tier: pb.StorageTier) -> str:
     """Format a tier as a line in the selection menu."""
     storage = format_size(tier.storage_bytes)
     price = format_money(tier.price_xaf, tier.currency)
@@ -174,7 +182,7 @@ def _max_quantity(tier: pb.StorageTier) -> int:
     return min(MAX_QUANTITY, MAX_PRICE_XAF // max(1, tier.price_xaf))
 
 
-def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
+def _format_row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
     times_bought = str(tier.bought) if tier.bought else ""
     bought = [times_bought] if is_mine else []
     storage = format_size(tier.storage_bytes)

@@ -7,54 +7,54 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import Payments, short, tiers
+from cloudgrpc.client.payments import PaymentClient, short, tiers
 from cloudgrpc.client.storage import storage_info, storage_usage
 from cloudgrpc.core.payments.offers import TRANSFER
-from cloudgrpc.core.payments.payment_states import OPEN, State
-from cloudgrpc.core.payments.phone import masked, normalised
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
+from cloudgrpc.core.payments.phone import mask, normalise
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentEnded
 from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.payments import transfers
-from cloudgrpc.shell.payments.buying import Buying, NothingBought
-from cloudgrpc.shell.payments.paying import raise_unless_paid, wait_for
+from cloudgrpc.shell.payments.checkout import Checkout, PurchaseCancelled
+from cloudgrpc.shell.payments.payment_polling import raise_unless_paid, wait_for
 from cloudgrpc.terminal import receipt, render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.shell.payments.buying import PurchaseOptions
+    from cloudgrpc.shell.payments.checkout import PurchaseOptions
     from cloudgrpc.terminal.sign_in import SignInPrompts
 
 
-class Purchase:
+class PurchaseFlow:
     def __init__(self, session: Session, user: SignInPrompts) -> None:
         self._session = session
         self._user = user
-        self._payments = Payments(session)
+        self._payments = PaymentClient(session)
 
     def run(self, options: PurchaseOptions, wait_s: float, *, is_json: bool) -> None:
         """Buy storage and wait up to `wait_s` seconds for the payment. If it's 0, just start the payment.
 
         Prompts and progress go to stderr. The receipt or JSON output goes to stdout.
 
-        Raises: any error from `Buying` or `raise_unless_paid`.
+        Raises: any error from `Checkout` or `raise_unless_paid`.
         """
         try:
             started = self._start(options)
-        except NothingBought:
+        except PurchaseCancelled:
             self._user.tell("No purchase was made.")
             return
         is_transfer = started.mode == TRANSFER
         if is_transfer:
             started = self._continue_transfer(started, may_ask=not options.is_sure)
-        elif started.status == State.PROCESSING:
-            self._user.tell(receipt.UNCLEAR if started.is_unclear else receipt.confirm_words(started))
+        elif started.status == PaymentState.PROCESSING:
+            self._user.tell(receipt.UNCLEAR_MESSAGE if started.is_unclear else receipt.confirmation_message(started))
         # Don't wait for a transfer, because the admin may take hours to confirm it.
         reply = wait_for(self._payments, started, wait_s) if wait_s and not is_transfer else None
         payment = reply.payment if reply else started
         if is_json:
-            render.print_json(receipt.facts(payment) | {"quota_bytes": reply.quota_bytes if reply else None})
+            render.print_json(receipt.to_json(payment) | {"quota_bytes": reply.quota_bytes if reply else None})
         if wait_s or payment.status not in OPEN:
             raise_unless_paid(payment)
             if not is_json:
@@ -69,34 +69,34 @@ class Purchase:
         `is_repeat` means that the gateway found an existing payment and didn't start a new one.
         """
         offer = tiers(self._session.gateway, self._session.token)
-        buying = Buying(self._session, self._user)
+        buying = Checkout(self._session, self._user)
         tier = buying.choose(offer, options)
-        known = self._under_way(tier.open_gift_payment_id if options.is_gift else tier.open_payment_id)
-        if known and known.mode == TRANSFER:
+        pending = self._get_pending(tier.open_gift_payment_id if options.is_gift else tier.open_payment_id)
+        if pending and pending.mode == TRANSFER:
             self._user.tell(
-                f"Payment {short(known)} for {known.tier_name} is still pending. To cancel it, run: pay cancel"
+                f"Payment {short(pending)} for {pending.tier_name} is still pending. To cancel it, run: pay cancel"
             )
-            return known
-        if known and _may_replace(known, options):
-            known = self._offer_cancel(known)
+            return pending
+        if pending and _can_replace(pending, options):
+            pending = self._offer_cancel(pending)
         # Only resume a pending payment if the quantity matches. The gateway rejects a different quantity.
-        if known and (known.quantity or 1) == options.quantity:
-            self._tell_repeat(known)
-            return known
+        if pending and (pending.quantity or 1) == options.quantity:
+            self._report_existing(pending)
+            return pending
         reply = buying.begin(offer, tier, options)
         if reply.is_repeat:
-            self._tell_repeat(reply.payment)
+            self._report_existing(reply.payment)
         return reply.payment
 
     def _continue_transfer(self, payment: pb.PaymentRecord, *, may_ask: bool) -> pb.PaymentRecord:
         """Show payment instructions for an unclaimed order, and submit the transaction ID if the user has it."""
-        if payment.status == State.PENDING:
-            places = tiers(self._session.gateway, self._session.token).places
-            for line in transfers.instructions(payment, places):
+        if payment.status == PaymentState.PENDING:
+            payment_numbers = tiers(self._session.gateway, self._session.token).places
+            for line in transfers.format_instructions(payment, payment_numbers):
                 self._user.tell(line)
             if may_ask and terminal.can_ask():
                 payment = transfers.ask_for_claim(self._payments, payment, self._user.tell)
-        if payment.status == State.PROCESSING:
+        if payment.status == PaymentState.PROCESSING:
             self._user.tell(payment.message)
         return payment
 
@@ -113,28 +113,28 @@ class Purchase:
             self._payments.cancel(payment.payment_id)
         except PaymentEnded:
             # The payment finished while the user was deciding.
-            ended = self._payments.check(payment.payment_id).payment
-            return None if ended.status == State.FAILED else ended
+            finished = self._payments.check(payment.payment_id).payment
+            return None if finished.status == PaymentState.FAILED else finished
         self._user.tell(f"Payment {short(payment)} was cancelled. Don't confirm it on your phone.")
         return None
 
-    def _under_way(self, payment_id: str) -> pb.PaymentRecord | None:
+    def _get_pending(self, payment_id: str) -> pb.PaymentRecord | None:
         """Return the payment if it's still pending, or None if it has finished or `payment_id` is ""."""
         payment = self._payments.check(payment_id).payment if payment_id else None
         return payment if payment and payment.status in OPEN else None
 
-    def _tell_repeat(self, payment: pb.PaymentRecord) -> None:
-        words = f"Payment {short(payment)} for {payment.tier_name} was already started. You won't be charged again."
-        self._user.tell(words)
+    def _report_existing(self, payment: pb.PaymentRecord) -> None:
+        message = f"Payment {short(payment)} for {payment.tier_name} was already started. You won't be charged again."
+        self._user.tell(message)
         if payment.status in OPEN and payment.mode != TRANSFER:
             self._user.tell(
                 f"It's waiting for confirmation from {payment.phone_number}. To use a different number, first run: "
                 f"pay cancel --payment-id {short(payment)}"
             )
 
-    def show_paid(self, payment: pb.PaymentRecord, done: str = "Paid") -> None:
+    def show_paid(self, payment: pb.PaymentRecord, verb: str = "Paid") -> None:
         if payment.is_gift:
-            print(f"\n{done}.\n")
+            print(f"\n{verb}.\n")
             receipt.show(payment)
             print()
             show_gift(self._payments.gift_voucher(payment.payment_id))
@@ -142,11 +142,11 @@ class Purchase:
         if payment.days:
             print(
                 "\n"
-                f"{done}. You have {format_size(payment.storage_bytes)} of storage from "
-                f"{receipt.period_words(payment)}.\n"
+                f"{verb}. You have {format_size(payment.storage_bytes)} of storage from "
+                f"{receipt.format_period(payment)}.\n"
             )
         else:
-            print(f"\n{done}. {format_size(payment.storage_added)} of storage was added.\n")
+            print(f"\n{verb}. {format_size(payment.storage_added)} of storage was added.\n")
         receipt.show(payment)
         print()
         storage_bar.show_bar(storage_info(self._session), storage_usage(self._session))
@@ -159,8 +159,8 @@ def show_gift(voucher: pb.IssueGiftVoucherResponse) -> None:
     print("Anyone with the link or code can use this gift. It can only be used once.")
 
 
-def _may_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:
+def _can_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:
     """Return whether to offer to cancel a pending payment. --yes authorises one charge, never a second."""
     if options.is_sure or not terminal.can_ask():
         return False
-    return options.phone is None or masked(normalised(options.phone)) != payment.phone_number
+    return options.phone is None or mask(normalise(options.phone)) != payment.phone_number

@@ -13,15 +13,15 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.system.files import write_private
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-KEPT = 1000
+MAX_LINES = 1000
 
 
-class PastLines:
+class CommandHistory:
     """The saved command history. File errors are ignored, because the shell works without it."""
 
     def __init__(self, folder: Path) -> None:
@@ -29,15 +29,15 @@ class PastLines:
         self._file = folder / "shell_history"
 
     def read(self) -> list[str]:
-        """Return the last `KEPT` lines, oldest first. Trim the file if it has more than twice that many."""
+        """Return the last `MAX_LINES` lines, oldest first. Trim the file if it has more than twice that many."""
         try:
             lines = self._file.read_text(encoding="utf-8", errors="replace").splitlines()
         except OSError:
             return []
-        if len(lines) > 2 * KEPT:
+        if len(lines) > 2 * MAX_LINES:
             with suppress(OSError):
-                write_private(self._file, (f"{line}\n".encode() for line in lines[-KEPT:]))
-        return lines[-KEPT:]
+                write_private(self._file, (f"{line}\n".encode() for line in lines[-MAX_LINES:]))
+        return lines[-MAX_LINES:]
 
     def add(self, line: str) -> None:
         if line.startswith(" ") or not is_one_line(line):

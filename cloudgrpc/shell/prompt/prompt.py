@@ -12,24 +12,24 @@ from cmd2.exceptions import Cmd2ShlexError, EmptyStatement
 from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
-from cloudgrpc.shell.lines import LOCAL, words_of
+from cloudgrpc.shell.line_parser import LOCAL_PREFIX, split_words
 from cloudgrpc.shell.prompt.completer import Completer
-from cloudgrpc.system.executable import once
+from cloudgrpc.system.executable import debounce_signal
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.shell.prompt.line_history import PastLines
+    from cloudgrpc.shell.prompt.line_history import CommandHistory
     from cloudgrpc.shell.shell import Shell
     from cloudgrpc.terminal.parser import Command
 
 log = logging.getLogger(__name__)
 
 # The maximum number of completions to list in a single column with descriptions.
-ONE_COLUMN = 7
+MAX_SINGLE_COLUMN_ITEMS = 7
 
 
-class Words(cmd2.Statement):
+class ParsedCommand(cmd2.Statement):
     """An input line, split into words using POSIX shell rules.
 
     cmd2's own parser would break up words that contain a quote, `>`, `|` or `;`.
@@ -37,23 +37,23 @@ class Words(cmd2.Statement):
 
     @property
     def argv(self) -> list[str]:
-        return [LOCAL] if self.command == LOCAL else words_of(self.raw)
+        return [LOCAL_PREFIX] if self.command == LOCAL_PREFIX else split_words(self.raw)
 
 
-class WordParser(StatementParser):
-    def parse(self, line: str) -> Words:
-        if line.lstrip().startswith(LOCAL):
-            return Words("", raw=line, command=LOCAL)
+class CommandLineParser(StatementParser):
+    def parse(self, line: str) -> ParsedCommand:
+        if line.lstrip().startswith(LOCAL_PREFIX):
+            return ParsedCommand("", raw=line, command=LOCAL_PREFIX)
         try:
-            words = words_of(line)
+            words = split_words(line)
         except ValueError as error:
             raise Cmd2ShlexError(str(error)) from error
         if not words:
             raise EmptyStatement
-        return Words(shlex.join(words[1:]), raw=line, command=words[0])
+        return ParsedCommand(shlex.join(words[1:]), raw=line, command=words[0])
 
 
-class Group(cmd2.CommandSet["Prompt"]):
+class PromptCommandSet(cmd2.CommandSet["ShellPrompt"]):
     """A group of shell commands, adapted for cmd2.
 
     cmd2 only accepts one instance of each type, so `_replace_commands` creates a subclass for every group.
@@ -62,16 +62,16 @@ class Group(cmd2.CommandSet["Prompt"]):
     def __init__(self, commands: Sequence[Command], run: Callable[[cmd2.Statement], bool | None]) -> None:
         super().__init__()
         for command in commands:
-            setattr(self, f"do_{command.name}", _function(command, run))
+            setattr(self, f"do_{command.name}", _make_handler(command, run))
 
 
-class Prompt(cmd2.Cmd):
+class ShellPrompt(cmd2.Cmd):
     # Remove these cmd2 methods because the shell has its own commands with the same names. `_replace_commands` disables
     # the rest of cmd2's commands.
     for _name in ("do_help", "do_history", "do_quit"):
         delattr(cmd2.Cmd, _name)
 
-    def __init__(self, shell: Shell, past: PastLines) -> None:
+    def __init__(self, shell: Shell, past: CommandHistory) -> None:
         super().__init__(
             allow_cli_args=False,
             allow_clipboard=False,
@@ -81,12 +81,13 @@ class Prompt(cmd2.Cmd):
         )
         self._shell = shell
         self._past = past
-        # In a packaged executable, the loader forwards signals, so they can arrive twice. `once` drops the duplicate.
-        self.sigint_handler = once(self.sigint_handler)  # type: ignore[method-assign]
-        self.termination_signal_handler = once(self.termination_signal_handler)  # type: ignore[method-assign]
+        # In a packaged executable, the loader forwards signals, so they can arrive twice. `debounce_signal` drops the
+        # duplicate.
+        self.sigint_handler = debounce_signal(self.sigint_handler)  # type: ignore[method-assign]
+        self.termination_signal_handler = debounce_signal(self.termination_signal_handler)  # type: ignore[method-assign]
         self._completer = Completer(shell.commands, lambda: shell.places(is_patient=False))
-        self.statement_parser = WordParser()
-        self._show_where()
+        self.statement_parser = CommandLineParser()
+        self._refresh_prompt_text()
         self._replace_commands()
         for line in past.read():
             self.main_session.history.append_string(line)
@@ -95,9 +96,9 @@ class Prompt(cmd2.Cmd):
         """Run a line. cmd2 calls this method for every line except Ctrl-D, even if the command does not exist."""
         if statement.command in self._shell.commands:
             self._past.add(statement.raw.rstrip())
-        is_over = self._shell.run_line(statement.raw)
-        self._show_where()
-        return is_over
+        should_exit = self._shell.run_line(statement.raw)
+        self._refresh_prompt_text()
+        return should_exit
 
     def do__eof(self, _: cmd2.Statement | str) -> bool:
         """Exit the shell. cmd2 calls this method on Ctrl-D."""
@@ -111,16 +112,20 @@ class Prompt(cmd2.Cmd):
         """
         del begidx, custom_settings
         try:
-            found = self._completer.complete(line[:endidx])
+            candidates = self._completer.complete(line[:endidx])
         except Exception:
             # A bug in tab completion must not discard the line that the user is typing.
             log.debug("tab completion failed unexpectedly", exc_info=True)
-            found = []
+            candidates = []
         # Take the type from the session instead of importing it: prompt_toolkit is a dependency of cmd2, not of
         # CloudGrpc.
         style = type(self.active_session.complete_style)
-        self.active_session.complete_style = style("COLUMN" if len(found) <= ONE_COLUMN else "MULTI_COLUMN")
-        items = [cmd2.CompletionItem(text + each.rest, display=each.name, display_meta=each.meaning) for each in found]
+        self.active_session.complete_style = style(
+            "COLUMN" if len(candidates) <= MAX_SINGLE_COLUMN_ITEMS else "MULTI_COLUMN"
+        )
+        items = [
+            cmd2.CompletionItem(text + item.rest, display=item.name, display_meta=item.meaning) for item in candidates
+        ]
         return cmd2.Completions(items, is_sorted=True, allow_finalization=False)
 
     def _replace_commands(self) -> None:
@@ -129,10 +134,10 @@ class Prompt(cmd2.Cmd):
             if name != "_eof":
                 setattr(self, f"do_{name}", None)
         for title, commands in self._shell.commands.groups().items():
-            group = type("Group", (Group,), {"DEFAULT_CATEGORY": title})
+            group = type("Group", (PromptCommandSet,), {"DEFAULT_CATEGORY": title})
             self.register_command_set(group(commands, self.default))
 
-    def _show_where(self) -> None:
+    def _refresh_prompt_text(self) -> None:
         who = self._shell.who
         where = self._shell.where
         if "NO_COLOR" in os.environ:
@@ -148,7 +153,7 @@ def _greeting(shell: Shell) -> Iterator[str]:
         yield "To get started, type: login EMAIL   or: enroll EMAIL NAME"
 
 
-def _function(command: Command, run: Callable[[cmd2.Statement], bool | None]) -> Callable[[cmd2.Statement], Any]:
+def _make_handler(command: Command, run: Callable[[cmd2.Statement], bool | None]) -> Callable[[cmd2.Statement], Any]:
     """Return the method that cmd2 calls for a command.
 
     cmd2 reads the command's name from `__name__`, and its help text from `__doc__`.

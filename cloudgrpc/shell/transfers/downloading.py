@@ -13,28 +13,28 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from cloudgrpc.client.transfers.attributes import (
-    drive_attributes,
     is_equal,
-    is_kept_link,
+    is_transferable_link,
+    localised_attributes,
     restore,
 )
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.client.transfers.partial_file import aside, place_link
-from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.attributes import FileAttributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
-from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
+from cloudgrpc.shell.transfers.download_conflicts import DownloadConflictResolver, ExistingFilePolicy
 from cloudgrpc.shell.transfers.outcomes import (
-    excluded_words,
-    many_words,
-    missing_words,
+    describe_excluded,
+    describe_existing,
+    describe_missing,
+    describe_totals,
+    describe_transfer,
+    print_note,
     raise_failures,
-    tell,
-    there_words,
-    travel_words,
 )
-from cloudgrpc.shell.transfers.overwriting import Existing, Overwriting
+from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
 from cloudgrpc.system.files import HAS_LINKS, SEPARATORS
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.ranges import Range
     from cloudgrpc.client.transfers.remote_entry import RemoteEntry
-    from cloudgrpc.shell.transfers.options import CommonOptions
+    from cloudgrpc.shell.transfers.options import TransferOptions
 
 STDOUT = "-"
 
@@ -57,11 +57,11 @@ class DownloadOptions(Struct, frozen=True):
     # The version to download, or 0 for the latest.
     version: int = 0
     range: Range | None = None
-    existing: Existing | None = None
+    existing: ExistingFilePolicy | None = None
 
 
-class Downloading:
-    def __init__(self, session: Session, places: Places, options: DownloadOptions, common: CommonOptions) -> None:
+class DownloadCommand:
+    def __init__(self, session: Session, places: Places, options: DownloadOptions, common: TransferOptions) -> None:
         self._places = places
         self._options = options
         self._common = common
@@ -76,81 +76,83 @@ class Downloading:
 
         Raises: a single error covering all failures, with the same type as the first.
         """
-        sources, output_path = self._split(words, output)
-        found = self._places.expand(sources)
-        self._check(found)
-        command = self._command(words, output_path if len(sources) == len(words) > 1 else output)
+        sources, output_path = self._split_output(words, output)
+        items = self._places.expand(sources)
+        self._check_options(items)
+        command = self._resume_command(words, output_path if len(sources) == len(words) > 1 else output)
         target = Path(output_path)
-        if len(found) > 1 or found[0].is_folder:
+        if len(items) > 1 or items[0].is_folder:
             if output_path == STDOUT:
                 raise UsageWrong(reason="only one file can be written to stdout")
             # If the download is interrupted, `resumable` tells the user what was saved and that `command` will resume
             # it.
             with resumable(self._transfers, command, goes_on=True):
-                self._download_many(found, target)
+                self._download_many(items, target)
             return
-        if self._excludes.matches(PurePosixPath(found[0].name), PurePosixPath(), is_folder=False):
-            tell(f"{found[0].path} is excluded")
+        if self._excludes.matches(PurePosixPath(items[0].name), PurePosixPath(), is_folder=False):
+            print_note(f"{items[0].path} is excluded")
             return
         if output_path.endswith(SEPARATORS) and not target.is_dir():
             raise UsageWrong(reason=f"{output_path} isn't a folder on this computer")
         if output_path == STDOUT:
-            self._write_out(found[0])
+            self._write_to_stdout(items[0])
         elif self._options.range:
-            self._download_range(found[0], target)
+            self._download_range(items[0], target)
         else:
             with resumable(self._transfers, command):
-                self._download_one(found[0], target)
+                self._download_one(items[0], target)
 
-    def _split(self, words: Sequence[str], output: str | None) -> tuple[Sequence[str], str]:
+    def _split_output(self, words: Sequence[str], output: str | None) -> tuple[Sequence[str], str]:
         if output is not None:
             return words, output
-        return (words[:-1], words[-1]) if len(words) > 1 and not self._is_source(words) else (words, ".")
+        return (words[:-1], words[-1]) if len(words) > 1 and not self._is_last_a_source(words) else (words, ".")
 
-    def _is_source(self, words: Sequence[str]) -> bool:
+    def _is_last_a_source(self, words: Sequence[str]) -> bool:
         """Return whether the last argument is another file to download, rather than the output.
 
         This is only possible if the file exists both locally and in the drive, in which case the user is asked. In a
         script, the last argument is always the output.
         """
-        word = words[-1]
-        if word in {STDOUT, *words[:-1]} or not can_ask() or not Path(word).is_file():
+        last = words[-1]
+        if last in {STDOUT, *words[:-1]} or not can_ask() or not Path(last).is_file():
             return False
         try:
-            if self._places.find(word).is_folder:
+            if self._places.find(last).is_folder:
                 return False
         except (Missing, InvalidField):
             return False
-        title = f"{word} exists both on this computer and in your drive."
-        choice = choose(title, ["Download it too", f"Save the download as {word}"])
+        title = f"{last} exists both on this computer and in your drive."
+        choice = choose(title, ["Download it too", f"Save the download as {last}"])
         if choice is None:
             raise KeyboardInterrupt
         return choice == 0
 
-    def _check(self, found: Sequence[RemotePlace]) -> None:
+    def _check_options(self, items: Sequence[RemotePlace]) -> None:
         """Check that the options are valid for these files and folders. Raises: UsageWrong."""
-        for place in found:
+        for place in items:
             if place.is_shared_list:
                 raise UsageWrong(reason=f"{place.path} is a list of items shared with you; specify an item inside it")
             if place.is_folder and not self._options.is_recursive:
                 raise UsageWrong(reason=f"{place.path} is a folder; add -r to download it and its contents")
-        if (self._options.range or self._options.version) and (len(found) > 1 or found[0].is_folder):
+        if (self._options.range or self._options.version) and (len(items) > 1 or items[0].is_folder):
             raise UsageWrong(reason="--range and --version only work with a single file")
 
     def _download_one(self, place: RemotePlace, target: Path) -> None:
         """Download a single file or symbolic link, unless the local copy is already identical.
 
-        An identical file only has its timestamp and mode updated. If the local file differs, `Overwriting` uses the
-        flags or a prompt to decide whether to replace it, skip it or use a different name.
+        An identical file only has its timestamp and mode updated. If the local file differs, `DownloadConflictResolver`
+        uses the flags or a prompt to decide whether to replace it, skip it or use a different name.
         """
         version = self._options.version
         is_known = place.file and place.file.checksum and not version
         file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
-        attributes = drive_attributes(file)
+        attributes = localised_attributes(file)
         is_foreign = attributes.is_foreign or place.permission != "own"
         # Reject a standalone symlink if someone else created it or it points outside its folder. It could point to a
         # private file that a later upload would send.
-        if attributes.link_target and (is_foreign or not HAS_LINKS or not is_kept_link(attributes.link_target, 0)):
+        if attributes.link_target and (
+            is_foreign or not HAS_LINKS or not is_transferable_link(attributes.link_target, 0)
+        ):
             reason = (
                 f"{place.path} is a symlink to {attributes.link_target}; download the target instead, or a folder that "
                 "contains both"
@@ -158,13 +160,13 @@ class Downloading:
             raise UsageWrong(reason=reason)
         wanted = destination(target, file.filename)
         with metered("Comparing", file.file_size) as meter:
-            is_here = is_equal(wanted, file, meter.moved)
-        if is_here:
-            if not self._is_keeping:
+            is_identical = is_equal(wanted, file, meter.moved)
+        if is_identical:
+            if not self._keeps_existing:
                 restore(wanted, attributes)
             print(f"{render.printable(str(wanted))} already has the same content, so nothing was downloaded.")
             return
-        path = Overwriting(self._options.existing).path_for(wanted, partial(is_equal, file=file))
+        path = DownloadConflictResolver(self._options.existing).choose_path(wanted, partial(is_equal, file=file))
         if path and attributes.link_target:
             place_link(path, attributes)
             print(render.printable(f"Downloaded {path} (symlink to {attributes.link_target})"))
@@ -172,18 +174,18 @@ class Downloading:
             self._receive(place, path, file.file_size)
 
     @property
-    def _is_keeping(self) -> bool:
+    def _keeps_existing(self) -> bool:
         """Whether local files must be left untouched, including their timestamps and modes."""
-        return self._options.existing in {Existing.SKIP, Existing.KEEP_BOTH}
+        return self._options.existing in {ExistingFilePolicy.SKIP, ExistingFilePolicy.KEEP_BOTH}
 
     def _receive(self, place: RemotePlace, path: Path, size: int) -> None:
         started = time.monotonic()
         with metered(place.name, size) as meter:
-            done = self._transfers.download_file(
+            result = self._transfers.download_file(
                 place.entry_id, path, meter, version=self._options.version, is_exact=True
             )
-        took = travel_words(done.size, done.kept_bytes, "here", time.monotonic() - started)
-        print(f"Downloaded {render.printable(str(done.path))} ({took})")
+        stats = describe_transfer(result.size, result.kept_bytes, "here", time.monotonic() - started)
+        print(f"Downloaded {render.printable(str(result.path))} ({stats})")
 
     def _download_range(self, place: RemotePlace, target: Path) -> None:
         """Download the --range bytes to a file. If the target is a folder, the file is named NAME.FIRST-LAST.
@@ -193,18 +195,23 @@ class Downloading:
         reader = self._transfers.reader(place.entry_id, self._options.version)
         info = reader.info()
         extent = self._extent(info.file_size)
-        ends = f"{extent.start}-{extent.start + (extent.length or 0) - 1}"
-        path = Overwriting(self._options.existing).path_for(destination(target, f"{place.name}.{ends}"))
+        byte_range = f"{extent.start}-{extent.start + (extent.length or 0) - 1}"
+        path = DownloadConflictResolver(self._options.existing).choose_path(
+            destination(target, f"{place.name}.{byte_range}")
+        )
         if path is None:
             return
         started = time.monotonic()
         with metered(place.name, extent.length or 0) as meter, aside(path) as file:
-            restore(file.fileno(), Attributes(mode=drive_attributes(info).mode))
+            restore(file.fileno(), FileAttributes(mode=localised_attributes(info).mode))
             self._transfers.copy_out(reader, file, extent, meter)
-        took = render.speed_text(extent.length or 0, time.monotonic() - started)
-        print(f"Downloaded bytes {ends} of {render.printable(place.path)} to {render.printable(str(path))} ({took})")
+        stats = render.speed_text(extent.length or 0, time.monotonic() - started)
+        print(
+            f"Downloaded bytes {byte_range} of {render.printable(place.path)} to {render.printable(str(path))} "
+            f"({stats})"
+        )
 
-    def _write_out(self, place: RemotePlace) -> None:
+    def _write_to_stdout(self, place: RemotePlace) -> None:
         reader = self._transfers.reader(place.entry_id, self._options.version)
         extent = self._extent(reader.info().file_size) if self._options.range else Extent()
         sys.stdout.flush()
@@ -214,31 +221,31 @@ class Downloading:
     def _extent(self, size: int) -> Extent:
         return Extent(*self._options.range.within(size)) if self._options.range else Extent()
 
-    def _download_many(self, found: Sequence[RemotePlace], target: Path) -> None:
+    def _download_many(self, items: Sequence[RemotePlace], target: Path) -> None:
         """Download several files or whole folders into the local folder `target`, and print a summary.
 
         Identical local files only have their timestamps and modes updated, unless --skip-existing or --keep-both is
-        given (`_is_keeping`). `_decide` resolves all conflicts before the first transfer.
+        given (`_keeps_existing`). `_resolve_conflicts` resolves all conflicts before the first transfer.
 
         Raises: a single error covering all failures.
         """
-        _make(target)
-        tree = tree_into(self._places, found, target, self._excludes)
+        _make_folder(target)
+        tree = tree_into(self._places, items, target, self._excludes)
         equal, differing = self._compare(tree)
-        tree.files = self._decide(tree, differing)
+        tree.files = self._resolve_conflicts(tree, differing)
         skipped = len(differing) - len(tree.files)
-        for entry in () if self._is_keeping else equal:
+        for entry in () if self._keeps_existing else equal:
             restore(entry.path, entry.attributes)
         started = time.monotonic()
         with metered("Downloading", tree.size, len(tree.files)) as meter:
             outcome = TreeDownload(self._transfers, meter).run(tree)
-        there = there_words(len(equal) + outcome.there, "here") + excluded_words(len(tree.excluded))
-        there += f"; {skipped:,} skipped" if skipped else ""
-        result = many_words(outcome, time.monotonic() - started)
-        print(f"Downloaded {result} to {render.printable(str(target))}{there}")
+        suffix = describe_existing(len(equal) + outcome.there, "here") + describe_excluded(len(tree.excluded))
+        suffix += f"; {skipped:,} skipped" if skipped else ""
+        result = describe_totals(outcome, time.monotonic() - started)
+        print(f"Downloaded {result} to {render.printable(str(target))}{suffix}")
         missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)
-        words = f"The download is incomplete: {missing_words(missing)}"
-        raise_failures(outcome.failures, words, going_on_words(self._transfers))
+        message = f"The download is incomplete: {describe_missing(missing)}"
+        raise_failures(outcome.failures, message, format_resume_hint(self._transfers))
 
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
         """Split the files into those that already exist locally with the same content, and the rest."""
@@ -261,34 +268,36 @@ class Downloading:
         others = [entry for entry in tree.files if entry.path not in equal_by_path]
         return list(equal_by_path.values()), others
 
-    def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
+    def _resolve_conflicts(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
         """Return the files to download with their destinations. All prompts come before any change is made."""
-        overwriting = Overwriting(self._options.existing, (entry.path for entry in (*tree.folders, *tree.files)))
+        overwriting = DownloadConflictResolver(
+            self._options.existing, (entry.path for entry in (*tree.folders, *tree.files))
+        )
         blocked = tree.behind_links()
         wanted = []
         for entry in files:
             if blocked and entry.path.parent in blocked:
                 # The download will reject this file's folder and count the file as missing.
                 wanted.append(entry)
-            elif fault := tree.link_fault(entry):
-                tell(f"{entry.place.path} {fault}")
+            elif problem := tree.link_fault(entry):
+                print_note(f"{entry.place.path} {problem}")
             elif entry.is_different:
                 # The file is in a new folder, so it can't overwrite anything.
                 wanted.append(entry)
-            elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
+            elif path := overwriting.choose_path(entry.path, partial(is_equal, file=entry.file)):
                 wanted.append(replace(entry, path=path, is_different=path == entry.path))
         return wanted
 
-    def _command(self, words: Sequence[str], output: str | None) -> str:
+    def _resume_command(self, words: Sequence[str], output: str | None) -> str:
         """Return the command line that resumes this download."""
         options = ["-r"] if self._options.is_recursive else []
         options += ["-o", output] if output is not None else []
         options += ["--version", str(self._options.version)] if self._options.version else []
         options += [self._options.existing] if self._options.existing else []
-        return line_of("download", options + self._common.words(), words)
+        return format_command("download", options + self._common.words(), words)
 
 
-def _make(folder: Path) -> None:
+def _make_folder(folder: Path) -> None:
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:

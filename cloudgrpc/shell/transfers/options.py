@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
-from cloudgrpc.client.transfers.excludes import Excludes, read_patterns
+from cloudgrpc.client.transfers.excludes import ExcludePatterns, read_patterns
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.shell.transfers.outcomes import tell_grown
+from cloudgrpc.shell.transfers.outcomes import warn_file_grew
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -17,18 +17,20 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-class CommonOptions(Struct, frozen=True):
+class TransferOptions(Struct, frozen=True):
     limit_bytes_s: int | None = None
     patterns: Sequence[str] = ()
     pattern_files: Sequence[str] = ()
     flush: bool = False
 
     def transfers(self, session: Session) -> Transfers:
-        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=tell_grown, flush=self.flush)
+        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=warn_file_grew, flush=self.flush)
 
-    def excludes(self) -> Excludes:
+    def excludes(self) -> ExcludePatterns:
         """Load the exclude patterns. Raises: LocalFile, UsageWrong."""
-        return Excludes([*(line for file in self.pattern_files for line in read_patterns(Path(file))), *self.patterns])
+        return ExcludePatterns(
+            [*(line for file in self.pattern_files for line in read_patterns(Path(file))), *self.patterns]
+        )
 
     def words(self) -> list[str]:
         """Return the options as command-line arguments."""

@@ -16,62 +16,64 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
 
-def tell(text: str) -> None:
+def print_note(text: str) -> None:
     """Print a message to stderr."""
     print(render.printable(text), file=sys.stderr)
 
 
-def tell_grown(path: Path, size: int) -> None:
-    tell(f"{path} grew during the upload. It was uploaded as it was when the upload started ({format_size(size)}).")
+def warn_file_grew(path: Path, size: int) -> None:
+    print_note(
+        f"{path} grew during the upload. It was uploaded as it was when the upload started ({format_size(size)})."
+    )
 
 
-def travel_words(size: int, kept_bytes: int, where: str, seconds: float) -> str:
+def describe_transfer(size: int, kept_bytes: int, where: str, seconds: float) -> str:
     """Describe a transferred file: its size, the speed, and how much of it was already at the destination.
 
     `where` is "here" for a download and "there" for an upload. `kept_bytes` is the amount that didn't need to be
     transferred again.
     """
-    travelled = render.speed_text(size - kept_bytes, seconds)
+    transferred = render.speed_text(size - kept_bytes, seconds)
     if not kept_bytes:
-        return travelled
+        return transferred
     if kept_bytes == size:
         return f"{format_size(size)}, all of which was already {where}"
-    _, _, speed = travelled.partition(", ")
+    _, _, speed = transferred.partition(", ")
     sizes = f"{format_size(size)}, of which {format_size(kept_bytes)} was already {where}"
     return f"{sizes}, {speed}" if speed else sizes
 
 
-def many_words(outcome: Outcome, seconds: float) -> str:
+def describe_totals(outcome: Outcome, seconds: float) -> str:
     if not outcome.files:
         return render.count(0, "file")
     rate = f"{outcome.files / max(seconds, 0.001):,.0f} files/s"
     return f"{render.count(outcome.files, 'file')} ({render.speed_text(outcome.size, seconds)}, {rate})"
 
 
-def there_words(count: int, where: str) -> str:
+def describe_existing(count: int, where: str) -> str:
     """Describe how many files were skipped because the target already had them, or return "" if none were."""
     if not count:
         return ""
     return f"; {render.count(count, 'file')} {'was' if count == 1 else 'were'} already {where}"
 
 
-def excluded_words(count: int) -> str:
+def describe_excluded(count: int) -> str:
     return f"; {count:,} excluded" if count else ""
 
 
-def missing_words(count: int) -> str:
+def describe_missing(count: int) -> str:
     return "1 file or folder is missing" if count == 1 else f"{count:,} files or folders are missing"
 
 
-def raise_failures(failures: Sequence[CloudError], words: str, going_on: str = "") -> None:
+def raise_failures(failures: Sequence[CloudError], words: str, resume_hint: str = "") -> None:
     """Print each failure, then raise a single error for all of them.
 
-    `words` is the error message. `going_on` explains how to resume the transfer, or is "".
+    `words` is the error message. `resume_hint` explains how to resume the transfer, or is "".
 
     Raises: an error of the same type as the first failure, which determines the exit code and the hint.
     """
     if not failures:
         return
     for failure in failures:
-        tell(str(failure))
-    raise type(failures[0]).told(f"{words}; {going_on}." if going_on else f"{words}.")
+        print_note(str(failure))
+    raise type(failures[0]).told(f"{words}; {resume_hint}." if resume_hint else f"{words}.")

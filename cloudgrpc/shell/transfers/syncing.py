@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.transfers.attributes import (
-    keeps_attributes,
+    supports_attributes,
 )
 from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, left_out_words, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
-from cloudgrpc.core.files.sync import Action, Kind
+from cloudgrpc.core.files.sync import SyncAction, SyncItemKind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
-from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
-from cloudgrpc.shell.transfers.outcomes import many_words, raise_failures
+from cloudgrpc.shell.transfers.outcomes import describe_totals, raise_failures
+from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
 
@@ -29,19 +29,19 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
-    from cloudgrpc.core.files.sync import Comparison, Step
-    from cloudgrpc.shell.transfers.options import CommonOptions
+    from cloudgrpc.core.files.sync import SyncPlan, SyncStep
+    from cloudgrpc.shell.transfers.options import TransferOptions
 
-KINDS = {
-    Kind.FILE: "a file",
-    Kind.FOLDER: "a folder",
-    Kind.OTHER: "a symlink or special file",
-    Kind.EXCLUDED: "excluded",
+KIND_LABELS = {
+    SyncItemKind.FILE: "a file",
+    SyncItemKind.FOLDER: "a folder",
+    SyncItemKind.OTHER: "a symlink or special file",
+    SyncItemKind.EXCLUDED: "excluded",
 }
-REUSED = {Action.MOVE: "moved", Action.COPY: "copied", Action.UPDATE: "updated"}
+REUSE_LABELS = {SyncAction.MOVE: "moved", SyncAction.COPY: "copied", SyncAction.UPDATE: "updated"}
 
 # The prefix that marks an argument as a path in the drive.
-DRIVE = "drive:"
+DRIVE_PREFIX = "drive:"
 
 
 @dataclass(frozen=True)
@@ -56,8 +56,8 @@ class SyncOptions:
     is_json: bool = False
 
 
-class Syncing:
-    def __init__(self, session: Session, places: Places, options: SyncOptions, common: CommonOptions) -> None:
+class SyncCommand:
+    def __init__(self, session: Session, places: Places, options: SyncOptions, common: TransferOptions) -> None:
         self._session = session
         self._places = places
         self._options = options
@@ -72,11 +72,11 @@ class Syncing:
 
         Raises: a single error covering all failures, of the same type as the first; SyncClash.
         """
-        way = self._way(source, target)
+        direction = self._get_direction(source, target)
         try:
-            self._sync(way, source, target)
+            self._sync(direction, source, target)
         finally:
-            way.local.digests.save()
+            direction.local.digests.save()
 
     def _sync(self, way: Up | Down, source: str, target: str) -> None:
         """Compare both sides, then either print the plan (in a dry run) or apply it and print the result.
@@ -87,57 +87,59 @@ class Syncing:
         comparison = self._compare(way)
         if self._options.is_dry:
             if self._options.is_json:
-                render.print_json(self._document((source, target), way, comparison, None))
+                render.print_json(self._to_json((source, target), way, comparison, None))
             else:
                 self._print_plan(way, comparison)
             return
         for step in comparison.steps:
-            if step.action in {Action.CLASH, Action.LEAVE}:
-                print(_line(way, step), file=sys.stderr)
-        with resumable(self._transfers, self._command(source, target), goes_on=True):
+            if step.action in {SyncAction.CLASH, SyncAction.LEAVE}:
+                print(_format_step(way, step), file=sys.stderr)
+        with resumable(self._transfers, self._build_resume_command(source, target), goes_on=True):
             started = time.monotonic()
             done = carry_out(way, comparison, metered)
         if self._options.is_json:
-            render.print_json(self._document((source, target), way, comparison, done))
+            render.print_json(self._to_json((source, target), way, comparison, done))
         else:
             self._print_done(way, comparison, done, time.monotonic() - started)
-        is_keeping = any(step.action is Action.DELETE for step in comparison.steps) and not done.deleted
-        words = f"The sync is incomplete{', and nothing was deleted' if is_keeping else ''}"
-        raise_failures(done.failures, words, going_on_words(self._transfers))
+        skipped_deletes = any(step.action is SyncAction.DELETE for step in comparison.steps) and not done.deleted
+        message = f"The sync is incomplete{', and nothing was deleted' if skipped_deletes else ''}"
+        raise_failures(done.failures, message, format_resume_hint(self._transfers))
         if comparison.clashes:
             raise SyncClash(count=f"{comparison.clashes:,}")
 
     @cached_property
     def _keeps_attributes(self) -> bool:
-        return keeps_attributes(self._session)
+        return supports_attributes(self._session)
 
-    def _way(self, source: str, target: str) -> Up | Down:
+    def _get_direction(self, source: str, target: str) -> Up | Down:
         """Return the sync direction. Raises: UsageWrong unless exactly one of the paths is in the drive."""
-        if _is_drive(source) == _is_drive(target):
-            example = f"sync photos {DRIVE}/photos"
+        if _is_drive_path(source) == _is_drive_path(target):
+            example = f"sync photos {DRIVE_PREFIX}/photos"
             raise UsageWrong(
-                reason=f"exactly one path must be in your drive and start with {DRIVE}, for example: {example}"
+                reason=f"exactly one path must be in your drive and start with {DRIVE_PREFIX}, for example: {example}"
             )
         if not source or not target:
             raise UsageWrong(reason="paths can't be empty; use . for the current folder")
-        is_up = _is_drive(target)
-        path = _existing(source) if is_up else Path(target)
-        excludes = self._excludes.within(path)
-        drive = DriveSide(self._places, _word(target if is_up else source), excludes, is_target=is_up)
+        is_upload = _is_drive_path(target)
+        path = _require_local_path(source) if is_upload else Path(target)
+        excludes = self._excludes.with_ignore_file(path)
+        drive = DriveSide(
+            self._places, _strip_drive_prefix(target if is_upload else source), excludes, is_target=is_upload
+        )
         local = LocalSide(path, excludes, with_links=self._keeps_attributes)
-        return Up(self._session, self._transfers, local, drive) if is_up else Down(self._transfers, drive, local)
+        return Up(self._session, self._transfers, local, drive) if is_upload else Down(self._transfers, drive, local)
 
-    def _compare(self, way: Up | Down) -> Comparison:
+    def _compare(self, way: Up | Down) -> SyncPlan:
         """Read the local files whose digests are needed, and return the sync steps.
 
         --checksum (`is_checking`) ignores cached digests. Older gateways don't store times or modes, so steps that only
         update these are dropped. Deleting everything requires --yes, because an empty source may be an unmounted disk.
         """
-        doubtful = doubts(way, is_trusting_times=not self._options.is_checking)
-        with metered("Comparing", sum(item.size for item in doubtful), len(doubtful)) as meter:
-            comparison = compared(way, meter, doubtful, is_deleting=self._options.is_deleting)
+        to_hash = doubts(way, is_trusting_times=not self._options.is_checking)
+        with metered("Comparing", sum(item.size for item in to_hash), len(to_hash)) as meter:
+            comparison = compared(way, meter, to_hash, is_deleting=self._options.is_deleting)
         if not self._keeps_attributes:
-            comparison.steps = [step for step in comparison.steps if step.action is not Action.UPDATE]
+            comparison.steps = [step for step in comparison.steps if step.action is not SyncAction.UPDATE]
         if self._options.is_deleting and would_empty(way) and not (self._options.is_sure or self._options.is_dry):
             reason = (
                 f"{way.source.path} is empty, so --delete would delete everything in {way.target.path}; add --yes to "
@@ -146,26 +148,28 @@ class Syncing:
             raise UsageWrong(reason=reason)
         return comparison
 
-    def _print_plan(self, way: Up | Down, comparison: Comparison) -> None:
+    def _print_plan(self, way: Up | Down, comparison: SyncPlan) -> None:
         for step in comparison.steps:
-            print(_line(way, step))
+            print(_format_step(way, step))
         count = Counter(step.action for step in comparison.steps)
-        size = sum(step.item.size for step in comparison.steps if step.action is Action.SEND)
-        parts = [f"{way.verb} {render.count(count[Action.SEND], 'file')} ({format_size(size)})"]
-        parts += [f"create {render.count(count[Action.MAKE], 'folder')}"] if count[Action.MAKE] else []
-        parts += [f"{action} {render.count(count[action], 'file')}" for action in REUSED if count[action]]
-        deleted = count[Action.DELETE] + count[Action.CLEAR]
+        size = sum(step.item.size for step in comparison.steps if step.action is SyncAction.SEND)
+        parts = [f"{way.verb} {render.count(count[SyncAction.SEND], 'file')} ({format_size(size)})"]
+        parts += [f"create {render.count(count[SyncAction.MAKE], 'folder')}"] if count[SyncAction.MAKE] else []
+        parts += [f"{action} {render.count(count[action], 'file')}" for action in REUSE_LABELS if count[action]]
+        deleted = count[SyncAction.DELETE] + count[SyncAction.CLEAR]
         parts += [f"delete {deleted:,}"] if deleted else []
-        print(f"Would {', '.join(parts)}; {_rest_words(comparison)}")
+        print(f"Would {', '.join(parts)}; {_summarise_unchanged(comparison)}")
 
-    def _print_done(self, way: Up | Down, comparison: Comparison, done: Done, seconds: float) -> None:
-        parts = [f"{way.done} {many_words(done.outcome, seconds)}"]
+    def _print_done(self, way: Up | Down, comparison: SyncPlan, done: Done, seconds: float) -> None:
+        parts = [f"{way.done} {describe_totals(done.outcome, seconds)}"]
         parts += [f"created {render.count(done.outcome.folders, 'folder')}"] if done.outcome.folders else []
-        parts += [f"{REUSED[action]} {render.count(count, 'file')}" for action, count in done.reused.items() if count]
+        parts += [
+            f"{REUSE_LABELS[action]} {render.count(count, 'file')}" for action, count in done.reused.items() if count
+        ]
         parts += [f"{way.deleted} {done.deleted:,}"] if done.deleted else []
-        print(f"{', '.join(parts)}; {_rest_words(comparison)}")
+        print(f"{', '.join(parts)}; {_summarise_unchanged(comparison)}")
 
-    def _document(self, words: Sequence[str], way: Up | Down, comparison: Comparison, done: Done | None) -> object:
+    def _to_json(self, words: Sequence[str], way: Up | Down, comparison: SyncPlan, done: Done | None) -> object:
         """Return the comparison and the result as JSON data.
 
         source target   the paths as the user typed them
@@ -185,7 +189,7 @@ class Syncing:
         return {
             "source": words[0],
             "target": words[1],
-            "steps": [_step_facts(way, step) for step in comparison.steps],
+            "steps": [_step_to_json(way, step) for step in comparison.steps],
             "same": comparison.same,
             "extra": comparison.extra,
             "done": {
@@ -193,74 +197,74 @@ class Syncing:
                 "bytes": done.outcome.size,
                 "folders": done.outcome.folders,
                 "deleted": done.deleted,
-                **{word: done.reused[action] for action, word in REUSED.items()},
+                **{label: done.reused[action] for action, label in REUSE_LABELS.items()},
                 "failures": [str(failure) for failure in done.failures],
             }
             if done
             else None,
         }
 
-    def _command(self, source: str, target: str) -> str:
+    def _build_resume_command(self, source: str, target: str) -> str:
         """Return the command line that resumes this sync."""
         options = ["--delete"] if self._options.is_deleting else []
         options += ["--yes"] if self._options.is_sure else []
-        return line_of("sync", options + self._common.words(), [source, target])
+        return format_command("sync", options + self._common.words(), [source, target])
 
 
-def _is_drive(word: str) -> bool:
-    return word.startswith((DRIVE, SHARED))
+def _is_drive_path(arg: str) -> bool:
+    return arg.startswith((DRIVE_PREFIX, SHARED))
 
 
-def _word(word: str) -> str:
+def _strip_drive_prefix(arg: str) -> str:
     """Strip the prefix from a drive path. The prefix on its own means the current folder."""
-    return word.removeprefix(DRIVE) or "."
+    return arg.removeprefix(DRIVE_PREFIX) or "."
 
 
-def _existing(word: str) -> Path:
-    path = Path(word)
+def _require_local_path(arg: str) -> Path:
+    path = Path(arg)
     if not path.exists():
         raise LocalFile(path=path, reason="doesn't exist")
     return path
 
 
-def _line(way: Up | Down, step: Step) -> str:
+def _format_step(way: Up | Down, step: SyncStep) -> str:
     """Return a one-line description of a sync step for the user."""
     item = step.item
     path = render.printable(way.target.display_path(item))
-    if item.kind is Kind.FOLDER:
+    if item.kind is SyncItemKind.FOLDER:
         path += "/"
     match step.action:
-        case Action.SEND:
+        case SyncAction.SEND:
             return f"{way.verb:<10}{path} ({format_size(item.size)})"
-        case Action.MAKE:
+        case SyncAction.MAKE:
             return f"create    {path}"
-        case Action.CLASH:
-            return f"conflict  {path} is {KINDS[item.kind]} in the target but not in the source; left unchanged"
-        case Action.LEAVE:
+        case SyncAction.CLASH:
+            return f"conflict  {path} is {KIND_LABELS[item.kind]} in the target but not in the source; left unchanged"
+        case SyncAction.LEAVE:
             return f"skip      {render.printable(left_out_words(way, step))}"
-        case Action.CLEAR:
+        case SyncAction.CLEAR:
             return f"delete    {path} (to be replaced)"
     origin = f"{render.printable(way.target.display_path(step.origin))} to " if step.origin else ""
     return f"{step.action:<10}{origin}{path}"
 
 
-def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
+def _step_to_json(way: Up | Down, step: SyncStep) -> dict[str, object]:
     """Return a step as JSON data, with its path in the target, or its current path for a skipped item.
 
     A step only has a `reason` if its item is in the drive and can't be stored on the local disk.
     """
-    of_action = way.source if step.action is Action.LEAVE else way.target
-    side = way.drive if step.reason else of_action
+    action_side = way.source if step.action is SyncAction.LEAVE else way.target
+    side = way.drive if step.reason else action_side
     return {
-        "action": way.verb if step.action is Action.SEND else step.action,
+        "action": way.verb if step.action is SyncAction.SEND else step.action,
         "kind": step.item.kind,
         "path": side.display_path(step.item).encode(errors="surrogateescape").decode(errors="replace"),
-        "size": step.item.size if step.item.kind is Kind.FILE else None,
+        "size": step.item.size if step.item.kind is SyncItemKind.FILE else None,
         "from": side.display_path(step.origin) if step.origin else None,
     }
 
 
-def _rest_words(comparison: Comparison) -> str:
+def _summarise_unchanged(comparison: SyncPlan) -> str:
     same = "1 file unchanged" if comparison.same == 1 else f"{comparison.same:,} files unchanged"
     parts = [same]
     parts += [f"{comparison.clashes:,} skipped due to conflicts"] if comparison.clashes else []

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
-    keeps_attributes,
+    supports_attributes,
     update_in_drive,
 )
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of, source_of, spooled
@@ -20,18 +20,18 @@ from cloudgrpc.client.transfers.local_tree import left_out_words, plan
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong, VersionMoved
-from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
 from cloudgrpc.shell.transfers.outcomes import (
-    excluded_words,
-    many_words,
-    missing_words,
+    describe_excluded,
+    describe_existing,
+    describe_missing,
+    describe_totals,
+    describe_transfer,
+    print_note,
     raise_failures,
-    tell,
-    tell_grown,
-    there_words,
-    travel_words,
+    warn_file_grew,
 )
-from cloudgrpc.shell.transfers.upload_words import STDIN, UploadWords
+from cloudgrpc.shell.transfers.resume_hints import format_command, format_resume_hint, resumable
+from cloudgrpc.shell.transfers.upload_arguments import STDIN, UploadArguments
 from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
@@ -44,9 +44,9 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.local_tree import LocalTree
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.shell.transfers.options import CommonOptions
+    from cloudgrpc.shell.transfers.options import TransferOptions
 
-RESUME = "--resume"
+RESUME_FLAG = "--resume"
 STDIN_NAME = "stdin"
 
 
@@ -63,8 +63,8 @@ class UploadOptions:
     is_typed: bool = False
 
 
-class Uploading:
-    def __init__(self, session: Session, places: Places, options: UploadOptions, common: CommonOptions) -> None:
+class UploadCommand:
+    def __init__(self, session: Session, places: Places, options: UploadOptions, common: TransferOptions) -> None:
         self._session = session
         self._places = places
         self._options = options
@@ -82,8 +82,8 @@ class Uploading:
         if not all(words):
             raise UsageWrong(reason="paths can't be empty; use . for the current folder")
         is_expanding = self._options.is_typed or not console.EXPANDS_WILDCARDS
-        reader = UploadWords(self._places, is_recursive=self._options.is_recursive, is_expanding=is_expanding)
-        paths, target = reader.split(words, to)
+        parser = UploadArguments(self._places, is_recursive=self._options.is_recursive, is_expanding=is_expanding)
+        paths, target = parser.split(words, to)
         self._check_stdin(paths)
         local = [Path(path) for path in paths]
         is_single = len(local) == 1 and (STDIN in paths or not local[0].is_dir())
@@ -92,12 +92,16 @@ class Uploading:
         if not target.is_folder and not is_single:
             raise UsageWrong(reason=f"{target.path} is a file, so it can only be replaced by a single file")
         # If we had to ask what the last argument means, put the answer in the resume command as --to.
-        command = self._command(paths, target.path) if reader.has_asked else self._command(words, to)
+        command = (
+            self._build_resume_command(paths, target.path)
+            if parser.has_asked
+            else self._build_resume_command(words, to)
+        )
         if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
-            with resumable(self._transfers, command, RESUME, goes_on=True):
+            with resumable(self._transfers, command, RESUME_FLAG, goes_on=True):
                 self._upload_many(local, target)
             return
-        with resumable(self._transfers, command, RESUME), self._opened(paths[0], target) as source:
+        with resumable(self._transfers, command, RESUME_FLAG), self._open_source(paths[0], target) as source:
             self._upload_one(source, target)
 
     def _check_stdin(self, paths: Sequence[str]) -> None:
@@ -116,10 +120,10 @@ class Uploading:
             )
 
     @contextmanager
-    def _opened(self, word: str, target: RemotePlace) -> Iterator[Source]:
+    def _open_source(self, arg: str, target: RemotePlace) -> Iterator[Source]:
         """Open a local file for upload. For "-", first copy stdin to a temporary file to find its size."""
-        if word != STDIN:
-            with source_of(Path(word), tell_grown) as source:
+        if arg != STDIN:
+            with source_of(Path(arg), warn_file_grew) as source:
                 yield source
             return
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
@@ -136,12 +140,12 @@ class Uploading:
         content under that name, only the time and mode are updated.
         """
         name = check_local_name(source.path, source.name)
-        shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
-        if there := self._equal_file(source, target):
-            update_in_drive(self._session, there, source.attributes)
+        display_path = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
+        if existing := self._find_identical_file(source, target):
+            update_in_drive(self._session, existing, source.attributes)
             print(
-                f"{shown} already has the same content, so nothing was uploaded; version {there.version}, ID "
-                f"{there.file_id}"
+                f"{display_path} already has the same content, so nothing was uploaded; version {existing.version}, ID "
+                f"{existing.file_id}"
             )
             return
         started = time.monotonic()
@@ -150,15 +154,15 @@ class Uploading:
                 source,
                 target.entry_id,
                 meter,
-                unfinished=self._unfinished(source, target),
+                unfinished=self._get_resumable_uploads(source, target),
                 expected_version=self._options.expected_version,
             )
-        took = travel_words(uploaded.size, uploaded.kept_bytes, "there", time.monotonic() - started)
-        self._tell_resumed(is_any=uploaded.kept_bytes > 0)
+        stats = describe_transfer(uploaded.size, uploaded.kept_bytes, "there", time.monotonic() - started)
+        self._warn_if_not_resumed(is_any=uploaded.kept_bytes > 0)
         version = f", version {uploaded.version}" if uploaded.version > 1 else ""
-        print(f"Uploaded {shown} ({took}){version}, ID {uploaded.file_id}")
+        print(f"Uploaded {display_path} ({stats}){version}, ID {uploaded.file_id}")
 
-    def _tell_resumed(self, *, is_any: bool) -> None:
+    def _warn_if_not_resumed(self, *, is_any: bool) -> None:
         """Tell the user that the whole file was uploaded if --resume found nothing to resume.
 
         `is_any` is true if there was an upload to resume.
@@ -166,42 +170,42 @@ class Uploading:
         if self._options.is_resuming and not is_any:
             print("There was no upload to resume, so the whole file was uploaded.", file=sys.stderr)
 
-    def _equal_file(self, source: Source, target: RemotePlace) -> pb.FileEntry | None:
+    def _find_identical_file(self, source: Source, target: RemotePlace) -> pb.FileEntry | None:
         """Return the file that the upload would replace, if it has the same content.
 
         Raises: VersionMoved if --if-version is out of date. The gateway would only report this after the whole
         transfer.
         """
         name = source.name
-        there = target.file or existing_file(self._session, target.entry_id, name)
+        existing = target.file or existing_file(self._session, target.entry_id, name)
         expected = self._options.expected_version
-        version = there.version if there else 0
+        version = existing.version if existing else 0
         is_expected = expected in {None, version}
         # With --resume, the unexpected version may have been created by the interrupted command.
         may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
-        if there and may_skip and there.file_size == source.size and not there.attributes.link_target:
+        if existing and may_skip and existing.file_size == source.size and not existing.attributes.link_target:
             with metered("Comparing", source.size) as meter:
-                if source.whole_checksum(meter.moved) == there.checksum:
-                    return there
+                if source.whole_checksum(meter.moved) == existing.checksum:
+                    return existing
         if not is_expected:
-            raise VersionMoved(name=there.filename if there else name, version=version, expected=expected or 0)
+            raise VersionMoved(name=existing.filename if existing else name, version=version, expected=expected or 0)
         return None
 
-    def _unfinished(self, source: Source, target: RemotePlace) -> Mapping[str, pb.UploadStatus]:
+    def _get_resumable_uploads(self, source: Source, target: RemotePlace) -> Mapping[str, pb.UploadStatus]:
         """Return the uploads that can be resumed.
 
         Without --resume, return an empty mapping, but tell the user if an earlier upload of this file was interrupted.
         """
         if source.size <= LONG_BYTES:
             return {}
-        found = self._transfers.unfinished()
+        uploads = self._transfers.unfinished()
         if self._options.is_resuming:
-            return found
-        earlier = found.get(source.fingerprint(target.entry_id))
+            return uploads
+        earlier = uploads.get(source.fingerprint(target.entry_id))
         if earlier is not None and earlier.stored_bytes:
-            far = f"{format_size(earlier.stored_bytes)} of {format_size(earlier.file_size)}"
-            words = f"An earlier upload of {earlier.filename} was interrupted after {far}."
-            tell(f"{words} Add --resume to continue it.")
+            progress = f"{format_size(earlier.stored_bytes)} of {format_size(earlier.file_size)}"
+            message = f"An earlier upload of {earlier.filename} was interrupted after {progress}."
+            print_note(f"{message} Add --resume to continue it.")
         return {}
 
     def _upload_many(self, paths: Sequence[Path], target: RemotePlace) -> None:
@@ -211,39 +215,39 @@ class Uploading:
         gateway stores attributes, because an older gateway would turn them into text files.
         """
         is_recursive = self._options.is_recursive
-        with_links = is_recursive and keeps_attributes(self._session)
-        found = plan(paths, target.path, target.entry_id, is_recursive, self._excludes, with_links=with_links)
-        for path in found.left_out:
-            tell(left_out_words(path, with_links=with_links))
-        for folder in found.folders:
+        with_links = is_recursive and supports_attributes(self._session)
+        tree = plan(paths, target.path, target.entry_id, is_recursive, self._excludes, with_links=with_links)
+        for path in tree.left_out:
+            print_note(left_out_words(path, with_links=with_links))
+        for folder in tree.folders:
             # The names differ if the user specified the folder as "." or "..".
             if folder.path.name != folder.name:
-                contents = line_of("sync", [], [str(folder.path), f"drive:{target.path}"])
-                tell(
+                sync_command = format_command("sync", [], [str(folder.path), f"drive:{target.path}"])
+                print_note(
                     f"The folder {folder.path} will be uploaded as {folder.drive_path}. To upload only its contents, "
-                    f"run: {contents}"
+                    f"run: {sync_command}"
                 )
         is_resuming = self._options.is_resuming
         unfinished = self._transfers.unfinished() if is_resuming else {}
         started = time.monotonic()
-        with metered("Uploading", found.size, len(found.files)) as meter:
+        with metered("Uploading", tree.size, len(tree.files)) as meter:
             upload = TreeUpload(
                 self._session, self._transfers, meter, unfinished, is_skipping=not self._options.is_forced
             )
-            outcome = upload.run(found)
-        self._tell_resumed(is_any=bool(unfinished or outcome.there))
-        self._print_outcome(found, outcome, target, time.monotonic() - started)
+            outcome = upload.run(tree)
+        self._warn_if_not_resumed(is_any=bool(unfinished or outcome.there))
+        self._print_outcome(tree, outcome, target, time.monotonic() - started)
 
-    def _print_outcome(self, found: LocalTree, outcome: Outcome, target: RemotePlace, seconds: float) -> None:
-        there = there_words(outcome.there, "there") + excluded_words(len(found.excluded))
-        print(f"Uploaded {many_words(outcome, seconds)} to {render.printable(target.path)}{there}")
-        missing = len(found.files) - outcome.files - outcome.there + len(found.failures)
-        words = f"The upload is incomplete: {missing_words(missing)}"
-        raise_failures(outcome.failures, words, going_on_words(self._transfers, RESUME))
+    def _print_outcome(self, tree: LocalTree, outcome: Outcome, target: RemotePlace, seconds: float) -> None:
+        skipped = describe_existing(outcome.there, "there") + describe_excluded(len(tree.excluded))
+        print(f"Uploaded {describe_totals(outcome, seconds)} to {render.printable(target.path)}{skipped}")
+        missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)
+        message = f"The upload is incomplete: {describe_missing(missing)}"
+        raise_failures(outcome.failures, message, format_resume_hint(self._transfers, RESUME_FLAG))
 
-    def _command(self, words: Sequence[str], to: str | None) -> str:
+    def _build_resume_command(self, words: Sequence[str], to: str | None) -> str:
         """Return the command line that resumes this upload."""
-        options = [RESUME]
+        options = [RESUME_FLAG]
         if self._options.is_recursive:
             options.append("-r")
         if self._options.expected_version is not None:
@@ -255,4 +259,4 @@ class Uploading:
         if self._options.is_forced:
             options.append("--force")
         options += self._common.words()
-        return line_of("upload", options, words)
+        return format_command("upload", options, words)

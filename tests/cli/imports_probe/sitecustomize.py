@@ -12,13 +12,13 @@ import time
 from pathlib import Path
 
 
-def _tell() -> None:
+def _write_report() -> None:
     packages = sorted({name.partition(".")[0] for name in sys.modules} - sys.stdlib_module_names)
-    told = {"words": sys.orig_argv, "packages": packages, "cpu_s": time.process_time()}
+    report = {"words": sys.orig_argv, "packages": packages, "cpu_s": time.process_time()}
     path = Path(os.environ["IMPORTS_TOLD"]) / str(os.getpid())
-    path.write_text(json.dumps(told), encoding="utf-8")
+    path.write_text(json.dumps(report), encoding="utf-8")
     path.replace(path.with_suffix(".json"))  # atomic, so readers never see a partial file
 
 
 if "IMPORTS_TOLD" in os.environ:
-    atexit.register(_tell)
+    atexit.register(_write_report)

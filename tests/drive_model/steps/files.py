@@ -13,35 +13,35 @@ from drive_model.model import KEPT_VERSIONS, Entry, Version
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from drive_model.history import History
+    from drive_model.history import ModelHistory
 
 MAX_ENTRIES = 14  # per drive; small drives are quick to check, and make steps more likely to interact
 
 
 @step(10)
-def upload(history: History) -> None:
+def upload(history: ModelHistory) -> None:
     owner = history.owner()
-    history.need(len(history.model.live(owner)) < MAX_ENTRIES)
+    history.skip_unless(len(history.model.live_entries(owner)) < MAX_ENTRIES)
     folder_id = history.pick(history.model.folder_ids(owner))
-    name = history.free_name(owner, folder_id, ".bin")
+    name = history.pick_unused_name(owner, folder_id, ".bin")
     write(history, Entry("", owner, folder_id, name))
 
 
 @step(5)
-def overwrite(history: History) -> None:
+def overwrite(history: ModelHistory) -> None:
     write(history, history.pick(history.model.files(history.owner())))
 
 
 @step(0.05, focused=1)
-def save_often(history: History) -> None:
+def exceed_version_limit(history: ModelHistory) -> None:
     file = history.pick(history.model.files(history.owner()))
     for _ in range(KEPT_VERSIONS + 1):
         write(history, file)
 
 
-def write(history: History, file: Entry) -> None:
+def write(history: ModelHistory, file: Entry) -> None:
     """Upload new content to a file, creating the file if needed."""
-    writer = history.writer_in(file.owner, file.parent_id)
+    writer = history.pick_writer(file.owner, file.parent_id)
     content = history.new_content()
     history.say(f"{writer} uploads {len(content)} bytes to {file.owner}'s {history.model.path(file)}")
 
@@ -54,7 +54,7 @@ def write(history: History, file: Entry) -> None:
     history.check()
 
 
-def add_version(history: History, file: Entry, content: bytes, send: Callable[[], int]) -> None:
+def add_version(history: ModelHistory, file: Entry, content: bytes, send: Callable[[], int]) -> None:
     """Call `send`, which returns the new version's number, and record the version in the model.
 
     The server may reject the version, or drop previous versions, only if the drive is full.
@@ -76,11 +76,11 @@ def add_version(history: History, file: Entry, content: bytes, send: Callable[[]
 
 
 @step(5)
-def make_folder(history: History) -> None:
+def make_folder(history: ModelHistory) -> None:
     owner = history.owner()
-    history.need(len(history.model.folder_ids(owner)) <= MAX_ENTRIES / 3)
+    history.skip_unless(len(history.model.folder_ids(owner)) <= MAX_ENTRIES / 3)
     parent_id = history.pick(history.model.folder_ids(owner))
-    name = history.free_name(owner, parent_id, ending="")
+    name = history.pick_unused_name(owner, parent_id, ending="")
     history.say(f"{owner} makes the folder {history.model.folder_path(parent_id)}/{name}")
     folder_id = history.users[owner].mkdir(name, parent_id)
     history.model.entries[folder_id] = Entry(folder_id, owner, parent_id, name)
@@ -88,13 +88,13 @@ def make_folder(history: History) -> None:
 
 
 @step(12)
-def move(history: History) -> None:
+def move(history: ModelHistory) -> None:
     model = history.model
     owner = history.owner()
-    entry = history.pick(model.live(owner))
-    inside = {one.entry_id for one in model.below(entry)}
-    folder_id = history.pick([one for one in model.folder_ids(owner) if one not in inside])
-    name = history.free_name(owner, folder_id, entry.ending)
+    entry = history.pick(model.live_entries(owner))
+    inside = {candidate.entry_id for candidate in model.subtree(entry)}
+    folder_id = history.pick([candidate for candidate in model.folder_ids(owner) if candidate not in inside])
+    name = history.pick_unused_name(owner, folder_id, entry.ending)
     history.say(f"{owner} moves {model.path(entry)} to {model.folder_path(folder_id)}/{name}")
     history.users[owner].move(entry.entry_id, folder_id, name)
     entry.parent_id = folder_id
@@ -103,13 +103,13 @@ def move(history: History) -> None:
 
 
 @step(2)
-def copy(history: History) -> None:
+def copy(history: ModelHistory) -> None:
     model = history.model
     owner = history.owner()
     file = history.pick(model.files(owner))
-    history.need(len(model.live(owner)) < MAX_ENTRIES and model.surely_fits(owner, len(file.content)))
+    history.skip_unless(len(model.live_entries(owner)) < MAX_ENTRIES and model.surely_fits(owner, len(file.content)))
     folder_id = history.pick(model.folder_ids(owner))
-    name = history.free_name(owner, folder_id, file.ending)
+    name = history.pick_unused_name(owner, folder_id, file.ending)
     history.say(f"{owner} copies {model.path(file)} to {model.folder_path(folder_id)}/{name}")
     copy_id = history.call(owner, "CopyFile", file_id=file.entry_id, target_folder_id=folder_id, new_name=name).file_id
     model.entries[copy_id] = Entry(
@@ -119,9 +119,9 @@ def copy(history: History) -> None:
 
 
 @step(2)
-def restore_version(history: History) -> None:
-    file, version = _older_version(history)
-    history.need(version.content != file.content)
+def restore_version(history: ModelHistory) -> None:
+    file, version = _pick_previous_version(history)
+    history.skip_unless(version.content != file.content)
     history.say(f"{file.owner} restores version {version.number} of {history.model.path(file)}")
 
     def send() -> int:
@@ -132,14 +132,14 @@ def restore_version(history: History) -> None:
 
 
 @step(1)
-def delete_version(history: History) -> None:
-    file, version = _older_version(history)
+def delete_version(history: ModelHistory) -> None:
+    file, version = _pick_previous_version(history)
     history.say(f"{file.owner} deletes version {version.number} of {history.model.path(file)}")
     history.call(file.owner, "DeleteVersion", file_id=file.entry_id, version=version.number)
     file.versions.remove(version)
     history.check()
 
 
-def _older_version(history: History) -> tuple[Entry, Version]:
+def _pick_previous_version(history: ModelHistory) -> tuple[Entry, Version]:
     files = history.model.files(history.owner())
-    return history.pick([(file, one) for file in files for one in file.versions[:-1] if one.is_promised])
+    return history.pick([(file, version) for file in files for version in file.versions[:-1] if version.is_promised])

@@ -8,28 +8,30 @@ from urllib.parse import urlsplit
 
 from drive_model.history import step
 from drive_model.invariants import require
-from drive_model.model import PHOTO_ENDING, SIDE_FILE_ENDING, TOP_FOLDER, Entry
+from drive_model.model import PHOTO_EXTENSION, SIDECAR_EXTENSION, TOP_FOLDER, Entry
 from drive_model.steps.files import MAX_ENTRIES, write
 
 if TYPE_CHECKING:
-    from drive_model.history import History
+    from drive_model.history import ModelHistory
 
 LOCKED_SIDECAR = json.dumps({"photoTakenTime": {"timestamp": "1000000000"}, "inLockedFolder": True}).encode()
 
 
 @step(2, focused=25)
-def upload_photo_or_side_file(history: History) -> None:
+def upload_photo_or_sidecar(history: ModelHistory) -> None:
     owner = history.owner()
-    history.need(len(history.model.live(owner)) < MAX_ENTRIES)
+    history.skip_unless(len(history.model.live_entries(owner)) < MAX_ENTRIES)
     folder_id = history.pick(history.model.folder_ids(owner))
-    ending = history.pick([PHOTO_ENDING, PHOTO_ENDING, SIDE_FILE_ENDING])
-    write(history, Entry("", owner, folder_id, history.free_name(owner, folder_id, ending)))
+    extension = history.pick([PHOTO_EXTENSION, PHOTO_EXTENSION, SIDECAR_EXTENSION])
+    write(history, Entry("", owner, folder_id, history.pick_unused_name(owner, folder_id, extension)))
 
 
 @step(1, focused=12)
-def hide_or_show(history: History) -> None:
+def hide_or_show(history: ModelHistory) -> None:
     owner = history.owner()
-    entry = history.pick([one for one in history.model.live(owner) if one.is_folder or one.ending == PHOTO_ENDING])
+    entry = history.pick(
+        [item for item in history.model.live_entries(owner) if item.is_folder or item.ending == PHOTO_EXTENSION]
+    )
     entry.is_hidden = not entry.is_hidden
     history.say(f"{owner} {'hides' if entry.is_hidden else 'shows'} {history.model.path(entry)}")
     history.call(owner, "SetHidden", file_ids=[entry.entry_id], is_hidden=entry.is_hidden)
@@ -37,14 +39,14 @@ def hide_or_show(history: History) -> None:
 
 
 @step(1, focused=12)
-def send_foreign_sidecar(history: History) -> None:
+def send_foreign_sidecar(history: ModelHistory) -> None:
     """A visitor or member sends a file that would hide a photo if it were the owner's. The owner then deletes it."""
     model = history.model
     owner = history.owner()
-    photo = history.pick([one for one in model.shown_photos(owner) if one.parent_id != TOP_FOLDER])
-    history.need(model.surely_fits(owner, len(LOCKED_SIDECAR)))
-    member = history.writer_in(owner, photo.parent_id)
-    history.need(member != owner or not (model.accounts[owner].are_links_suspended or model.suspect))
+    photo = history.pick([one for one in model.visible_photos(owner) if one.parent_id != TOP_FOLDER])
+    history.skip_unless(model.surely_fits(owner, len(LOCKED_SIDECAR)))
+    member = history.pick_writer(owner, photo.parent_id)
+    history.skip_unless(member != owner or not (model.accounts[owner].are_links_suspended or model.suspect))
     # A link replaces the leading dot of a name, so only a member can send `.nomedia`.
     name = history.pick([f"{photo.name}.json", *([] if member == owner else [".nomedia"])])
     history.say(f"{'a visitor' if member == owner else member} sends {name} next to {owner}'s {model.path(photo)}")
@@ -64,12 +66,12 @@ def send_foreign_sidecar(history: History) -> None:
     history.check()
 
 
-def _send_through_link(history: History, owner: str, folder_id: str, name: str) -> None:
+def _send_through_link(history: ModelHistory, owner: str, folder_id: str, name: str) -> None:
     link = history.users[owner].link(folder_id, access="drop")
     status, _ = history.drive.http("PUT", f"{urlsplit(link.url).path}?name={name}", LOCKED_SIDECAR)
     require(status < 300, 2, f"the visitor's upload was rejected with {status}")
     history.users[owner].end_link(link.link_id)
 
 
-def _timeline_dates(history: History, owner: str) -> dict[str, str]:
+def _timeline_dates(history: ModelHistory, owner: str) -> dict[str, str]:
     return {one.file.file_id: one.file.media.taken_at for one in history.call(owner, "ListPhotos").found}

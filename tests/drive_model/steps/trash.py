@@ -9,15 +9,15 @@ from drive_model.history import step
 from drive_model.invariants import require
 
 if TYPE_CHECKING:
-    from drive_model.history import History
+    from drive_model.history import ModelHistory
     from drive_model.model import Entry
 
 
 @step(6)
-def trash(history: History) -> None:
+def trash(history: ModelHistory) -> None:
     owner = history.owner()
-    entry = history.pick(history.model.live(owner))
-    writer = history.writer_in(owner, entry.parent_id)
+    entry = history.pick(history.model.live_entries(owner))
+    writer = history.pick_writer(owner, entry.parent_id)
     history.say(f"{writer} moves {owner}'s {history.model.path(entry)} to the trash")
     history.users[writer].delete(entry.entry_id)
     entry.trashed_at_s = history.drive.now_s
@@ -25,64 +25,68 @@ def trash(history: History) -> None:
 
 
 @step(2)
-def restore(history: History) -> None:
+def restore(history: ModelHistory) -> None:
     """Restore an entry with one tap. The owner doesn't choose the folder, so this doesn't count as sharing."""
     owner = history.owner()
     entry = history.pick(history.model.trash(owner))
     history.say(f"{owner} restores {entry.name} from the trash")
     former_id = entry.parent_id
     restored = history.call(owner, "RestoreFile", file_id=entry.entry_id, make_room=True)
-    history.add_words(f" to {restored.path}")
-    _note_restored(history, entry)
+    history.append_to_log(f" to {restored.path}")
+    _record_restored(history, entry)
     if entry.parent_id != former_id:
-        _note_displaced(history, entry, history.model.entries.get(former_id))
+        _record_displaced(history, entry, history.model.entries.get(former_id))
     history.check(is_giving=False)
 
 
 @step(2)
-def restore_to_folder(history: History) -> None:
+def restore_to_folder(history: ModelHistory) -> None:
     owner = history.owner()
     entry = history.pick(history.model.trash(owner))
     folder_id = history.pick(history.model.folder_ids(owner))
-    name = history.free_name(owner, folder_id, entry.ending)
+    name = history.pick_unused_name(owner, folder_id, entry.ending)
     path = f"{history.model.folder_path(folder_id)}/{name}"
     history.say(f"{owner} restores {entry.name} from the trash to the chosen place {path}")
     history.call(owner, "RestoreFile", file_id=entry.entry_id, target_folder_id=folder_id, new_name=name)
-    _note_restored(history, entry)
+    _record_restored(history, entry)
     require(history.model.path(entry) == path, 1, f"it is at {history.model.path(entry)} instead")
     history.check()
 
 
-def _note_displaced(history: History, entry: Entry, former_folder: Entry | None) -> None:
+def _record_displaced(history: ModelHistory, entry: Entry, former_folder: Entry | None) -> None:
     """Check that an entry is itself marked as hidden if it can't return to its hidden folder."""
     was_hidden = entry.is_hidden or (former_folder is not None and former_folder.is_hidden)
-    found = history.call(entry.owner, "ResolvePath", folder_id=entry.entry_id)
-    entry.is_hidden = found.file.is_hidden or found.folder.is_hidden
+    resolved = history.call(entry.owner, "ResolvePath", folder_id=entry.entry_id)
+    entry.is_hidden = resolved.file.is_hidden or resolved.folder.is_hidden
     require(entry.is_hidden or not was_hidden, 2, "the restore has shown what was hidden")
 
 
-def _note_restored(history: History, entry: Entry) -> None:
+def _record_restored(history: ModelHistory, entry: Entry) -> None:
     model = history.model
-    wanted = {one.entry_id for one in [*model.live(entry.owner), *model.below(entry)]}
+    expected = {item.entry_id for item in [*model.live_entries(entry.owner), *model.subtree(entry)]}
     adopt_tree(history, entry.owner)
-    require({one.entry_id for one in model.live(entry.owner)} == wanted, 1, "the restore brought other entries back")
+    require(
+        {item.entry_id for item in model.live_entries(entry.owner)} == expected,
+        1,
+        "the restore brought other entries back",
+    )
 
 
 @step(1)
-def delete_permanently(history: History) -> None:
+def delete_permanently(history: ModelHistory) -> None:
     owner = history.owner()
-    entry = history.pick([*history.model.live(owner), *history.model.trash(owner)])
-    place = "" if history.model.is_live(entry) else " from the trash"
-    history.say(f"{owner} permanently deletes {history.model.path(entry)}{place}")
+    entry = history.pick([*history.model.live_entries(owner), *history.model.trash(owner)])
+    suffix = "" if history.model.is_live(entry) else " from the trash"
+    history.say(f"{owner} permanently deletes {history.model.path(entry)}{suffix}")
     history.users[owner].delete(entry.entry_id, permanent=True)
     history.model.purge(entry)
     history.check()
 
 
 @step(0.5)
-def empty_trash(history: History) -> None:
+def empty_trash(history: ModelHistory) -> None:
     owner = history.owner()
-    history.need(history.model.trash(owner))
+    history.skip_unless(history.model.trash(owner))
     history.say(f"{owner} empties the trash")
     history.call(owner, "EmptyTrash")
     for entry in history.model.trash(owner):

@@ -27,13 +27,13 @@ from urllib.parse import unquote, urlsplit
 sys.path.insert(0, str(Path(__file__).resolve().parents[3]))
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import someone
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
 from support.clients.mounts import davfs2, rclone_mount, rclone_options, run
-from support.cluster import Cluster
+from support.cluster import LocalCluster
 from support.program import HOST, free_port
 from support.reaper import Reaper
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -70,11 +70,11 @@ finally:
 """
 
 
-class Recorder(ThreadingHTTPServer):
+class RecordingProxy(ThreadingHTTPServer):
     """A proxy that records one line per write request. File contents and lock tokens are replaced by numbers."""
 
-    def __init__(self, dav: Dav, original: bytes) -> None:
-        super().__init__((HOST, 0), Forwarder)
+    def __init__(self, dav: DavClient, original: bytes) -> None:
+        super().__init__((HOST, 0), RecordingProxyHandler)
         self.gateway_port = dav.port
         self.address = f"http://{HOST}:{self.server_port}/dav"
         self.lines: list[str] = []
@@ -82,24 +82,24 @@ class Recorder(ThreadingHTTPServer):
         self._contents, self._tokens = [b"", original], [""]
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
-    def note(self, request: Forwarder, body: bytes, reply: http.client.HTTPResponse) -> None:
-        words = [request.command, str(reply.status), _name(request.path)]
+    def record_request(self, request: RecordingProxyHandler, body: bytes, reply: http.client.HTTPResponse) -> None:
+        fields = [request.command, str(reply.status), _file_name(request.path)]
         if request.command == "PUT":
-            words.append(f"content={_number(self._contents, body)}")
+            fields.append(f"content={_assign_number(self._contents, body)}")
         if to := request.headers["Destination"]:
-            words.append(f"to={_name(to)}")
-        named = re.findall("<opaquelocktoken:.*?>", f"{request.headers['If']} {request.headers['Lock-Token']}")
-        words += [f"token={_number(self._tokens, token)}" for token in named]
+            fields.append(f"to={_file_name(to)}")
+        lock_tokens = re.findall("<opaquelocktoken:.*?>", f"{request.headers['If']} {request.headers['Lock-Token']}")
+        fields += [f"token={_assign_number(self._tokens, token)}" for token in lock_tokens]
         if token := reply.headers["Lock-Token"]:
-            words.append(f"gets={_number(self._tokens, token)}")
-        words += [f"{name}={request.headers[name]}" for name in ("Overwrite", "X-OC-Mtime") if name in request.headers]
+            fields.append(f"gets={_assign_number(self._tokens, token)}")
+        fields += [f"{name}={request.headers[name]}" for name in ("Overwrite", "X-OC-Mtime") if name in request.headers]
         if request.command not in {"GET", "HEAD", "OPTIONS", "PROPFIND", "MKCOL"}:
-            self.lines.append(shlex.join(words))
+            self.lines.append(shlex.join(fields))
 
 
-class Forwarder(BaseHTTPRequestHandler):
+class RecordingProxyHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    server: Recorder
+    server: RecordingProxy
 
     def __getattr__(self, name: str) -> Any:
         if not name.startswith("do_"):
@@ -118,28 +118,28 @@ class Forwarder(BaseHTTPRequestHandler):
                 del self.headers["Transfer-Encoding"]
         if self.command == "PUT" and self.server.cuts_next_upload:
             self.server.cuts_next_upload, self.close_connection = False, True
-            self.server.lines.append(f"CUT 0 {_name(self.path)}")
+            self.server.lines.append(f"CUT 0 {_file_name(self.path)}")
             return
         with closing(http.client.HTTPConnection(HOST, self.server.gateway_port)) as gateway:
             gateway.request(self.command, self.path, body, dict(self.headers))
             reply = gateway.getresponse()
-            answer = reply.read()
-        self.server.note(self, body, reply)
+            response_body = reply.read()
+        self.server.record_request(self, body, reply)
         self.send_response_only(reply.status)
         for name, value in reply.getheaders():
             if name.lower() != "transfer-encoding":
                 self.send_header(name, value)
         if "Content-Length" not in reply.headers:
-            self.send_header("Content-Length", str(len(answer)))
+            self.send_header("Content-Length", str(len(response_body)))
         self.end_headers()
-        self.wfile.write(answer)
+        self.wfile.write(response_body)
 
 
-def _name(address: str) -> str:
+def _file_name(address: str) -> str:
     return unquote(urlsplit(address).path).rpartition("/")[2]
 
 
-def _number(known: list[Any], value: object) -> int:
+def _assign_number(known: list[Any], value: object) -> int:
     if value not in known:
         known.append(value)
     return known.index(value)
@@ -168,13 +168,15 @@ def sed(home: Path, path: Path) -> None:
         time.sleep(PAUSE_S)
 
 
-def edit(program: Callable[[Path, Path], None], mount: Mount, home: Path, name: str, to: Recorder, key: str) -> None:
+def edit(
+    program: Callable[[Path, Path], None], mount: Mount, home: Path, name: str, to: RecordingProxy, key: str
+) -> None:
     with mount(home, to.address, key) as mounted:
         program(home, mounted / name)
         time.sleep(PAUSE_S)
 
 
-def copy_over_a_bad_line(home: Path, name: str, to: Recorder, key: str) -> None:
+def copy_over_flaky_connection(home: Path, name: str, to: RecordingProxy, key: str) -> None:
     for number in range(SAVES):
         (home / "new").write_text("word " * (number + 2))
         to.cuts_next_upload = True
@@ -185,22 +187,22 @@ def rclone(*options: str) -> Mount:
     return lambda home, address, key: rclone_mount(home, address, key, *options)
 
 
-LATE, AT_ONCE = partial(davfs2, delay_s=1), davfs2
+DELAYED, IMMEDIATE = partial(davfs2, delay_s=1), davfs2
 CACHED, UNCACHED = rclone("--vfs-cache-mode=writes", "--vfs-write-back=1s"), rclone()
 SESSIONS = {
-    "libreoffice-davfs2": ("report.odt", partial(edit, libreoffice, LATE)),
-    "libreoffice-davfs2-at-once": ("report.odt", partial(edit, libreoffice, AT_ONCE)),
+    "libreoffice-davfs2": ("report.odt", partial(edit, libreoffice, DELAYED)),
+    "libreoffice-davfs2-at-once": ("report.odt", partial(edit, libreoffice, IMMEDIATE)),
     "libreoffice-rclone": ("report.odt", partial(edit, libreoffice, CACHED)),
-    "keepassxc-davfs2": ("passwords.kdbx", partial(edit, keepassxc, LATE)),
-    "keepassxc-davfs2-at-once": ("passwords.kdbx", partial(edit, keepassxc, AT_ONCE)),
+    "keepassxc-davfs2": ("passwords.kdbx", partial(edit, keepassxc, DELAYED)),
+    "keepassxc-davfs2-at-once": ("passwords.kdbx", partial(edit, keepassxc, IMMEDIATE)),
     "keepassxc-rclone-uncached": ("passwords.kdbx", partial(edit, keepassxc, UNCACHED)),
-    "vim-davfs2": ("notes.txt", partial(edit, vim, LATE)),
-    "vim-davfs2-at-once": ("notes.txt", partial(edit, vim, AT_ONCE)),
+    "vim-davfs2": ("notes.txt", partial(edit, vim, DELAYED)),
+    "vim-davfs2-at-once": ("notes.txt", partial(edit, vim, IMMEDIATE)),
     "vim-rclone": ("notes.txt", partial(edit, vim, CACHED)),
-    "sed-davfs2": ("list.txt", partial(edit, sed, LATE)),
-    "sed-davfs2-at-once": ("list.txt", partial(edit, sed, AT_ONCE)),
+    "sed-davfs2": ("list.txt", partial(edit, sed, DELAYED)),
+    "sed-davfs2-at-once": ("list.txt", partial(edit, sed, IMMEDIATE)),
     "sed-rclone-uncached": ("list.txt", partial(edit, sed, UNCACHED)),
-    "rclone-retry": ("list.txt", copy_over_a_bad_line),
+    "rclone-retry": ("list.txt", copy_over_flaky_connection),
 }
 
 
@@ -215,10 +217,12 @@ def make_original(home: Path, name: str) -> bytes:
     return path.read_bytes()
 
 
-def record(cluster: Cluster, home: Path, name: str, session: Callable[[Path, str, Recorder, str], None]) -> str:
-    dav, original = Dav(someone(cluster)), make_original(home, name)
+def record(
+    cluster: LocalCluster, home: Path, name: str, session: Callable[[Path, str, RecordingProxy, str], None]
+) -> str:
+    dav, original = DavClient(new_user(cluster)), make_original(home, name)
     dav("PUT", f"/{name}", 201, original)
-    with Recorder(dav, original) as recorder:
+    with RecordingProxy(dav, original) as recorder:
         session(home, name, recorder, dav.key)
         recorder.shutdown()
     return "\n".join([f"# {name} as recorded by record.py", *recorder.lines, ""])
@@ -227,7 +231,7 @@ def record(cluster: Cluster, home: Path, name: str, session: Callable[[Path, str
 def main() -> None:
     with closing(Reaper()), tempfile.TemporaryDirectory() as folder:
         home = Path(folder)
-        with closing(Cluster(home / "cluster", nodes=1, capacity_gb=100, web_port=free_port(), **CALM)) as cluster:
+        with closing(LocalCluster(home / "cluster", nodes=1, capacity_gb=100, web_port=free_port(), **IDLE)) as cluster:
             cluster.start()
             for name in sys.argv[1:] or SESSIONS:
                 (HERE / f"{name}.txt").write_text(record(cluster, home, *SESSIONS[name]))

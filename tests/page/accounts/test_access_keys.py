@@ -7,15 +7,15 @@ from dataclasses import replace
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.grpc_user import refused
+from support.clients.grpc_user import rejected
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
+def test_access_key_can_be_created_shows_usage_and_can_be_revoked(visit, user):
     user.upload("a.jpg", b"x", folder=user.mkdir("Été"))
     tab = visit(user, "/account", "phone", "fr")
-    tab.unfold("Access keys")
+    tab.expand("Access keys")
     tab.press("New key")
     tab.field("What's this key for?").fill("<b>frame")
     tab.field("Limit to folder").fill("Été")
@@ -24,21 +24,21 @@ def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
     tab.press("Create key")
     program = replace(user, token=tab.page.get_by_label(tab.say("Access key"), exact=True).input_value())
     assert program.names() == ["a.jpg"]
-    with refused("PERMISSION_DENIED"):
+    with rejected("PERMISSION_DENIED"):
         program.mkdir("new")
     dialog = tab.page.get_by_role("dialog")
     dialog.locator("summary").click()
     dialog.locator("select").select_option("macOS")
     expect(dialog.locator("ol textarea")).to_have_value(tab.page.url.replace("/account", "/dav/"))
-    tab.is_accessible()
+    tab.assert_accessible()
 
     tab.page.reload()
-    tab.unfold("Access keys")
+    tab.expand("Access keys")
     listed = tab.page.locator(".access-keys")
     for text in ("<b>frame", "/Été", "127.0.0.1", tab.say("expires on {day}", day="")):
         expect(listed).to_contain_text(text)
     listed.get_by_role("button").click()
     tab.press("Revoke key")
     expect(listed).to_have_count(0)
-    with refused("UNAUTHENTICATED"):
+    with rejected("UNAUTHENTICATED"):
         program.ls()

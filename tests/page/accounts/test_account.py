@@ -8,22 +8,22 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from cloudgrpc.core.accounts.parties import FIRST_MAILS
+from cloudgrpc.core.accounts.anonymous_limits import FIRST_EMAILS_PER_NETWORK
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
-from support.clients.dav_client import Dav
-from support.clients.file_transfers import someone
+from support.clients.dav_client import DavClient
+from support.clients.file_transfers import new_user
 from support.program import ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.servers.smtp import Certificate, MailServer
-from support.settings import CALM
+from support.servers.smtp import SelfSignedCertificate, SmtpServer
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
+def test_account_email_change_export_close_and_reopen(visit, user):
     link = user.link(user.upload("a.txt", b"mine").file_id, password="a secret")
-    taken, new = someone(user.cluster).email, f"new-{user.email}"
+    taken, new = new_user(user.cluster).email, f"new-{user.email}"
     tab = visit(user, "/account")
     tab.press("Change")
     tab.field("New email address").fill(taken)
@@ -31,9 +31,9 @@ def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
     tab.sees("already exists")
     tab.field("New email address").fill(new)
     tab.enter_code(new, lambda: tab.press("Continue"))
-    tab.unfold("History")
+    tab.expand("History")
     tab.sees(f"Email address changed from {user.email} to {new}")
-    tab.unfold("Export or close account")
+    tab.expand("Export or close account")
     with zipfile.ZipFile(tab.download(lambda: tab.press("Download all files"))[1]) as archive:
         assert [archive.read(name) for name in archive.namelist() if name.endswith("a.txt")] == [b"mine"]
 
@@ -44,17 +44,17 @@ def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
     assert (name, listed["id"], listed["has_password"]) == ("account.json", link.link_id, True)
     assert link.url.rpartition("/")[2].encode() not in path.read_bytes()
     tab.page.locator(".note button").click()
-    tab.unfold("History")
+    tab.expand("History")
     tab.sees("Account reopened")
 
 
-def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster, tmp_path):
-    with MailServer(Certificate.make(tmp_path)) as server:
-        settings = {**CALM, **server.variables(), "limits_code_reserve_percent": 100}
+def test_sign_in_page_explains_that_codes_for_new_accounts_are_paused(visit, make_cluster, tmp_path):
+    with SmtpServer(SelfSignedCertificate.make(tmp_path)) as server:
+        settings = {**IDLE, **server.variables(), "limits_code_reserve_percent": 100}
         cluster = make_cluster(nodes=0, web_port=free_port(), **settings)
-        for number in range(FIRST_MAILS):  # each network still gets this many emails
+        for number in range(FIRST_EMAILS_PER_NETWORK):  # each network still gets this many emails
             cluster.auth.SendOTP(pb.SendOTPRequest(email=f"early{number}@example.org"))
-        cluster.wait(lambda: len(server.received) == FIRST_MAILS)
+        cluster.wait(lambda: len(server.received) == FIRST_EMAILS_PER_NETWORK)
         tab = visit(cluster, "/", "phone", "fr")
         tab.page.locator("input[type=email]").fill("new@example.org")
         tab.keys("Enter")
@@ -63,11 +63,11 @@ def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster
             "accounts for a few hours.",
             mail="new@example.org",
         )
-        assert len(server.received) == FIRST_MAILS
+        assert len(server.received) == FIRST_EMAILS_PER_NETWORK
 
 
-def test_the_french_history_words_saves_odd_names_and_events_without_facts(visit, user):
-    old, dav = user.mkdir("old"), Dav(user)
+def test_french_history_describes_saves_odd_names_and_events_without_details(visit, user):
+    old, dav = user.mkdir("old"), DavClient(user)
     user.cluster.change(f"UPDATE event SET code = '', details = '{{}}' WHERE details LIKE '%{old}%'")
     user.cluster.change(f"UPDATE event SET code = '' WHERE kind = 'session.started' AND account_id = '{user.user_id}'")
     dav("PUT", "/lettre.odt", 201, b"one")
@@ -78,7 +78,7 @@ def test_the_french_history_words_saves_odd_names_and_events_without_facts(visit
     dav("DELETE", "/.~lock.lettre.odt#", 204)
     user.move(user.upload("what was moved to Douala {path}.txt", b"x", folder=old).file_id)
     tab = visit(user, "/account", "phone", "fr")
-    tab.unfold("History")
+    tab.expand("History")
     tab.press("Show more")
     expect(tab.page.locator(".history dd")).to_contain_text(
         [
@@ -91,8 +91,8 @@ def test_the_french_history_words_saves_odd_names_and_events_without_facts(visit
     )
 
 
-def test_the_history_is_in_french_and_names_other_people(visit, user):
-    friend, folder = someone(user.cluster), user.mkdir("Été")
+def test_history_is_translated_and_names_other_users(visit, user):
+    friend, folder = new_user(user.cluster), user.mkdir("Été")
     share = user.share(folder, friend.email, "write")
     file = friend.upload("<b>.txt", b"x", folder=folder).file_id
     user.end_link(user.link(file).link_id)
@@ -100,7 +100,7 @@ def test_the_history_is_in_french_and_names_other_people(visit, user):
     user.delete(file)
     user.unshare(share)
     tab = visit(user, "/account", "phone", "fr")
-    tab.unfold("History")
+    tab.expand("History")
     tab.press("Show more")
     expect(tab.page.locator(".history dd")).to_contain_text(
         [
@@ -116,19 +116,19 @@ def test_the_history_is_in_french_and_names_other_people(visit, user):
             "Compte créé",
         ]
     )
-    tab.is_accessible()
+    tab.assert_accessible()
 
 
-def test_the_sign_in_page_is_the_operators_and_admits_after_an_invitation(visit, make_cluster):
+def test_sign_in_page_shows_site_branding_and_requires_invitation(visit, make_cluster):
     with SandboxServer() as campay:
-        cluster = make_cluster(nodes=1, web_port=free_port(), **CALM, **campay.variables())
+        cluster = make_cluster(nodes=1, web_port=free_port(), **IDLE, **campay.variables())
         logo, terms = ROOT / "cloudgrpc" / "web" / "static" / "mark-maskable.png", "https://example.org/terms"
         admin(cluster, "site", "set", "--name", "Ndi & Fils", "--logo", logo, "--terms-url", terms, "--yes")
         admin(cluster, "site", "set", "--join", "invitation", "--text", "<i>Members</i> only.\nAsk us.", "--yes")
         tab = visit(cluster, "/", "phone")
         tab.page.get_by_text("Prices for extra storage").tap()
-        for words in ("Ndi & Fils", "<i>Members</i> only.", "need an invitation", "2,500"):
-            tab.sees(words)
+        for text in ("Ndi & Fils", "<i>Members</i> only.", "need an invitation", "2,500"):
+            tab.sees(text)
         expect(tab.page.get_by_role("link", name="Terms")).to_have_attribute("href", terms)
         tab.field("Email address").fill("guest@example.org")
         tab.enter_code("guest@example.org", lambda: tab.press("Send me a code"))

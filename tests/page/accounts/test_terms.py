@@ -7,33 +7,33 @@ from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 
 @pytest.fixture
-def drive(make_cluster):
-    return make_cluster(nodes=1, web_port=free_port(), site_seller_name="Ndi <b>SARL", **CALM)
+def site(make_cluster):
+    return make_cluster(nodes=1, web_port=free_port(), site_seller_name="Ndi <b>SARL", **IDLE)
 
 
-def test_a_newcomer_reads_the_terms_and_gets_no_account_without_accepting(drive, visit):
-    admin(drive, "site", "set", "--server-countries", "Cameroun", "--yes")
-    her, email = visit(drive, "/", "phone", "fr"), "aicha@example.org"
-    her.field("Email address").fill(email)
-    her.enter_code(email, lambda: her.press("Send me a code"))
-    her.field("Your name").fill("Aïcha")
-    her.press("Open my files")
-    expect(her.page.locator("input[name=version]")).to_be_focused()
-    assert not drive.rows("SELECT email FROM account")
-    her.is_accessible()
-    with her.context.expect_page() as opened:
-        her.page.locator("label a").click()
+def test_new_user_can_read_terms_and_must_accept_them(site, visit):
+    admin(site, "site", "set", "--server-countries", "Cameroun", "--yes")
+    tab, email = visit(site, "/", "phone", "fr"), "aicha@example.org"
+    tab.field("Email address").fill(email)
+    tab.enter_code(email, lambda: tab.press("Send me a code"))
+    tab.field("Your name").fill("Aïcha")
+    tab.press("Open my files")
+    expect(tab.page.locator("input[name=version]")).to_be_focused()
+    assert not site.rows("SELECT email FROM account")
+    tab.assert_accessible()
+    with tab.context.expect_page() as opened:
+        tab.page.locator("label a").click()
     for part in ("Un juriste doit le relire", "Ndi <b>SARL", "Cameroun", "après 30 jours"):
         expect(opened.value.locator("main")).to_contain_text(part)
     expect(opened.value.get_by_role("heading", name="Vos données", exact=True)).to_be_visible()
     opened.value.close()
-    her.page.locator("input[name=version]").check()
-    her.press("Open my files")
-    her.sees("Welcome")
-    assert len(drive.rows("SELECT version FROM acceptance")) == 1
+    tab.page.locator("input[name=version]").check()
+    tab.press("Open my files")
+    tab.sees("Welcome")
+    assert len(site.rows("SELECT version FROM acceptance")) == 1

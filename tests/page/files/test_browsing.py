@@ -8,17 +8,17 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.file_transfers import delete_on_one_day, someone
-from support.clients.grpc_user import refused, small_file
+from support.clients.file_transfers import delete_on_one_day, new_user
+from support.clients.grpc_user import rejected, small_file
 from support.large_folder import fill
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 from support.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 
 # A script that counts the web app's requests for the current folder's change token.
-COUNT_LOOKS = """
+COUNT_POLLS = """
 const send = fetch;
 window.looks = { begun: 0, ended: 0 };
 window.fetch = (address, options) => {
@@ -34,7 +34,7 @@ def store(user, *names, folder=""):
     return [outcome.file_id for outcome in user.upload_small(*files)]
 
 
-def test_folders_of_every_name_have_an_address_and_stay_text(visit, user):
+def test_folders_with_special_names_have_urls_and_render_as_text(visit, user):
     names = ["0" * 32, "<img src=x onerror=alert(1)>", "javascript:alert(1)", "50% #1?&+ [été] \\ مرحبا 📷"]
     folder = ""
     for name in names:
@@ -53,7 +53,7 @@ def test_folders_of_every_name_have_an_address_and_stay_text(visit, user):
     tab.lists(names[3])
 
 
-def test_the_list_follows_what_another_device_does(visit, user):
+def test_file_list_follows_changes_from_another_device(visit, user):
     folder = user.mkdir("Trip")
     tab = visit(user, "/files/Trip")
     tab.sees("This folder is empty")
@@ -65,11 +65,11 @@ def test_the_list_follows_what_another_device_does(visit, user):
     tab.sees("This file or folder no longer exists.")
 
 
-def test_untouched_page_asks_once_a_minute_and_a_touch_ends_the_wait(visit, user):
+def test_idle_page_polls_once_a_minute_and_activity_triggers_poll(visit, user):
     store(user, "a")
     tab = visit(user, "about:blank")
     tab.page.clock.install()
-    tab.page.add_init_script(COUNT_LOOKS)
+    tab.page.add_init_script(COUNT_POLLS)
     tab.page.goto("/")
     tab.lists("a")
     tab.page.clock.pause_at(tab.page.evaluate("Date.now() / 1000") + 3600)
@@ -90,7 +90,7 @@ def test_untouched_page_asks_once_a_minute_and_a_touch_ends_the_wait(visit, user
     tab.lists("a", "b")
 
 
-def test_a_mouse_sorts_selects_and_drags(visit, user):
+def test_sorting_selecting_and_dragging_with_mouse(visit, user):
     folder = user.mkdir("z")
     store(user, "f10", "f2", "éléphant", "a")
     tab = visit(user)
@@ -101,7 +101,7 @@ def test_a_mouse_sorts_selects_and_drags(visit, user):
     tab.link("a").click(modifiers=["Shift"])
     tab.link("f10").click(modifiers=["ControlOrMeta"])
     tab.row("a").get_by_role("checkbox").click()
-    tab.has_selected("éléphant", "f2")
+    tab.assert_selected("éléphant", "f2")
     tab.row("f2").drag_to(tab.row("z"))
     tab.lists("z", "f10", "a")
     assert user.names(folder) == ["f2", "éléphant"]
@@ -121,7 +121,7 @@ def test_files_can_be_browsed_and_previewed_by_keyboard_alone(visit, user):
     tab.keys("Enter")
     expect(tab.row("a.txt")).to_be_focused()
     tab.keys("Control+a")
-    tab.has_selected("a.txt", "b.txt", "c.txt", "d.txt")
+    tab.assert_selected("a.txt", "b.txt", "c.txt", "d.txt")
     tab.keys("Escape", "b", "Space", "Shift+ArrowDown", "Delete")
     tab.lists("a.txt", "d.txt")
     expect(tab.row("d.txt")).to_be_focused()
@@ -141,7 +141,7 @@ def test_files_can_be_browsed_and_previewed_by_keyboard_alone(visit, user):
     expect(tab.row("a.txt")).to_be_focused()
 
 
-def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
+def test_long_press_selects_files_to_move_and_copy(visit, user):
     folder = user.mkdir("z")
     store(user, "a.txt", folder=folder)
     store(user, "a.txt", "b.txt", "c.txt")
@@ -149,10 +149,10 @@ def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
     box = tab.link("a.txt").bounding_box()
     finger = {"x": box["x"] + 20, "y": box["y"] + 20}
     tab.devtools.send("Input.dispatchTouchEvent", {"type": "touchStart", "touchPoints": [finger]})
-    tab.has_selected("a.txt")
+    tab.assert_selected("a.txt")
     tab.devtools.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
     tab.link("b.txt").tap()
-    tab.has_selected("a.txt", "b.txt")
+    tab.assert_selected("a.txt", "b.txt")
     tab.press("Move")
     tab.press("z")
     tab.press("Move here")
@@ -171,7 +171,7 @@ def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
     tab.lists("y", "z", "c (2).txt", "c.txt")
 
 
-def test_a_selection_too_long_for_an_address_arrives_as_zip(visit, user):
+def test_selection_too_long_for_url_downloads_as_zip(visit, user):
     names = [f"{number:03}" for number in range(110)]
     store(user, *names[:55])
     store(user, *names[55:])
@@ -182,8 +182,8 @@ def test_a_selection_too_long_for_an_address_arrives_as_zip(visit, user):
         assert sorted(archive.namelist()) == names[1:]
 
 
-def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user):
-    owner = someone(user.cluster)
+def test_search_finds_shared_files_and_menu_offers_only_allowed_actions(visit, user):
+    owner = new_user(user.cluster)
     folder = owner.mkdir("Club", owner.mkdir("Private"))
     store(owner, "dues.txt", folder=owner.mkdir("2026", folder))
     owner.share(folder, user.email)
@@ -201,9 +201,9 @@ def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user)
     assert user.names() == ["dues.txt"]
 
 
-def test_a_search_ignores_accents_and_every_list_has_the_same_order(visit, user):
+def test_search_ignores_accents_and_all_lists_sort_alike(visit, user):
     names = ["l\u2019œuvre 2", "L'Œuvre 10", "l'oeuvré 100"]
-    owner, ids = someone(user.cluster), store(user, *names)
+    owner, ids = new_user(user.cluster), store(user, *names)
     for name, own_id, other_id in zip(names, ids, store(owner, *names), strict=True):
         user.share(own_id, owner.email)
         user.album(name)
@@ -221,8 +221,8 @@ def test_a_search_ignores_accents_and_every_list_has_the_same_order(visit, user)
     shows("/trash", names)
 
 
-def test_of_ten_thousand_files_only_those_in_view_are_drawn(visit, make_cluster):
-    user = someone(make_cluster(nodes=1, web_port=free_port(), **CALM))
+def test_large_folder_renders_only_visible_files(visit, make_cluster):
+    user = new_user(make_cluster(nodes=1, web_port=free_port(), **IDLE))
     fill(user.cluster, user, user.mkdir("big"), 10_000)
     tab = visit(user, "/files/big")
     expect(tab.page.get_by_role("grid")).to_have_attribute("aria-rowcount", "10001")
@@ -241,48 +241,48 @@ def test_of_ten_thousand_files_only_those_in_view_are_drawn(visit, make_cluster)
 
 
 @pytest.mark.parametrize(("screen", "language", "scheme"), [("desktop", "fr", "dark"), ("phone", "en", "light")])
-def test_every_place_is_accessible(visit, user, screen, language, scheme):
+def test_every_page_is_accessible(visit, user, screen, language, scheme):
     kept, deleted = store(user, "a" * 200 + ".pdf", "old.txt")
     user.share(kept, "friend@example.org")
     user.delete(deleted)
     user.delete(*store(user, "b" * 200))
     tab = visit(user, "/storage", screen, language, color_scheme=scheme)
-    places = {
+    pages = {
         "/storage": "Previous versions",
         "/account": "This device",
         "/shared?by=me": "Stop sharing",
         "/trash": "Empty trash",
     }
-    for path, sentence in places.items():
+    for path, sentence in pages.items():
         tab.page.goto(path)
         tab.sees(sentence)
-        tab.is_accessible()
+        tab.assert_accessible()
     tab.press("Restore")
     tab.sees("Restored to “{folder}”.", folder=tab.say("Files"))
     tab.press("Files", "link")
     tab.press("Select {name}", "checkbox", name="old.txt")
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.press("Grid view")
     tab.press("More")
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.press("Copy", "menuitem")
-    tab.is_accessible()
+    tab.assert_accessible()
 
 
-def test_the_chosen_language_stays_and_the_page_can_be_installed(visit, calm):
-    tab = visit(calm, "/", "phone")
+def test_language_choice_persists_and_web_app_is_installable(visit, idle_cluster):
+    tab = visit(idle_cluster, "/", "phone")
     tab.press("Français")
     tab.page.reload()
     tab.sees("Recevoir un code")
-    obstacles = tab.devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]
-    assert {one["errorId"] for one in obstacles} <= {"in-incognito"}
+    errors = tab.devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]
+    assert {error["errorId"] for error in errors} <= {"in-incognito"}
     manifest = tab.context.request.get("/manifest.webmanifest").json()
     assert (manifest["display"], manifest["start_url"]) == ("standalone", "/")
     for icon in manifest["icons"]:
         assert tab.context.request.get(icon["src"]).headers["content-type"].startswith("image/")
 
 
-def test_another_device_is_signed_out_and_then_this_one(visit, user):
+def test_signing_out_another_device_and_then_current_device(visit, user):
     other = user.cluster.login(user.email)
     tab = visit(user, "/account")
     devices = tab.page.locator(".items > li")
@@ -291,11 +291,11 @@ def test_another_device_is_signed_out_and_then_this_one(visit, user):
     devices.get_by_role("button").click()
     tab.sees("Send me a code")
     for ended in (other, user):
-        with refused("UNAUTHENTICATED"):
+        with rejected("UNAUTHENTICATED"):
             ended.ls()
 
 
-def test_the_trash_loads_after_a_lost_line_and_counts_days_by_the_servers_clock(visit, user):
+def test_trash_loads_after_reconnecting_and_counts_days_by_server_clock(visit, user):
     user.delete(*store(user, "old.txt"))
     tab = visit(user, "about:blank")
     tab.page.clock.set_system_time("2040-01-01")
@@ -310,21 +310,21 @@ def test_the_trash_loads_after_a_lost_line_and_counts_days_by_the_servers_clock(
 
 
 @pytest.mark.parametrize(("screen", "language"), [("desktop", "en"), ("phone", "fr")])
-def test_an_owner_sees_and_discards_a_guests_unfinished_upload(visit, user, screen, language):
-    guest, folder_id = someone(user.cluster), user.mkdir("common")
+def test_owner_can_see_and_discard_unfinished_guest_upload(visit, user, screen, language):
+    guest, folder_id = new_user(user.cluster), user.mkdir("common")
     user.share(folder_id, guest.email, "write")
     guest.begin("film.mp4", 300 << 20, folder_id)
     user.begin("a" * 200, 1 << 20)
     tab = visit(user, "/storage", screen, language)
     expect(tab.page.locator(".items li").first).to_contain_text(guest.email)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.page.locator(".items li").first.get_by_role("button").click()
     tab.page.get_by_role("dialog").locator("[type=submit]").click()
     expect(tab.page.locator(".items li", has_text="film.mp4")).to_have_count(0)
     assert user.cluster.used_bytes(user.email) == (0, 1 << 20)
 
 
-def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visit, user):
+def test_phone_tiles_have_menu_and_show_end_of_file_name(visit, user):
     for name in ("IMG_20260314_101502.txt", "WhatsApp Image 2026-03-14 at 10.15.07.txt"):
         user.upload(name, b"x")
     tab = visit(user, "/", "phone")
@@ -334,13 +334,13 @@ def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visi
     for number, tail in enumerate(["101502.txt", "10.15.07.txt"]):
         expect(end := ends.nth(number)).to_have_attribute("data-tail", tail)
         expect(end).to_be_in_viewport(ratio=0.95)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.menu("IMG_20260314_101502.txt", "Delete")
     expect(ends).to_have_count(1)
 
 
 @pytest.mark.parametrize(("screen", "advice"), [("phone", "from this phone"), ("desktop", "Drop or paste files here")])
-def test_an_empty_folder_advises_what_the_device_can_do_and_the_trash_has_its_name(visit, user, screen, advice):
+def test_empty_folder_hint_matches_device_and_trash_link_is_labelled(visit, user, screen, advice):
     user.mkdir("new")  # an empty drive would show the welcome screen instead
     tab = visit(user, "/", screen)
     expect(tab.page.locator("a[href='/trash']:visible")).to_have_text("Trash")
@@ -348,7 +348,7 @@ def test_an_empty_folder_advises_what_the_device_can_do_and_the_trash_has_its_na
     tab.sees(advice)
 
 
-def test_a_new_name_without_the_ending_is_asked_about(visit, user):
+def test_rename_asks_before_changing_file_extension(visit, user):
     user.upload("a.pdf", b"x")
     tab = visit(user)
 
@@ -368,7 +368,7 @@ def test_a_new_name_without_the_ending_is_asked_about(visit, user):
     tab.lists("e.txt")
 
 
-def test_a_change_that_an_overloaded_server_refuses_is_repeated_unnoticed(visit, user):
+def test_change_rejected_by_overloaded_server_is_retried_silently(visit, user):
     tab = visit(user)
     refusal = {"code": "unavailable", "error": "overloaded", "message": "The server is too busy."}
     tab.page.route(
@@ -380,10 +380,10 @@ def test_a_change_that_an_overloaded_server_refuses_is_repeated_unnoticed(visit,
     tab.lists("Trip")
 
 
-def test_a_tile_shows_that_its_folder_is_shared(visit, calm):
-    owner = someone(calm)
+def test_folder_tile_shows_shared_status(visit, idle_cluster):
+    owner = new_user(idle_cluster)
     owner.mkdir("Private")
-    owner.share(owner.mkdir("Family"), someone(calm).email)
+    owner.share(owner.mkdir("Family"), new_user(idle_cluster).email)
     tab = visit(owner)
     tab.press("Grid view")
     expect(tab.page.locator(".tile", has_text="shared").locator(".file")).to_have_text(["Family"])

@@ -12,18 +12,18 @@ from support import media_files
 
 pytestmark = pytest.mark.slow
 
-TINY = media_files.jpeg(None, size=(64, 48))  # has no date, so the date comes from the file name
+TINY_JPEG = media_files.jpeg(None, size=(64, 48))  # has no date, so the date comes from the file name
 
 
-def box(tab, path):
+def checkbox(tab, path):
     return tab.page.get_by_label(tab.say("Select {name}", name=path), exact=True)
 
 
 def row(tab, path):
-    return tab.page.locator(".cleanup li").filter(has=box(tab, path))
+    return tab.page.locator(".cleanup li").filter(has=checkbox(tab, path))
 
 
-def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_last_copy(visit, user):
+def test_cleanup_deletes_duplicates_and_large_files_but_stale_tab_keeps_last_copy(visit, user):
     film = b"f" * 300_000
     user.upload("film.mp4", film)
     folders = {name: user.mkdir(name) for name in ("Linked", "Shared", "Spare")}
@@ -44,19 +44,19 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
     expect(row(phone, "Shared/film.mp4").locator(".uses")).to_have_text("partagé")
     phone.press("Select extra copies")
     expect(phone.page.locator(".cleanup :checked")).to_have_count(3)
-    expect(box(phone, "a.txt")).to_be_disabled()
-    phone.is_accessible()
+    expect(checkbox(phone, "a.txt")).to_be_disabled()
+    phone.assert_accessible()
 
     # The selection is kept after previewing a file.
     phone.press("View {name}", "link", name="b.txt")
     phone.press("Back to folder", "link")
-    expect(box(phone, "b.txt")).to_be_checked()
+    expect(checkbox(phone, "b.txt")).to_be_checked()
 
     desktop = visit(user, "/storage/copies")
-    box(desktop, "a.txt").check()
+    checkbox(desktop, "a.txt").check()
     phone.press("Move {size} to trash", size="585,9\u00a0ko")
     expect(phone.page.get_by_role("dialog")).to_contain_text(re.compile("sera vide.*Spare"))
-    phone.is_accessible()
+    phone.assert_accessible()
     phone.press("Move copies to trash")
     phone.sees("Deleted files use storage until you empty <link>the trash ({size})</link>.", size="585,9\u00a0ko")
     desktop.press("Move {size} to trash", size="5\u00a0B")
@@ -65,15 +65,15 @@ def test_duplicates_and_large_files_are_deleted_and_a_stale_tab_cannot_take_the_
     assert [user.names(folder_id) for folder_id in folders.values()] == [["film.mp4"], ["film.mp4"], []]
 
     desktop.press("Large files", "link")
-    box(desktop, "notes.txt").check()
-    desktop.is_accessible()
+    checkbox(desktop, "notes.txt").check()
+    desktop.assert_accessible()
     desktop.press("Move {size} to trash", size="781.3\u00a0KB")
-    expect(box(desktop, "notes.txt")).to_have_count(0)
+    expect(checkbox(desktop, "notes.txt")).to_have_count(0)
     desktop.press("Undo")
-    expect(box(desktop, "notes.txt")).not_to_be_checked()
+    expect(checkbox(desktop, "notes.txt")).not_to_be_checked()
 
 
-def test_this_day_is_that_of_the_phones_zone_and_a_hidden_day_is_hidden_on_every_device(visit, user):
+def test_on_this_day_uses_device_time_zone_and_hides_days_on_all_devices(visit, user):
     # Pick a time zone where the date differs from UTC and midnight is at least an hour away.
     now = datetime.now(UTC)
     offset_h = -12 if now.hour < 11 else 14
@@ -82,9 +82,9 @@ def test_this_day_is_that_of_the_phones_zone_and_a_hidden_day_is_hidden_on_every
     # Use leap years, so that today's date always exists.
     for year in (2020, 2016):
         for second in range(4):
-            user.upload(f"IMG_{year}{today:%m%d}_12000{second}.jpg", TINY)
+            user.upload(f"IMG_{year}{today:%m%d}_12000{second}.jpg", TINY_JPEG)
     for second in range(40):
-        user.upload(f"IMG_2021{(today.month % 12) + 1:02}10_1200{second:02}.jpg", TINY)
+        user.upload(f"IMG_2021{(today.month % 12) + 1:02}10_1200{second:02}.jpg", TINY_JPEG)
 
     phone = visit(user, "/photos", "phone", "fr", timezone_id=zone)
     years = phone.page.locator(".on-this-day b")
@@ -94,7 +94,7 @@ def test_this_day_is_that_of_the_phones_zone_and_a_hidden_day_is_hidden_on_every
     assert pictures.count() <= 4
     loaded = phone.page.evaluate("performance.getEntriesByType('resource').map((one) => one.name)")
     assert not [address for address in loaded if "/previews/" in address or "/files/" in address]
-    phone.is_accessible()
+    phone.assert_accessible()
 
     first = phone.page.locator(".on-this-day a").first
     first.tap()

@@ -5,12 +5,12 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import new_user
 
 pytestmark = pytest.mark.slow
 
 # Transactions run in order, so this read waits for the last write.
-KEPT_TEXTS = """() => new Promise((done) => indexedDB.open("cloudgrpc-drafts").onsuccess = ({target}) =>
+READ_DRAFTS = """() => new Promise((done) => indexedDB.open("cloudgrpc-drafts").onsuccess = ({target}) =>
     target.result.transaction("drafts").objectStore("drafts").getAll().onsuccess = ({target}) =>
         done(target.result.map(({text}) => text)))"""
 
@@ -29,7 +29,7 @@ def contents(user, folder=""):
     return {file.filename: user.download(file.file_id) for file in user.ls(folder).files}
 
 
-def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(visit, user):
+def test_new_text_file_is_saved_as_versions_and_never_overwrites(visit, user):
     user.upload("Notes.txt", b"old")
     tab = visit(user, "/", "phone", "fr")
     tab.lists("Notes.txt")
@@ -40,7 +40,7 @@ def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(v
     tab.field("Name").fill("Cours.md")
     tab.press("Create")
     write(tab, "# Leçon\n")
-    tab.is_accessible()
+    tab.assert_accessible()
     save(tab, 2)
     write(tab, "# Leçon 2\n")
     tab.keys("Control+s")
@@ -48,10 +48,10 @@ def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(v
     tab.press("Close")
     expect(tab.page.get_by_role("heading", name="Leçon 2")).to_be_visible()
     assert contents(user) == {"Cours.md": "# Leçon 2\n".encode(), "Notes.txt": b"old"}
-    assert tab.page.evaluate(KEPT_TEXTS) == []
+    assert tab.page.evaluate(READ_DRAFTS) == []
 
 
-def test_a_text_keeps_its_encoding_and_line_endings_until_a_letter_needs_utf_8(visit, user):
+def test_editor_keeps_encoding_and_line_endings_until_utf8_is_needed(visit, user):
     file_id = user.upload("a.csv", "Dépôt;5 €\r\n".encode("cp1252")).file_id
     tab = visit(user, f"/preview/{file_id}")
     tab.press("Edit")
@@ -67,8 +67,8 @@ def test_a_text_keeps_its_encoding_and_line_endings_until_a_letter_needs_utf_8(v
     assert user.download(file_id) == "Ŋgɔ\r\n".encode("utf-8-sig")
 
 
-def test_a_change_by_somebody_else_is_never_replaced_unasked(visit, user):
-    folder, member = user.mkdir("Office"), someone(user.cluster)
+def test_editor_asks_before_overwriting_concurrent_change(visit, user):
+    folder, member = user.mkdir("Office"), new_user(user.cluster)
     file_id = user.upload("a.txt", b"first", folder=folder).file_id
     user.share(folder, member.email, "write")
     tab = visit(member, f"/edit/{file_id}")
@@ -89,7 +89,7 @@ def test_a_change_by_somebody_else_is_never_replaced_unasked(visit, user):
     assert contents(user, folder) == {"a.txt": b"theirs again", "a (2).txt": b"mine again"}
 
 
-def test_a_text_follows_its_renamed_file_and_outlasts_its_deletion(visit, user):
+def test_editor_follows_renamed_file_and_keeps_text_after_deletion(visit, user):
     file_id = user.upload("a.txt", b"first").file_id
     tab = visit(user, f"/edit/{file_id}")
     write(tab, "second")
@@ -105,7 +105,7 @@ def test_a_text_follows_its_renamed_file_and_outlasts_its_deletion(visit, user):
     assert contents(user) == {"a.txt": b"another", "a (2).txt": b"third"}
 
 
-def test_unsaved_text_outlasts_leaving_a_reload_and_a_lost_answer(visit, user):
+def test_draft_survives_closing_reload_and_lost_response(visit, user):
     file_id = user.upload("a.txt", b"first").file_id
     tab = visit(user, f"/edit/{file_id}")
     write(tab, "second")
@@ -121,7 +121,7 @@ def test_unsaved_text_outlasts_leaving_a_reload_and_a_lost_answer(visit, user):
     tab.press("Save")
     tab.sees("Your changes weren't saved.")
     write(tab, "third")
-    assert tab.page.evaluate(KEPT_TEXTS) == ["third"]
+    assert tab.page.evaluate(READ_DRAFTS) == ["third"]
     tab.page.reload()
     expect(tab.field("Text")).to_have_value("third")
     save(tab, 3)
@@ -131,11 +131,11 @@ def test_unsaved_text_outlasts_leaving_a_reload_and_a_lost_answer(visit, user):
     tab.press("Discard")
     tab.page.get_by_role("dialog").get_by_role("button", name="Discard").click()
     expect(tab.page.locator("article")).to_have_text("third")
-    assert tab.page.evaluate(KEPT_TEXTS) == []
+    assert tab.page.evaluate(READ_DRAFTS) == []
 
 
-def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user):
-    owner = someone(user.cluster)
+def test_editor_does_not_open_for_viewers_or_files_it_would_damage(visit, user):
+    owner = new_user(user.cluster)
     shared = owner.upload("a.txt", b"words").file_id
     owner.share(shared, user.email, "read")
     tab = visit(user, f"/preview/{shared}")
@@ -147,28 +147,28 @@ def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user
         user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "saving changes would damage the file",
         user.upload("program", bytes(range(256))).file_id: "it isn't a text file",
     }
-    for file_id, words in refused.items():
+    for file_id, message in refused.items():
         tab.page.goto(f"/edit/{file_id}")
-        tab.sees(words)
+        tab.sees(message)
         expect(tab.page.locator("textarea")).to_have_count(0)
 
 
-def test_signing_out_asks_before_it_deletes_an_unsaved_text(visit, user):
+def test_sign_out_asks_before_deleting_draft(visit, user):
     tab = visit(user, f"/edit/{user.upload('a.txt', b'first').file_id}")
     write(tab, "second")
-    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
+    assert tab.page.evaluate(READ_DRAFTS) == ["second"]
     tab.page.goto("/account")
     tab.page.get_by_role("button", name="Sign out: ").first.click()
     tab.sees("you'll lose your unsaved changes to: a.txt")
     tab.press("Cancel")
-    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
+    assert tab.page.evaluate(READ_DRAFTS) == ["second"]
     tab.page.get_by_role("button", name="Sign out: ").first.click()
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
     tab.field("Email address").wait_for()
-    assert tab.page.evaluate(KEPT_TEXTS) == []
+    assert tab.page.evaluate(READ_DRAFTS) == []
 
 
-def test_signing_out_after_an_ended_session_asks_too(visit, user):
+def test_sign_out_after_lost_session_asks_before_deleting_draft(visit, user):
     tab = visit(user, f"/edit/{user.upload('a.txt', b'first').file_id}")
     write(tab, "second")
     tab.page.context.clear_cookies()
@@ -176,4 +176,4 @@ def test_signing_out_after_an_ended_session_asks_too(visit, user):
     tab.sees("Sign in again to continue")
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
     tab.sees("you'll lose your unsaved changes to: a.txt")
-    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
+    assert tab.page.evaluate(READ_DRAFTS) == ["second"]

@@ -29,13 +29,13 @@ KEEP_DIALOG_CLOSED = "HTMLInputElement.prototype.click = function () { this.hidd
 IS_DRAWN = "return document.querySelector(arguments[0])?.getBBox().width > 0"
 
 
-def shows_the_pdf(window):
+def is_pdf_visible(window):
     picture = Image.open(io.BytesIO(window.screenshot())).convert("RGB").reduce(8)
     return MAGENTA in {colour for _, colour in picture.getcolors(1 << 20)}
 
 
 @pytest.mark.parametrize("browser", [firefox, webkit])
-def test_a_student_uploads_reads_and_writes(browser, user, tmp_path):
+def test_upload_preview_and_edit_work_in_firefox_and_webkit(browser, user, tmp_path):
     cluster, pdf_id = user.cluster, user.upload("plan.pdf", PDF).file_id
     with browser(tmp_path) as window:
         window.open(f"http://{HOST}:{cluster.settings['web_port']}/")
@@ -68,4 +68,4 @@ def test_a_student_uploads_reads_and_writes(browser, user, tmp_path):
         assert (stored["Notes.txt"], stored["letter.docx"]) == (b"Devoirs", (OFFICE / "letter.docx").read_bytes())
 
         window.open(user.link(pdf_id).url)
-        wait(lambda: shows_the_pdf(window), "the PDF on its link's page")
+        wait(lambda: is_pdf_visible(window), "the PDF on its link's page")

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import small_file
-from support.installed import installed
+from support.installed_programs import installed
 
 pytestmark = pytest.mark.slow
 
@@ -23,7 +23,7 @@ trailer<</Root 1 0 R>>
 """
 # A script that returns an image or short video of faint noise as a data URL. The noise keeps the file larger than its
 # thumbnail.
-RECORD = """async (type) => {
+RECORD_NOISE = """async (type) => {
     const canvas = Object.assign(document.createElement("canvas"), {width: 640, height: 480});
     const noise = () => new Uint8ClampedArray(640 * 480 * 4).map((_, at) => at % 4 < 3 ? 99 + Math.random() * 24 : 255);
     const draw = () => canvas.getContext("2d").putImageData(new ImageData(noise(), 640), 0, 0);
@@ -41,14 +41,14 @@ RECORD = """async (type) => {
 
 
 def record(tab, kind):
-    return base64.b64decode(tab.page.evaluate(RECORD, kind).partition(",")[2])
+    return base64.b64decode(tab.page.evaluate(RECORD_NOISE, kind).partition(",")[2])
 
 
 def store(user, name, data):
     return user.upload_small(small_file(name, data, mime_type=mimetypes.guess_type(name)[0]))[0].file_id
 
 
-def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path):
+def test_images_and_videos_get_thumbnails_and_previews(visit, user, tmp_path):
     installed("ffmpeg")
     tab = visit(user, "/", "phone")
     (tmp_path / "a.png").write_bytes(record(tab, "image/png"))
@@ -75,7 +75,7 @@ def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path)
         expect(tab.row(name).locator("img")).to_have_js_property("naturalWidth", 256)
 
 
-def test_sound_pdf_and_old_text_are_shown_and_deleting_goes_to_the_neighbour(visit, user):
+def test_audio_pdf_and_legacy_text_previews_and_delete_opens_next_file(visit, user):
     sound = io.BytesIO()
     with wave.open(sound, "wb") as writer:
         writer.setparams((1, 1, 8000, 0, "NONE", ""))
@@ -93,7 +93,7 @@ def test_sound_pdf_and_old_text_are_shown_and_deleting_goes_to_the_neighbour(vis
     assert user.names() == ["a.wav", "c.txt"]
 
 
-def test_no_script_in_a_file_runs(visit, user):
+def test_preview_never_runs_scripts_in_files(visit, user):
     script = "<script>alert(1)</script>"
     files = {
         "a.html": f"<p>words</p>{script}",
@@ -111,7 +111,7 @@ def test_no_script_in_a_file_runs(visit, user):
     tab.sees(script)
 
 
-def test_versions_are_viewed_restored_and_deleted(visit, user):
+def test_versions_can_be_viewed_restored_and_deleted(visit, user):
     store(user, "a.txt", b"first")
     file_id = store(user, "a.txt", b"second")
     tab = visit(user)

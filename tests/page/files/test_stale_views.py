@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from cloudgrpc.errors import PreconditionFailed
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import new_user
 
 pytestmark = pytest.mark.slow
 
@@ -75,9 +75,9 @@ def test_trash_refreshes_on_focus_and_on_reconnection(visit, user):
     expect(rows).to_have_count(3)
 
 
-def test_histories_and_share_dialog_refresh_on_focus(visit, user, calm):
+def test_histories_and_share_dialog_refresh_on_focus(visit, user, idle_cluster):
     folder_id = user.mkdir("Team")
-    user.share(folder_id, someone(calm).email)
+    user.share(folder_id, new_user(idle_cluster).email)
     link = user.link(folder_id)
     tab = visit(user, "/", "desktop", "en")
     tab.menu("Team", "Share")
@@ -94,7 +94,7 @@ def test_histories_and_share_dialog_refresh_on_focus(visit, user, calm):
     tab.sees("Added: {path}", path="March")
 
     tab.page.goto("/account")
-    tab.unfold("History")
+    tab.expand("History")
     expect(tab.page.locator(".history")).to_contain_text("March")
     user.mkdir("April", folder_id)
     tab.page.evaluate("dispatchEvent(new Event('focus'))")
@@ -131,9 +131,9 @@ def test_rewind_shows_new_preview_if_files_changed(visit, user):
     assert user.names() == []
 
 
-def test_console_keeps_account_that_changed_during_confirmation(console, calm):
-    user = someone(calm)
-    tab = console(calm, f"/people/{user.email}", *HOW)
+def test_console_keeps_account_that_changed_during_confirmation(console, idle_cluster):
+    user = new_user(idle_cluster)
+    tab = console(idle_cluster, f"/people/{user.email}", *HOW)
     tab.press("Delete")
     user.upload("unseen", b"x")
     tab.answer("Delete", {"Type {name} to continue": user.email}, name=user.email)

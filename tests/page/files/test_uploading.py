@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, MIB, content
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow
 
@@ -24,26 +24,26 @@ def film(tmp_path):
 
 
 @pytest.fixture
-def line(calm):
-    with Line(calm.settings["web_port"]) as line:
+def proxy(idle_cluster):
+    with TcpProxy(idle_cluster.settings["web_port"]) as line:
         yield line
 
 
 @pytest.fixture
-def halfway(visit, user, line, film):
+def stalled_tab(visit, user, proxy, film):
     """A tab whose connection has stalled while uploading the film's third chunk."""
-    tab = visit(user, base_url=f"http://{line.address}")
-    line.up.hold_after(2 * CHUNK + MIB)
+    tab = visit(user, base_url=f"http://{proxy.address}")
+    proxy.up.hold_after(2 * CHUNK + MIB)
     tab.give(film)
-    line.up.wait_held()
+    proxy.up.wait_held()
     return tab
 
 
-def stored(user, folder=""):
+def stored_files(user, folder=""):
     return {file.filename: (file.version, user.download(file.file_id)) for file in user.ls(folder).files}
 
 
-def test_dropped_folders_and_pasted_files_arrive(visit, user, tmp_path):
+def test_dropped_folders_and_pasted_files_are_uploaded(visit, user, tmp_path):
     (tmp_path / "trip" / "empty").mkdir(parents=True)
     (tmp_path / "trip" / "a.txt").write_text("a")
     tab = visit(user)
@@ -60,7 +60,7 @@ def test_dropped_folders_and_pasted_files_arrive(visit, user, tmp_path):
         document.body.dispatchEvent(new ClipboardEvent("paste", {clipboardData, bubbles: true}));
     }""")
     tab.lists("empty", "a.txt", "b.txt")
-    assert stored(user, user.resolve("/trip").folder.folder_id) == {"a.txt": (1, b"a"), "b.txt": (1, b"b")}
+    assert stored_files(user, user.resolve("/trip").folder.folder_id) == {"a.txt": (1, b"a"), "b.txt": (1, b"b")}
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_dropped_folders_and_pasted_files_arrive(visit, user, tmp_path):
         ("Skip them", {"a.txt": (1, b"old")}),
     ],
 )
-def test_the_person_decides_about_names_that_exist(visit, user, tmp_path, choice, wanted):
+def test_upload_asks_how_to_resolve_name_conflicts(visit, user, tmp_path, choice, wanted):
     user.upload("a.txt", b"old")
     for name in ("a.txt", "b.txt"):
         (tmp_path / name).write_text("new")
@@ -80,11 +80,11 @@ def test_the_person_decides_about_names_that_exist(visit, user, tmp_path, choice
     tab.page.get_by_role("radio", name=choice).check()
     tab.press("Upload")
     tab.sees("1 file uploaded" if choice == "Skip them" else "2 files uploaded")
-    assert stored(user) == {**wanted, "b.txt": (1, b"new")}
+    assert stored_files(user) == {**wanted, "b.txt": (1, b"new")}
 
 
 @pytest.mark.parametrize("data", [b"tiny", content(MIB), FILM], ids=["in a batch", "alone", "in parts"])
-def test_equal_content_makes_no_version(visit, user, tmp_path, data):
+def test_uploading_identical_content_creates_no_version(visit, user, tmp_path, data):
     user.upload("a.bin", data)
     (tmp_path / "a.bin").write_bytes(data)
     (tmp_path / "b.txt").write_text("new")
@@ -93,71 +93,71 @@ def test_equal_content_makes_no_version(visit, user, tmp_path, data):
     tab.page.get_by_role("radio", name="Save as new versions").check()
     tab.press("Upload")
     tab.sees("2 files uploaded")
-    assert stored(user) == {"a.bin": (1, data), "b.txt": (1, b"new")}
+    assert stored_files(user) == {"a.bin": (1, data), "b.txt": (1, b"new")}
 
 
-def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
-    halfway.page.goto("about:blank")
-    line.cut()
-    halfway.page.goto("/")
-    halfway.sees("1 upload was interrupted")
-    assert halfway.page.locator(".note").bounding_box()["height"] < 50
-    halfway.press("Storage", "link")
-    expect(halfway.page.get_by_text("was interrupted")).to_have_count(0)
-    halfway.press("Files", "link")
-    halfway.press("View")
-    expect(halfway.page.get_by_role("dialog")).to_contain_text("film.bin")
-    before = line.up.count
-    with halfway.page.expect_file_chooser() as chooser:
-        halfway.press("Choose files")
+def test_upload_after_reload_sends_only_remaining_data(stalled_tab, user, proxy, film):
+    stalled_tab.page.goto("about:blank")
+    proxy.cut()
+    stalled_tab.page.goto("/")
+    stalled_tab.sees("1 upload was interrupted")
+    assert stalled_tab.page.locator(".note").bounding_box()["height"] < 50
+    stalled_tab.press("Storage", "link")
+    expect(stalled_tab.page.get_by_text("was interrupted")).to_have_count(0)
+    stalled_tab.press("Files", "link")
+    stalled_tab.press("View")
+    expect(stalled_tab.page.get_by_role("dialog")).to_contain_text("film.bin")
+    before = proxy.up.count
+    with stalled_tab.page.expect_file_chooser() as chooser:
+        stalled_tab.press("Choose files")
     chooser.value.set_files(film)
-    halfway.sees("1 file uploaded")
-    assert line.up.count - before < len(FILM) - MIB
-    assert stored(user) == {"film.bin": (1, FILM)}
+    stalled_tab.sees("1 file uploaded")
+    assert proxy.up.count - before < len(FILM) - MIB
+    assert stored_files(user) == {"film.bin": (1, FILM)}
 
 
-def test_a_cut_line_and_a_second_tab_store_the_file_once(halfway, user, line, film):
-    halfway.context.set_offline(True)
-    line.cut()
-    halfway.sees("Waiting for connection")
-    halfway.press("Pause all")
-    halfway.context.set_offline(False)
-    second = copy.copy(halfway)
-    second.page = halfway.context.new_page()
+def test_interrupted_upload_repeated_in_second_tab_stores_file_once(stalled_tab, user, proxy, film):
+    stalled_tab.context.set_offline(True)
+    proxy.cut()
+    stalled_tab.sees("Waiting for connection")
+    stalled_tab.press("Pause all")
+    stalled_tab.context.set_offline(False)
+    second = copy.copy(stalled_tab)
+    second.page = stalled_tab.context.new_page()
     second.page.goto("/")
     second.give(film)
-    halfway.press("Resume all")
-    for tab in (halfway, second):
+    stalled_tab.press("Resume all")
+    for tab in (stalled_tab, second):
         tab.sees("1 file uploaded")
-    assert stored(user) == {"film.bin": (1, FILM)}
+    assert stored_files(user) == {"film.bin": (1, FILM)}
 
 
-def test_an_upload_goes_on_after_signing_in_again(halfway, user, line):
+def test_upload_resumes_after_signing_in_again(stalled_tab, user, proxy):
     def end_session():
         user.cluster.auth.Logout(pb.LogoutRequest(session_token=user.token))
-        line.cut()
+        proxy.cut()
 
-    halfway.enter_code(user.email, end_session)
-    halfway.sees("1 file uploaded")
-    assert stored(user.cluster.login(user.email)) == {"film.bin": (1, FILM)}
+    stalled_tab.enter_code(user.email, end_session)
+    stalled_tab.sees("1 file uploaded")
+    assert stored_files(user.cluster.login(user.email)) == {"film.bin": (1, FILM)}
 
 
-def test_a_file_that_changes_is_never_stored_as_a_mixture(halfway, user, line, film):
-    halfway.press("Pause all")
-    line.cut()
+def test_file_modified_during_upload_is_never_stored_with_mixed_content(stalled_tab, user, proxy, film):
+    stalled_tab.press("Pause all")
+    proxy.cut()
     film.write_bytes(FILM[::-1])
     os.utime(film, (1e9, 1e9))
-    halfway.press("Resume all")
-    halfway.sees("The file changed while it was uploading.")
-    assert not stored(user)
-    with halfway.page.expect_file_chooser() as chooser:
-        halfway.press("Try again: film.bin")
+    stalled_tab.press("Resume all")
+    stalled_tab.sees("The file changed while it was uploading.")
+    assert not stored_files(user)
+    with stalled_tab.page.expect_file_chooser() as chooser:
+        stalled_tab.press("Try again: film.bin")
     chooser.value.set_files(film)
-    halfway.sees("1 file uploaded")
-    assert stored(user) == {"film.bin": (1, FILM[::-1])}
+    stalled_tab.sees("1 file uploaded")
+    assert stored_files(user) == {"film.bin": (1, FILM[::-1])}
 
 
-def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, user, tmp_path):
+def test_upload_waits_for_storage_and_resumes_when_trash_is_emptied(visit, user, tmp_path):
     user.cluster.change(f"UPDATE account SET quota_bytes = {3 * MIB} WHERE account_id = '{user.user_id}'")
     user.delete(user.upload("old", content(2 * MIB)).file_id)
     (tmp_path / "new").write_bytes(content(2 * MIB))
@@ -172,7 +172,7 @@ def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, use
     assert user.names() == ["new"]
 
 
-def test_the_time_of_change_is_sent_in_every_way_and_shown(visit, user, tmp_path):
+def test_modification_time_is_sent_by_every_upload_method_and_shown(visit, user, tmp_path):
     sizes = {"a.txt": 1, "\u202bb\u202c.txt": 2, "c.bin": MIB, "d.bin": 2 * CHUNK + 1}
     modified_ns = -14_182_940_000_000_000
     for name, size in sizes.items():

@@ -11,18 +11,18 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from playwright.sync_api import expect
 
-from cloudgrpc.integrations.campay.sandbox_scenarios import PLAYS
+from cloudgrpc.integrations.campay.sandbox_scenarios import SCENARIOS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import MIB, content, someone
+from support.clients.file_transfers import MIB, content, new_user
 from support.clients.grpc_user import CALL_S
 from support.every_rpc import admin_key
 from support.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
-BEGIN = "**/InitiatePayment"
+INITIATE_ROUTE = "**/InitiatePayment"
 QUOTA, STARTER = 1024 * MIB, 250 * MIB
 FORM = "Which number will you pay with?"
 UNANSWERED = "We don't know yet if the payment started"
@@ -32,8 +32,8 @@ TO_CHECK = "This payment needs to be checked"
 NOT_PAID = "Payment not completed"
 PAID = "You now have 1.24 GB"
 # The headings that may appear after ordering, in order, for each sandbox number. Only the last heading is required.
-STORIES = {
-    **dict.fromkeys(PLAYS, (CONFIRM, PAID)),
+EXPECTED_HEADINGS = {
+    **dict.fromkeys(SCENARIOS, (CONFIRM, PAID)),
     **dict.fromkeys((16, 18, 22), (UNCLEAR, CONFIRM, PAID)),
     11: (CONFIRM, NOT_PAID),
     12: (CONFIRM,),
@@ -62,16 +62,16 @@ def shop(campay, make_shared_cluster):
     port = free_port()
     campay.sandbox.webhook_url = f"http://{HOST}:{port}/webhooks/campay"
     sells = {**campay.variables(timeout_s=5), "http_port": port, "web_port": free_port()}
-    return make_shared_cluster(nodes=2, capacity_gb=500, **CALM, **sells)
+    return make_shared_cluster(nodes=2, capacity_gb=500, **IDLE, **sells)
 
 
 @pytest.fixture
-def buyer(shop, campay):
+def customer(shop, campay):
     campay.told.clear()
-    return someone(shop)
+    return new_user(shop)
 
 
-def collections(campay):
+def count_collect_requests(campay):
     return sum(line.startswith("collect ") for line in campay.told)
 
 
@@ -84,20 +84,20 @@ def payment_id(tab):
     return re.search("/payment/([0-9a-f]+)", tab.page.url)[1]
 
 
-def good_line(tab, phone):
+def pay_normally(tab, phone):
     pay(tab, phone)
 
 
-def lost_request(tab, phone):
-    tab.page.route(BEGIN, lambda route: route.abort())
+def pay_with_lost_request(tab, phone):
+    tab.page.route(INITIATE_ROUTE, lambda route: route.abort())
     pay(tab, phone)
     tab.sees(UNANSWERED)
     tab.page.reload()
     tab.sees(UNANSWERED)
-    tab.page.unroute(BEGIN)
+    tab.page.unroute(INITIATE_ROUTE)
 
 
-def killed_gateway(tab, phone):
+def pay_with_gateway_crash(tab, phone):
     """Pay, and kill the gateway after it processes the order but before its response arrives."""
 
     def lose_answer(route):
@@ -108,7 +108,7 @@ def killed_gateway(tab, phone):
         tab.cluster.kill_gateway()
         route.abort()
 
-    tab.page.route(BEGIN, lose_answer, times=1)
+    tab.page.route(INITIATE_ROUTE, lose_answer, times=1)
     try:
         pay(tab, phone)
         tab.sees(UNANSWERED)
@@ -118,30 +118,30 @@ def killed_gateway(tab, phone):
     tab.page.goto("/buy/starter")
 
 
-SHORT_RUN = {(1, killed_gateway), (20, lost_request)}
+SHORT_RUN = {(1, pay_with_gateway_crash), (20, pay_with_lost_request)}
 
 
 @pytest.mark.parametrize(
     ("number", "line"),
     [
         pytest.param(number, line, marks=[] if (number, line) in SHORT_RUN else [pytest.mark.soak])
-        for line in (good_line, lost_request, killed_gateway)
-        for number in PLAYS
+        for line in (pay_normally, pay_with_lost_request, pay_with_gateway_crash)
+        for number in SCENARIOS
     ],
 )
-def test_no_number_of_the_sandbox_shows_a_wrong_state_or_is_asked_twice(visit, campay, buyer, number, line):
-    tab = visit(buyer, "about:blank", "phone")
+def test_every_sandbox_number_shows_correct_states_and_gets_one_collect_request(visit, campay, customer, number, line):
+    tab = visit(customer, "about:blank", "phone")
     tab.page.add_init_script(RECORD_HEADINGS)
     tab.page.goto("/buy/starter")
     line(tab, f"6{7 if number % 2 else 9}0 00 00 {number:02}")
-    story = (FORM, "Contacting", UNANSWERED, *STORIES[number])
-    tab.sees(story[-1])
+    expected = (FORM, "Contacting", UNANSWERED, *EXPECTED_HEADINGS[number])
+    tab.sees(expected[-1])
     tab.page.reload()
-    tab.sees(story[-1])
+    tab.sees(expected[-1])
     headings = tab.page.evaluate("JSON.parse(sessionStorage.headings)")
-    assert re.fullmatch("".join(f"({re.escape(step)}.*\n)*" for step in story), "\n".join([*headings, ""]))
-    assert collections(campay) == 1
-    assert buyer.quota() == QUOTA + STARTER * (story[-1] == PAID)
+    assert re.fullmatch("".join(f"({re.escape(step)}.*\n)*" for step in expected), "\n".join([*headings, ""]))
+    assert count_collect_requests(campay) == 1
+    assert customer.quota() == QUOTA + STARTER * (expected[-1] == PAID)
 
 
 @pytest.mark.soak
@@ -154,44 +154,46 @@ def test_no_number_of_the_sandbox_shows_a_wrong_state_or_is_asked_twice(visit, c
         ("before complete 1", PAID, 1),
     ],
 )
-def test_a_gateway_may_die_within_a_payment(visit, campay, shop, buyer, monkeypatch, moment, end, asked):
+def test_gateway_crash_during_payment_charges_at_most_once(
+    visit, campay, shop, customer, monkeypatch, moment, end, asked
+):
     monkeypatch.setenv("CRASH_ORDERS", "orders")
     shop.kill_gateway()
     shop.start_gateway(FAULTS / "crash_launcher.py")
-    tab = visit(buyer, "/buy/starter")
+    tab = visit(customer, "/buy/starter")
     (shop.logs / "orders").write_text(moment)
     pay(tab, "670000015")
     shop.wait(lambda: not shop.gateway.is_running, what="the gateway to be dead")
     (shop.logs / "orders").unlink()
     shop.start_gateway()
     tab.sees(end)
-    assert (collections(campay), buyer.quota()) == (asked, QUOTA + asked * STARTER)
+    assert (count_collect_requests(campay), customer.quota()) == (asked, QUOTA + asked * STARTER)
 
 
-def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, shop, campay, buyer, tmp_path):
-    shop.change(f"UPDATE account SET quota_bytes = {MIB} WHERE account_id = '{buyer.user_id}'")
+def test_upload_over_quota_leads_to_purchase_and_receipt_then_resumes(visit, shop, campay, customer, tmp_path):
+    shop.change(f"UPDATE account SET quota_bytes = {MIB} WHERE account_id = '{customer.user_id}'")
     (tmp_path / "film").write_bytes(content(2 * MIB))
-    tab = visit(buyer, "/", "phone", "fr", color_scheme="dark")
+    tab = visit(customer, "/", "phone", "fr", color_scheme="dark")
     tab.give(tmp_path / "film")
     tab.press("Buy storage", "link")
     tab.sees("You need {size} more storage for your files and future photos.", size="3 Mo")
     tab.press("Continue")
     pay(tab, "620000001")
     tab.sees("That isn't an MTN or Orange number in Cameroon.")
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.field("MTN MoMo or Orange Money").fill("+237 690 00 00 01")
     tab.sees("This is an {operator} number.", operator="Orange Money")
     tab.page.evaluate("for (const tap of [1, 2]) document.querySelector('[type=submit]').click()")
     tab.sees("You now have {quota} of storage", quota="251 Mo")
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.press("Back to my files", "link")
     tab.lists("film")
-    assert collections(campay) == 1
+    assert count_collect_requests(campay) == 1
 
     tab.press("Storage", "link")
     tab.press("Receipt", "link")
     tab.page.emulate_media(media="print")
-    for fact in (buyer.email, payment_id(tab), "10 FCFA", "Orange Money", "Reçu", "simulés"):
+    for fact in (customer.email, payment_id(tab), "10 FCFA", "Orange Money", "Reçu", "simulés"):
         expect(tab.page.locator("main")).to_contain_text(fact, use_inner_text=True)
     expect(tab.page.get_by_role("button")).to_have_count(0)
     # dark text, even in dark mode
@@ -203,8 +205,8 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     expect(tab.page.locator("main")).to_contain_text("<b>Erreur</b>")
 
 
-def test_several_of_a_tier_are_proposed_and_bought_in_one_payment(visit, campay, buyer):
-    tab = visit(buyer, f"/buy?need={int(6.35 * QUOTA)}", "phone")
+def test_multiple_units_of_tier_are_suggested_and_bought_in_one_payment(visit, campay, customer):
+    tab = visit(customer, f"/buy?need={int(6.35 * QUOTA)}", "phone")
     chosen = tab.page.locator(".choice:has(:checked)")
     expect(chosen).to_contain_text("+ 8 GB10,000 XAF4 \N{MULTIPLICATION SIGN} 2 GB in one payment")
     tab.press("Continue")
@@ -218,18 +220,18 @@ def test_several_of_a_tier_are_proposed_and_bought_in_one_payment(visit, campay,
     tab.sees("You now have 11 GB")
 
 
-def test_a_second_account_of_a_mailbox_is_told_why_it_has_no_storage(visit, shop, buyer):
-    tab = visit(shop.enroll(buyer.email.replace("@", "+again@")), "/", "phone")
+def test_second_account_for_same_mailbox_is_told_why_it_has_no_storage(visit, shop, customer):
+    tab = visit(shop.enroll(customer.email.replace("@", "+again@")), "/", "phone")
     tab.sees("doesn't have any storage yet. Free storage is limited to one account per email inbox")
     tab.press("Buy storage", "link")
     tab.sees("How much more storage do you need?")
 
 
-def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, campay, buyer):
-    tab = visit(buyer, "/storage")
+def test_payment_from_another_device_is_resumed_and_can_be_cancelled(visit, campay, customer):
+    tab = visit(customer, "/storage")
     tab.press("{size} more", "link", size="250 MB")
     tab.sees(FORM)
-    begun = buyer.buy("237670000012")
+    existing = customer.buy("237670000012")
     pay(tab, "690000001")
     tab.sees("MTN MoMo is sending a payment request for 10 XAF to 67* ** ** 12")
     expect(tab.page.get_by_role("link", name="Dial")).to_have_attribute("href", "tel:*126%23")
@@ -240,11 +242,11 @@ def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, ca
     tab.sees("you'll pay twice")
     tab.press("Cancel purchase")
     tab.sees("Purchase cancelled")
-    assert (buyer.payment(begun.payment_id).status, collections(campay)) == ("cancelled", 1)
+    assert (customer.payment(existing.payment_id).status, count_collect_requests(campay)) == ("cancelled", 1)
 
 
-def test_a_payment_that_an_operator_closed_is_never_called_uncharged(visit, shop, buyer):
-    tab = visit(buyer, f"/payment/{buyer.buy('237670000021').payment_id}")
+def test_payment_closed_by_admin_never_says_nothing_was_charged(visit, shop, customer):
+    tab = visit(customer, f"/payment/{customer.buy('237670000021').payment_id}")
     tab.sees(TO_CHECK)
     tab.sees("Don't pay again.")
     assert not tab.page.locator("[href^='/buy']").count()
@@ -256,30 +258,30 @@ def test_a_payment_that_an_operator_closed_is_never_called_uncharged(visit, shop
     assert not re.search("(weren't|haven't been) charged", tab.page.inner_text("main"))
 
 
-def test_an_order_that_joined_the_payment_of_another_device_is_found_later(visit, shop, campay, buyer):
-    tab = visit(buyer, "/buy/starter")
+def test_order_that_joined_another_devices_payment_is_found_after_lost_response(visit, shop, campay, customer):
+    tab = visit(customer, "/buy/starter")
 
     def join_and_lose_answer(route):
-        first = buyer.buy("237670000012")
+        first = customer.buy("237670000012")
         assert route.fetch().json()["paymentId"] == first.payment_id
         campay.sandbox.settle(first.transaction_ref, "SUCCESSFUL")
-        shop.wait(lambda: buyer.payment(first.payment_id).status == "completed")
+        shop.wait(lambda: customer.payment(first.payment_id).status == "completed")
         tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))  # too late to retry the order
         route.abort()
 
-    tab.page.route(BEGIN, join_and_lose_answer, times=1)
+    tab.page.route(INITIATE_ROUTE, join_and_lose_answer, times=1)
     pay(tab, "670000001")
     tab.sees(PAID)
-    assert collections(campay) == 1
+    assert count_collect_requests(campay) == 1
 
 
-def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop, campay, buyer):
-    tab = visit(buyer, "/buy/starter")
-    tab.page.route(BEGIN, lambda route: route.abort())
+def test_stale_order_or_changed_price_is_not_charged(visit, shop, campay, customer):
+    tab = visit(customer, "/buy/starter")
+    tab.page.route(INITIATE_ROUTE, lambda route: route.abort())
     pay(tab, "670000001")
     tab.sees(UNANSWERED)
     tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))
-    tab.page.unroute(BEGIN)
+    tab.page.unroute(INITIATE_ROUTE)
     tab.sees("Your order didn't reach the server. You weren't charged.")
     tab.sees(FORM)
     cheaper = {"tiers": [{"tier_id": "starter", "name": "Starter", "storage_mb": 250, "price_xaf": 7}]}
@@ -290,24 +292,26 @@ def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop
         tab.sees("Pay 7 XAF")
     finally:
         shop.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(shop), reset=["tiers"]), timeout=CALL_S)
-    assert collections(campay) == 0
+    assert count_collect_requests(campay) == 0
 
 
-def test_nearly_full_is_said_once_and_again_after_there_was_space(visit, shop, buyer):
+def test_nearly_full_warning_stays_dismissed_until_usage_drops_and_rises_again(visit, shop, customer):
     def notes_at(used_bytes):
-        shop.change(f"UPDATE account SET quota_bytes = 1000, used_bytes = {used_bytes} WHERE email = '{buyer.email}'")
+        shop.change(
+            f"UPDATE account SET quota_bytes = 1000, used_bytes = {used_bytes} WHERE email = '{customer.email}'"
+        )
         tab.page.goto("/")
         tab.sees("Buy storage")
         tab.sees(f"{used_bytes} B of")
         return tab.page.get_by_text("Uploads will stop when your storage is full.").count()
 
-    tab = visit(buyer, "about:blank")
+    tab = visit(customer, "about:blank")
     assert notes_at(900) == 1
     tab.press("Dismiss")
     assert [notes_at(950), notes_at(899), notes_at(900)] == [0, 0, 1]
 
 
-def test_without_campay_nothing_is_offered(visit, user):
+def test_storage_is_not_offered_for_sale_without_campay(visit, user):
     tab = visit(user, "/buy")
     tab.sees("This site doesn't sell storage")
     tab.press("Close", "link")

@@ -14,36 +14,38 @@ from support.clients.grpc_user import CALL_S
 from support.every_rpc import admin_key
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 EMAIL, PHONE = "aicha@example.org", "670 00 00 01"
 TIERS = {"month": (10, 500, 30), "year": (10, 5000, 365), "large": (50, 1200, 30), "once": (5, 900, 0)}
-FRENCH_DAY = "(at) => new Date(at).toLocaleDateString('fr', { dateStyle: 'long' })"
+FORMAT_FRENCH_DATE = "(at) => new Date(at).toLocaleDateString('fr', { dateStyle: 'long' })"
 
 
 @pytest.fixture
 def shop(make_cluster):
     with SandboxServer(pace=0.25) as campay:
-        settings = {**CALM, **campay.variables(), "web_port": free_port(), "upkeep_round_s": 0.5}
+        settings = {**IDLE, **campay.variables(), "web_port": free_port(), "upkeep_round_s": 0.5}
         cluster = make_cluster(start=False, movable=True, cluster_write_quorum=1, **settings)
         cluster.start_gateway()
         cluster.start_nodes("node1")
-        sell(cluster, *TIERS)
+        set_tiers(cluster, *TIERS)
         yield cluster
 
 
-def sell(cluster, *tier_ids):
+def set_tiers(cluster, *tier_ids):
     fields = ("storage_mb", "price_xaf", "days")
-    tiers = [{"tier_id": one, "name": "Photos", **dict(zip(fields, TIERS[one], strict=True))} for one in tier_ids]
+    tiers = [
+        {"tier_id": tier_id, "name": "Photos", **dict(zip(fields, TIERS[tier_id], strict=True))} for tier_id in tier_ids
+    ]
     request = pb.SetSiteRequest(admin_key=admin_key(cluster), settings={"tiers": tiers}, change=["tiers"])
     cluster.admin.SetSite(request, timeout=CALL_S)
 
 
-def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop, visit, tmp_path):
+def test_plan_reminder_renewal_expiry_and_late_payment_over_one_year(shop, visit, tmp_path):
     def day(number):
-        return tab.page.evaluate(FRENCH_DAY, (start + timedelta(days=number)).isoformat())
+        return tab.page.evaluate(FORMAT_FRENCH_DATE, (start + timedelta(days=number)).isoformat())
 
     def turn_to(number, until):
         """Set the clock to day `number`, wait until the plan matches `until`, and sign in again."""
@@ -71,7 +73,7 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     tab.press("Buy storage", "link")
     tab.page.get_by_label("1 an").check()
     tab.sees("save {n}%", n=17)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.page.get_by_label("1 mois").check()
     tab.press("Continue")
     tab.sees("This plan will start as soon as you pay and last until {until}.", until=day(30))
@@ -87,13 +89,13 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     tab.sees("This includes {n} extra days as credit for the time left on your current plan.", n=2)
     tab.page.goto("/buy?renew=1")  # the link in the email
     tab.sees("This will extend your current plan until {until}.", until=day(60))
-    tab.is_accessible()
+    tab.assert_accessible()
     pay("11 Mo")
     tab.press("Close", "link")
     tab.sees("from {from} to {until}", **{"from": day(30), "until": day(60)})
     expect(tab.page.locator(".note")).to_have_count(0)
 
-    sell(shop, "year", "large", "once")
+    set_tiers(shop, "year", "large", "once")
     aicha = turn_to(365, "ended_at IS NOT NULL")
     tab.sees("Your paid storage expired on {day}.", day=day(60))
     tab.sees("You can still download and delete files, but you can't add new ones.")
@@ -111,18 +113,18 @@ def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop
     assert aicha.quota() == 51 * MIB
 
 
-def test_prices_are_grouped_and_closing_names_the_export_and_the_paid_time(shop, visit):
-    sell(shop, "once", "large", "year", "month")
+def test_prices_are_grouped_and_close_account_dialog_shows_export_and_paid_time(shop, visit):
+    set_tiers(shop, "once", "large", "year", "month")
     tab = visit(shop.enroll(EMAIL), "/storage", "phone")
     listed = tab.page.locator("section:has(.prices)").locator("h3, li a")
     expect(listed).to_have_text(["1 month", "10 MB", "50 MB", "1 year", "10 MB", "forever", "5 MB"])
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.page.goto("/buy/month")
     tab.field("MTN MoMo or Orange Money").fill(PHONE)
     tab.page.get_by_role("button", name="Pay ").tap()
     tab.page.get_by_text("You now have").wait_for()
     tab.page.goto("/account")
-    tab.unfold("Export or close account")
+    tab.expand("Export or close account")
     tab.press("Close account")
     dialog = tab.page.get_by_role("dialog")
     expect(dialog).to_contain_text("You've paid until")

@@ -10,14 +10,14 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
-from support.clients.file_transfers import MIB, someone
+from support.clients.file_transfers import MIB, new_user
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 # Senegal's franc is written "F CFA", with a space. Only Cameroon's is "FCFA".
-OF_CAMEROON = re.compile(r"XAF|FCFA|MTN|MoMo|Campay|\+?\b237\b|Cameroo?u?n|\.cm\b")
+CAMEROON_TERMS = re.compile(r"XAF|FCFA|MTN|MoMo|Campay|\+?\b237\b|Cameroo?u?n|\.cm\b")
 FREE_BYTES = 1024 * MIB
 
 # Text may appear only briefly or only in an attribute, so record every change to the page.
@@ -44,20 +44,20 @@ Horodatage;Identifiant de transaction;Type de transaction;Montant net;Montant br
 
 
 @pytest.fixture
-def open_drive(make_cluster):
+def open_shop(make_cluster):
     """A function that starts a cluster with one tier for sale and one payment number."""
 
     def open_in(country, currency, price, place, number):
-        drive = make_cluster(nodes=1, capacity_gb=500, web_port=free_port(), **CALM)
-        admin(drive, "site", "set", "--country", country, "--currency", currency, "--yes")
-        admin(drive, "price", "set", "month", "--size", "10GB", "--price", price, "--days", 30, "--yes")
-        admin(drive, "places", "add", place, number, "--holder", "Wanjiru Drive", "--yes")
-        return drive
+        cluster = make_cluster(nodes=1, capacity_gb=500, web_port=free_port(), **IDLE)
+        admin(cluster, "site", "set", "--country", country, "--currency", currency, "--yes")
+        admin(cluster, "price", "set", "month", "--size", "10GB", "--price", price, "--days", 30, "--yes")
+        admin(cluster, "places", "add", place, number, "--holder", "Wanjiru Drive", "--yes")
+        return cluster
 
     return open_in
 
 
-def customer(visit, who, path, language, texts):
+def open_recorded_tab(visit, who, path, language, texts):
     """Open the web app on a phone, and record all the text it ever shows in `texts`."""
     tab = visit(who, "about:blank", "phone", language)
     tab.page.expose_function("recordText", texts.add)
@@ -67,51 +67,49 @@ def customer(visit, who, path, language, texts):
     return tab
 
 
-def pay(tab, place, number, confirmation):
+def pay(tab, method_name, number, confirmation):
     tab.press("Continue")
-    tab.press("Pay with {name}", name=place)
+    tab.press("Pay with {name}", name=method_name)
     expect(tab.page.get_by_role("textbox", name=tab.say("Send to this number"))).to_have_value(number)
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.field("Transaction ID or confirmation SMS").fill(confirmation)
     tab.press("I've paid")
     tab.sees("Waiting for the admin to confirm")
 
 
-def mentions_of_cameroon(texts):
-    return {line for text in texts for line in text.splitlines() if OF_CAMEROON.search(line)}
+def find_cameroon_terms(texts):
+    return {line for text in texts for line in text.splitlines() if CAMEROON_TERMS.search(line)}
 
 
-def test_a_customer_in_kenya_buys_a_month_by_mpesa_and_the_operator_confirms_from_her_statement(
-    open_drive, visit, console
-):
-    drive = open_drive("KE", "KES", 100, "M-Pesa till", "5123456")
-    amina = someone(drive)
+def test_kenyan_customer_pays_by_mpesa_and_admin_confirms_from_statement(open_shop, visit, console):
+    cluster = open_shop("KE", "KES", 100, "M-Pesa till", "5123456")
+    amina = new_user(cluster)
     texts = set()
-    stranger = customer(visit, drive, "/", "en", texts)
-    stranger.unfold("Prices for extra storage")
-    stranger.sees("100 KES")
-    tab = customer(visit, amina, "/storage", "en", texts)
+    visitor = open_recorded_tab(visit, cluster, "/", "en", texts)
+    visitor.expand("Prices for extra storage")
+    visitor.sees("100 KES")
+    tab = open_recorded_tab(visit, amina, "/storage", "en", texts)
     tab.press("Buy storage", "link")
     pay(tab, "M-Pesa till", "5123456", MPESA_SMS)
     tab.press("Back to my files", "link")
 
-    brian = someone(drive)
-    pay(customer(visit, brian, "/buy", "en", texts), "M-Pesa till", "5123456", "tla5 p8r3 yn")
+    brian = new_user(cluster)
+    pay(open_recorded_tab(visit, brian, "/buy", "en", texts), "M-Pesa till", "5123456", "tla5 p8r3 yn")
 
-    operator = console(drive, "/claims", "phone")
-    operator.unfold("Add a statement or SMS messages")
-    statement = operator.field("Paste your payment SMS messages, or a statement including its column headings")
+    admin_tab = console(cluster, "/claims", "phone")
+    admin_tab.expand("Add a statement or SMS messages")
+    statement = admin_tab.field("Paste your payment SMS messages, or a statement including its column headings")
     statement.fill(MPESA_SMS)
-    operator.press("Add text")
-    operator.sees("This is an outgoing payment.")
-    operator.sees("Transactions found: {all}. New incoming payments: {n}.", n=0, all=1)
+    admin_tab.press("Add text")
+    admin_tab.sees("This is an outgoing payment.")
+    admin_tab.sees("Transactions found: {all}. New incoming payments: {n}.", n=0, all=1)
     statement.fill(MPESA_STATEMENT)
-    operator.press("Add text")
-    operator.sees("This transaction failed or hasn't completed.")
-    operator.is_accessible()
-    operator.press("Confirm matching claims ({n})", n=1)
-    operator.sees("Payments confirmed: {n}", n=1)
-    expect(operator.page.locator(".claims h2")).to_contain_text(["TLA5P8R3YN"])
+    admin_tab.press("Add text")
+    admin_tab.sees("This transaction failed or hasn't completed.")
+    admin_tab.assert_accessible()
+    admin_tab.press("Confirm matching claims ({n})", n=1)
+    admin_tab.sees("Payments confirmed: {n}", n=1)
+    expect(admin_tab.page.locator(".claims h2")).to_contain_text(["TLA5P8R3YN"])
     assert (amina.quota(), brian.quota()) == (FREE_BYTES + 10240 * MIB, FREE_BYTES)
 
     tab.page.goto("/storage")
@@ -120,38 +118,38 @@ def test_a_customer_in_kenya_buys_a_month_by_mpesa_and_the_operator_confirms_fro
     tab.page.goto("/notices")
     tab.sees("Your receipt")
     tab.page.goto("/account")
-    tab.unfold("History")
+    tab.expand("History")
     tab.sees("100 KES")
     tab.page.goto("/help")
-    tab.unfold("Buy more storage")
+    tab.expand("Buy more storage")
     tab.sees("This is a gift")
     texts.add(tab.page.locator("main").text_content())
-    assert not mentions_of_cameroon(texts)
+    assert not find_cameroon_terms(texts)
 
-    stored = b"".join(path.read_bytes() for path in drive.data.glob("metadata.sqlite3*"))
+    stored = b"".join(path.read_bytes() for path in cluster.data.glob("metadata.sqlite3*"))
     assert b"TLA4K7Q2XM" in stored
     # The server stores who sent an incoming payment, but not the statement itself.
     assert b"Merchant Payment from" not in stored
-    assert b"AMINA OTIENO" not in drive.gateway.err.read_bytes()
+    assert b"AMINA OTIENO" not in cluster.gateway.err.read_bytes()
 
 
-def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_by_its_link(open_drive, visit, console):
-    drive = open_drive("SN", "XOF", 1500, "Wave", "77 123 45 67")
-    daughter = someone(drive)
+def test_senegalese_customer_buys_gift_in_french_and_recipient_accepts_by_link(open_shop, visit, console):
+    cluster = open_shop("SN", "XOF", 1500, "Wave", "77 123 45 67")
+    daughter = new_user(cluster)
     texts = set()
-    tab = customer(visit, daughter, "/buy", "fr", texts)
+    tab = open_recorded_tab(visit, daughter, "/buy", "fr", texts)
     tab.field("This is a gift").check()
     pay(tab, "Wave", "77 123 45 67", "T_5KQ7ZB2MXW")
     tab.page.goto("/buy?gift=1")
     expect(tab.page.get_by_text("Ne continuez que pour en acheter un autre.")).to_be_visible()
 
-    operator = console(drive, "/claims", "phone", "fr")
-    operator.unfold("Add a statement or SMS messages")
+    admin_tab = console(cluster, "/claims", "phone", "fr")
+    admin_tab.expand("Add a statement or SMS messages")
     saved_by_excel = {"name": "relevé.csv", "mimeType": "text/csv", "buffer": WAVE_STATEMENT.encode("cp1252")}
-    operator.field("Choose file").set_input_files(saved_by_excel)
-    expect(operator.page.locator(".finding")).to_contain_text("Aïssatou Diop", ignore_case=True)
-    operator.press("Confirm matching claims ({n})", n=1)
-    operator.sees("Payments confirmed: {n}", n=1)
+    admin_tab.field("Choose file").set_input_files(saved_by_excel)
+    expect(admin_tab.page.locator(".finding")).to_contain_text("Aïssatou Diop", ignore_case=True)
+    admin_tab.press("Confirm matching claims ({n})", n=1)
+    admin_tab.sees("Payments confirmed: {n}", n=1)
 
     tab.page.goto("/storage")
     tab.sees("not used yet")
@@ -159,7 +157,7 @@ def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_b
     tab.sees("Your gift is ready to send")
     expect(tab.page.locator(".receipt")).to_contain_text(re.compile(r"1\s500\sF\sCFA"))
     tab.press("Send on WhatsApp")
-    tab.is_accessible()
+    tab.assert_accessible()
     whatsapp = urlsplit(tab.page.evaluate("openedUrl"))
     (message,) = parse_qs(whatsapp.query)["text"]
     assert (whatsapp.hostname, message.startswith("Un cadeau pour vous")) == ("wa.me", True)
@@ -170,10 +168,10 @@ def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_b
     tab.press("Use it myself", "link")
     tab.sees("Accept gift")
 
-    mother = customer(visit, drive, gift_path, "fr", texts)
+    mother = open_recorded_tab(visit, cluster, gift_path, "fr", texts)
     mother.sees("Sign in or create an account to accept your gift.")
     mother.enrol("maman@example.org", lands_on="You've received a gift of storage")
-    mother.is_accessible()
+    mother.assert_accessible()
     mother.press("Accept gift")
     mother.sees("You now have {quota} of storage", quota="11 Go")
     assert daughter.quota() == FREE_BYTES
@@ -185,4 +183,4 @@ def test_a_daughter_in_senegal_buys_a_gift_in_french_and_her_mother_accepts_it_b
     tab.sees("Your gift has been used")
     tab.page.goto("/notices")
     expect(tab.page.get_by_text(re.compile(r"bon cadeau.*1\s500\sF\sCFA"))).to_be_visible()
-    assert not mentions_of_cameroon([*texts, message])
+    assert not find_cameroon_terms([*texts, message])

@@ -11,9 +11,9 @@ from playwright.sync_api import expect
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, admin_key
 from support.clients.file_transfers import MIB
-from support.clients.shell_user import Person
+from support.clients.shell_user import ShellUser
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -21,12 +21,12 @@ MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 1024, "price_xaf": 1
 SMS = "SGH7K2LM9P Confirmed. Ksh90.00 paid to WANJIRU SHOP. on 3/1/27 at 9:41 AM.New M-PESA balance is Ksh2,500.00."
 
 
-def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_cluster, visit, httpserver, tmp_path):
+def test_transfer_claimed_by_two_accounts_is_credited_to_real_payer(make_cluster, visit, httpserver, tmp_path):
     httpserver.expect_request("/alerts").respond_with_data("")
     alerts = {"alerts_webhook_url": httpserver.url_for("/alerts"), "alerts_delay_s": 0.1}
     kenya = {"site_country": "KE", "site_currency": "KES", "payments_tiers": json.dumps([MONTH])}
     cluster = make_cluster(
-        nodes=1, capacity_gb=100, web_port=free_port(), **{**CALM, "upkeep_round_s": 0.2}, **alerts, **kenya
+        nodes=1, capacity_gb=100, web_port=free_port(), **{**IDLE, "upkeep_round_s": 0.2}, **alerts, **kenya
     )
 
     def await_alert(words):
@@ -36,19 +36,23 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     console.field("Admin key").fill(admin_key(cluster))
     console.press("Sign in")
     console.press("Add number")
-    place = {"Name (for example, “M-Pesa till”)": "M-Pesa till", "Number": "5123456", "Account holder": "Wanjiru Shop"}
-    for label, text in place.items():
+    number_fields = {
+        "Name (for example, “M-Pesa till”)": "M-Pesa till",
+        "Number": "5123456",
+        "Account holder": "Wanjiru Shop",
+    }
+    for label, text in number_fields.items():
         console.field(label).fill(text)
     console.press("Save number")
     await_alert("M-Pesa till 5123456 (Wanjiru Shop)")
 
     # Someone else has seen the transaction ID and claims it first, from the CLI.
-    stranger = Person(cluster, tmp_path)
-    stranger.is_signed_in_as(cluster.enroll("stranger@example.org"))
-    ordered = stranger.here("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
+    impostor = ShellUser(cluster, tmp_path)
+    impostor.use_session(cluster.enroll("stranger@example.org"))
+    ordered = impostor.run_in_process("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
     assert "Send exactly 100 KES to M-Pesa till 5123456 (Wanjiru Shop)" in ordered
     assert "waiting for you to send the money and submit the transaction ID" in ordered
-    assert "is waiting for an admin" in stranger.here("pay", "claim", "sgh7", "k2lm9p")
+    assert "is waiting for an admin" in impostor.run_in_process("pay", "claim", "sgh7", "k2lm9p")
     await_alert("1 payment is waiting for your confirmation")
 
     payer = cluster.enroll("payer@example.org")
@@ -59,7 +63,7 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     for label, text in (("Send to this number", "5123456"), ("Send this exact amount", "100")):
         tab.touch(tab.page.get_by_role("group", name=tab.say(label)).get_by_role("button"))
         assert tab.page.evaluate("navigator.clipboard.readText()") == text
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.page.goto("/buy/month")
     tab.field("Transaction ID or confirmation SMS").fill(SMS)
     tab.press("I've paid")
@@ -74,7 +78,7 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     claims = console.page.locator(".claims > li")
     expect(claims.filter(has_text="More than one account has claimed this transaction")).to_have_count(2)
     console.sees("Always check your own statement, never the customer's SMS. Anyone can fake an SMS.")
-    console.is_accessible()
+    console.assert_accessible()
     console.touch(claims.filter(has_text=payer.email).get_by_role("button", name="Reject"))
     console.press("Reject")
     expect(claims).to_have_count(1)
@@ -94,13 +98,13 @@ def test_two_people_claim_one_transfer_and_the_operator_credits_the_payer(make_c
     tab.page.reload()
     expect(tab.page.locator(".receipt")).to_contain_text("SGH7K2LM9P")
     assert payer.quota() == quota_bytes + 1024 * MIB
-    assert "already used for another purchase" in stranger.here("pay", "status")
+    assert "already used for another purchase" in impostor.run_in_process("pay", "status")
 
     # A script may submit the same statement row twice.
     again = admin_json(cluster, "payment", "confirm", "sgh7k2lm9p", "--amount", "90.00", "--yes")
     assert (again["email"], again["days"], again["receipt_number"]) == (payer.email, 27, 1)
-    stranger.here("pay", "claim", "TGH8A1BC2D")
-    assert [one["transaction_id"] for one in admin_json(cluster, "payment", "claims")] == ["TGH8A1BC2D"]
+    impostor.run_in_process("pay", "claim", "TGH8A1BC2D")
+    assert [claim["transaction_id"] for claim in admin_json(cluster, "payment", "claims")] == ["TGH8A1BC2D"]
     assert "has been confirmed" in admin(cluster, "payment", "confirm", "TGH8A1BC2D", "--amount", 100, "--yes")
     assert "No payment numbers" in admin(cluster, "places", "remove", "m-pesa till", "--yes")
     assert "Wave" in admin(cluster, "places", "add", "Wave", "77 123 45 67", "--holder", "Awa", "--yes")

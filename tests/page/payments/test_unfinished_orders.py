@@ -6,41 +6,41 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin, admin_key
-from support.clients.shell_user import Person
+from support.clients.shell_user import ShellUser
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
 MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 1024, "price_xaf": 100, "days": 30}
 
 
-def test_an_order_is_found_on_the_first_screen_and_claimed_by_the_payers_number(make_cluster, visit, tmp_path):
+def test_unfinished_order_is_visible_without_scrolling_and_claimed_by_payer_number(make_cluster, visit, tmp_path):
     kenya = {"site_country": "KE", "site_currency": "KES", "payments_tiers": json.dumps([MONTH])}
-    cluster = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM, **kenya)
+    cluster = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE, **kenya)
     admin(cluster, "places", "add", "M-Pesa", "0712000900", "--holder", "Wanjiru Shop", "--yes")
-    buyer = cluster.enroll("buyer@example.org")
-    tab = visit(buyer, "/buy/month", "phone", "fr")
+    customer = cluster.enroll("buyer@example.org")
+    tab = visit(customer, "/buy/month", "phone", "fr")
     tab.press("Pay with {name}", name="M-Pesa")
     tab.sees("After you've paid")
 
     tab.page.goto("/storage")
-    way_back = tab.page.locator(".note a[href^='/payment/']")
-    expect(way_back).to_be_in_viewport()
-    tab.touch(way_back)
+    order_link = tab.page.locator(".note a[href^='/payment/']")
+    expect(order_link).to_be_in_viewport()
+    tab.touch(order_link)
     tab.field("I didn't get a transaction ID").check()
     tab.field("Number you paid from").fill("0733")
     tab.press("I've paid")
     tab.sees("Enter the full mobile number you paid from.")
-    tab.is_accessible()
+    tab.assert_accessible()
     tab.field("Number you paid from").fill("0733 000 111")
     tab.press("I've paid")
     tab.sees("Edit number or add transaction ID")
 
-    shell = Person(cluster, tmp_path)
-    shell.is_signed_in_as(buyer)
-    assert "Your transfer is waiting for an admin" in shell.here("pay", "claim", "--payer", "0733000112")
-    shell.here("pay", "claim", "ultabcqzxm")
+    shell = ShellUser(cluster, tmp_path)
+    shell.use_session(customer)
+    assert "Your transfer is waiting for an admin" in shell.run_in_process("pay", "claim", "--payer", "0733000112")
+    shell.run_in_process("pay", "claim", "ultabcqzxm")
     admin(cluster, "payment", "confirm", "ULTABCQZXM", "--amount", 100, "--yes")
 
     console = visit(cluster, "/admin/sales", "phone")

@@ -17,9 +17,9 @@ from starlette.requests import Request
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.browser_tab import NO_FOLDER_HANDLES
-from support.clients.file_transfers import CHUNK, MIB, content, someone
+from support.clients.file_transfers import CHUNK, MIB, content, new_user
 from support.media_files import CAMERA_GRAIN, is_upright, jpeg
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 
 pytestmark = pytest.mark.slow
 
@@ -37,7 +37,7 @@ SHARE = """async () => {
     form.firstChild.name = target.params.files[0].name;
     document.body.append(form);
 }"""
-KEPT_FILES = """() => new Promise((done) => {
+COUNT_QUEUED_FILES = """() => new Promise((done) => {
     indexedDB.open("cloudgrpc-backup").onsuccess = ({target}) => {
         target.result.transaction("files").objectStore("files").count().onsuccess = (read) => done(read.target.result);
     };
@@ -45,14 +45,14 @@ KEPT_FILES = """() => new Promise((done) => {
 
 
 @pytest.fixture
-def line(calm):
-    with Line(calm.settings["web_port"]) as line:
+def connection(idle_cluster):
+    with TcpProxy(idle_cluster.settings["web_port"]) as line:
         yield line
 
 
 @pytest.fixture
-def phone(visit, user, line):
-    return visit(user, "/backup", "phone", "fr", base_url=f"http://{line.address}")
+def phone(visit, user, connection):
+    return visit(user, "/backup", "phone", "fr", base_url=f"http://{connection.address}")
 
 
 @pytest.fixture
@@ -61,7 +61,7 @@ def camera(tmp_path):
     return tmp_path / "Camera"
 
 
-def take(folder, name, data):
+def write_photo(folder, name, data):
     path = folder / name
     path.parent.mkdir(exist_ok=True)
     path.write_bytes(data)
@@ -69,18 +69,18 @@ def take(folder, name, data):
     return path
 
 
-def choose(tab, *paths):
+def choose_files(tab, *paths):
     tab.page.evaluate(NO_FOLDER_HANDLES)
     with tab.page.expect_file_chooser() as chooser:
         tab.press("Choose camera folder" if paths[0].is_dir() else "Choose photos")
     chooser.value.set_files(paths)
 
 
-def says(tab, text):
+def expect_text(tab, text):
     expect(tab.page.get_by_role("main")).to_contain_text(text)
 
 
-def stored(user, path="/Photos/Camera"):
+def download_folder(user, path="/Photos/Camera"):
     return {file.filename: user.download(file.file_id) for file in user.ls(user.resolve(path).folder.folder_id).files}
 
 
@@ -88,81 +88,81 @@ def wait_until_installed(tab):
     tab.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
 
 
-def wait_for_kept(tab, count):
-    tab.cluster.wait(lambda: tab.page.evaluate(KEPT_FILES) == count, what="the browser's copies")
+def wait_for_queued(tab, count):
+    tab.cluster.wait(lambda: tab.page.evaluate(COUNT_QUEUED_FILES) == count, what="the browser's copies")
 
 
-def test_a_second_backup_sends_only_what_the_drive_never_had(phone, user, line, camera):
+def test_second_backup_uploads_only_photos_the_drive_never_had(phone, user, connection, camera):
     photos = {f"IMG_{number}.jpg": jpeg(seed=number, grain=CAMERA_GRAIN) for number in range(5)}
     for name, data in photos.items():
-        take(camera, name, data)
-    take(camera, ".thumbnails/1.jpg", jpeg(seed=9))
-    take(camera, "notes.txt", b"no photo")
+        write_photo(camera, name, data)
+    write_photo(camera, ".thumbnails/1.jpg", jpeg(seed=9))
+    write_photo(camera, "notes.txt", b"no photo")
     user.upload("from the laptop.jpg", photos.pop("IMG_4.jpg"))
-    choose(phone, camera)
+    choose_files(phone, camera)
     phone.sees("{n} to upload", n=4)
-    phone.is_accessible()
+    phone.assert_accessible()
     phone.press("Back up")
-    says(phone, "1 photo déjà dans vos fichiers. 4 photos ajoutées.")
-    assert stored(user) == photos
-    says(phone, "1 fichier qui n\u2019est ni une photo ni une vidéo a été ignoré.notes.txt")
-    says(phone, "1 fichier caché n\u2019a pas été envoyé.1.jpg")
+    expect_text(phone, "1 photo déjà dans vos fichiers. 4 photos ajoutées.")
+    assert download_folder(user) == photos
+    expect_text(phone, "1 fichier qui n\u2019est ni une photo ni une vidéo a été ignoré.notes.txt")
+    expect_text(phone, "1 fichier caché n\u2019a pas été envoyé.1.jpg")
 
     moved, deleted = (user.resolve(f"/Photos/Camera/IMG_{number}.jpg").file.file_id for number in (0, 1))
     user.move(moved, user.mkdir("Mariage"), "maman.jpg")
     user.delete(deleted)
     user.cluster.history.EmptyTrash(pb.EmptyTrashRequest(session_token=user.token))
-    used, sent = user.storage().used_bytes, line.up.count
-    choose(phone, camera)
-    says(phone, "4 photos déjà dans vos fichiers. 0 photo ajoutée.")
-    assert (user.storage().used_bytes, sorted(stored(user))) == (used, ["IMG_2.jpg", "IMG_3.jpg"])
-    assert line.up.count - sent < 10_000
-    phone.is_accessible()
+    used, sent = user.storage().used_bytes, connection.up.count
+    choose_files(phone, camera)
+    expect_text(phone, "4 photos déjà dans vos fichiers. 0 photo ajoutée.")
+    assert (user.storage().used_bytes, sorted(download_folder(user))) == (used, ["IMG_2.jpg", "IMG_3.jpg"])
+    assert connection.up.count - sent < 10_000
+    phone.assert_accessible()
 
     phone.press("Upload again")
     phone.press("Back up")
-    says(phone, "1 photo ajoutée.")
-    assert stored(user)["IMG_1.jpg"] == photos["IMG_1.jpg"]
+    expect_text(phone, "1 photo ajoutée.")
+    assert download_folder(user)["IMG_1.jpg"] == photos["IMG_1.jpg"]
     phone.press("Upload hidden files")
     phone.press("Back up")
-    says(phone, "1 photo ajoutée.")
-    assert stored(user, "/Photos/Camera/.thumbnails") == {"1.jpg": jpeg(seed=9)}
+    expect_text(phone, "1 photo ajoutée.")
+    assert download_folder(user, "/Photos/Camera/.thumbnails") == {"1.jpg": jpeg(seed=9)}
 
 
-def test_photos_of_one_name_size_and_time_are_all_kept_and_equal_ones_once(phone, user, tmp_path):
+def test_backup_keeps_photos_with_same_name_size_and_time_but_skips_duplicates(phone, user, tmp_path):
     one, other, third = (jpeg() + bytes([number]) for number in range(3))
     named = {"a/IMG.jpg": one, "b/IMG.jpg": other, "c/forwarded.jpg": one}
-    choose(phone, *(take(tmp_path, name, data) for name, data in named.items()))
+    choose_files(phone, *(write_photo(tmp_path, name, data) for name, data in named.items()))
     phone.press("Back up")
-    says(phone, "1 photo déjà dans vos fichiers. 2 photos ajoutées.")
-    choose(phone, take(tmp_path, "a/IMG.jpg", third))
+    expect_text(phone, "1 photo déjà dans vos fichiers. 2 photos ajoutées.")
+    choose_files(phone, write_photo(tmp_path, "a/IMG.jpg", third))
     phone.press("Back up")
-    says(phone, "1 photo ajoutée.")
-    assert sorted(stored(user, "/Photos").values()) == [one, other, third]
+    expect_text(phone, "1 photo ajoutée.")
+    assert sorted(download_folder(user, "/Photos").values()) == [one, other, third]
 
 
-def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, user, camera):
+def test_smaller_copy_keeps_date_is_upright_and_is_uploaded_once(phone, user, camera):
     original = jpeg(size=(2100, 2800), grain=CAMERA_GRAIN, orientation=6)
-    take(camera, "IMG.jpg", original)
-    broken = take(camera, "broken.jpg", content(MIB)).read_bytes()
+    write_photo(camera, "IMG.jpg", original)
+    broken = write_photo(camera, "broken.jpg", content(MIB)).read_bytes()
     phone.page.get_by_label("Copies réduites").check()
     phone.page.reload()
-    choose(phone, camera)
-    says(phone, "environ")
+    choose_files(phone, camera)
+    expect_text(phone, "environ")
     phone.press("Back up")
-    says(phone, "2 photos ajoutées.")
-    copy = stored(user)["IMG.jpg"]
+    expect_text(phone, "2 photos ajoutées.")
+    copy = download_folder(user)["IMG.jpg"]
     with Image.open(io.BytesIO(copy)) as picture:
         exif = picture.getexif()
         assert (picture.size, exif[ExifTags.Base.Orientation]) == ((1500, 2000), 1)
         assert exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] == "2024:03:15 18:30:12"
-    assert (is_upright(copy), stored(user)["broken.jpg"]) == (True, broken)
+    assert (is_upright(copy), download_folder(user)["broken.jpg"]) == (True, broken)
     assert len(copy) < len(original) / 2
     assert user.resolve("/Photos/Camera/IMG.jpg").file.attributes.modified_ns == TIME_NS
 
     os.utime(camera / "IMG.jpg")  # as on a new phone
-    choose(phone, camera)
-    says(phone, "2 photos déjà dans vos fichiers. 0 photo ajoutée.")
+    choose_files(phone, camera)
+    expect_text(phone, "2 photos déjà dans vos fichiers. 0 photo ajoutée.")
     phone.press("Free up my phone", "link")
     phone.sees("Don't delete anything from this phone yet.")  # this browser can't reopen the folder
     phone.sees("We can't guarantee that it's safe to delete photos from your phone.")
@@ -177,60 +177,62 @@ def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, us
     phone.page.get_by_label("Originaux").check()
     phone.press("Upload originals")
     phone.press("Back up")
-    says(phone, "1 photo ajoutée.")
-    assert stored(user)["IMG (2).jpg"] == original
+    expect_text(phone, "1 photo ajoutée.")
+    assert download_folder(user)["IMG (2).jpg"] == original
 
 
-def test_a_video_waits_for_wifi_and_takes_as_many_days_as_the_limit_demands(phone, user, line, camera):
-    film = take(camera, "VID.mp4", content(2 * CHUNK)).read_bytes()
+def test_video_backup_waits_for_wifi_and_respects_daily_limit(phone, user, connection, camera):
+    film = write_photo(camera, "VID.mp4", content(2 * CHUNK)).read_bytes()
     phone.page.add_init_script(MOBILE_DATA)
     phone.page.reload()
     phone.field("Wi-Fi only").check()
     phone.field("Daily limit").select_option("5")
-    choose(phone, camera)
+    choose_files(phone, camera)
     phone.sees("{amount} over {n} days", amount="", n=2)
     phone.press("Back up")
     phone.sees("Waiting for Wi-Fi")
-    wait_for_kept(phone, 1)
-    assert line.up.count < MIB
+    wait_for_queued(phone, 1)
+    assert connection.up.count < MIB
     phone.page.evaluate(ON_WIFI)
     phone.sees("Daily limit reached")
-    assert CHUNK < line.up.count < 5 * MIB
+    assert CHUNK < connection.up.count < 5 * MIB
 
     phone.page.clock.set_system_time(phone.page.evaluate("Date.now() / 1000") + 86_400)
     phone.page.reload()
     phone.sees("Waiting for Wi-Fi")
     phone.page.evaluate(ON_WIFI)
-    says(phone, "1 photo ajoutée.")
-    assert stored(user) == {"VID.mp4": film}
-    assert line.up.count < len(film) + MIB
-    wait_for_kept(phone, 0)
+    expect_text(phone, "1 photo ajoutée.")
+    assert download_folder(user) == {"VID.mp4": film}
+    assert connection.up.count < len(film) + MIB
+    wait_for_queued(phone, 0)
 
 
-def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_line_returns(phone, user, line, camera):
+def test_offline_app_accepts_shared_photos_and_uploads_them_on_reconnect(phone, user, connection, camera):
     user.upload("letter.txt", b"dear")
     phone.page.goto("/")
     phone.lists("letter.txt")
     wait_until_installed(phone)
     phone.page.evaluate(SHARE)
-    line.drop()
-    photo = take(camera, "IMG-20240315-WA0001.jpg", jpeg())
-    phone.page.set_input_files("#shared", [photo, take(camera, "bill.pdf", b"%PDF")])
+    connection.drop()
+    photo = write_photo(camera, "IMG-20240315-WA0001.jpg", jpeg())
+    phone.page.set_input_files("#shared", [photo, write_photo(camera, "bill.pdf", b"%PDF")])
     phone.page.evaluate("document.querySelector('#shared').form.submit()")
     phone.press("Back up when online")
     phone.sees("{n} left to upload", n=2)
-    phone.cluster.wait(lambda: phone.page.evaluate(KEPT_FILES.replace("count()", "getAll()"))[-1]["isConfirmed"])
+    phone.cluster.wait(
+        lambda: phone.page.evaluate(COUNT_QUEUED_FILES.replace("count()", "getAll()"))[-1]["isConfirmed"]
+    )
 
     phone.page.goto("/")
     phone.lists("letter.txt")
     phone.sees("Can't reach the server. What you see may be out of date.")
-    line.is_down = False
+    connection.is_down = False
     phone.sees("{n} added.", n=2)
-    assert stored(user, "/Photos") == {photo.name: photo.read_bytes()}
+    assert download_folder(user, "/Photos") == {photo.name: photo.read_bytes()}
     assert user.names() == ["bill.pdf", "letter.txt"]
 
 
-def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
+def test_previously_viewed_photos_are_shown_offline(phone, user, connection):
     user.upload("IMG.jpg", jpeg())
     is_dated = f"SELECT 1 FROM media WHERE account_id = '{user.user_id}' AND is_dated"
     # otherwise the connection may drop while the photo moves to its month
@@ -239,13 +241,13 @@ def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
     phone.page.goto("/photos")
     phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the thumbnail")
     wait_until_installed(phone)
-    line.drop()
+    connection.drop()
     phone.page.reload()
     phone.sees("Can't reach the server. What you see may be out of date.")
     phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the kept thumbnail")
 
 
-def test_the_service_worker_answers_only_for_the_page(phone, user):
+def test_service_worker_handles_only_web_app_routes(phone, user):
     file_id = user.upload("note.txt", b"note").file_id
     link = user.link(file_id).url.partition("/s/")[2]
     wait_until_installed(phone)
@@ -254,14 +256,14 @@ def test_the_service_worker_answers_only_for_the_page(phone, user):
 
 
 @pytest.mark.parametrize("how", ["sign-out", "another account"])
-def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, how):
+def test_sign_out_or_account_switch_clears_account_data_from_browser(phone, user, connection, camera, how):
     user.upload("secret.txt", b"secret")
     phone.page.add_init_script(MOBILE_DATA)
     phone.page.reload()
     phone.field("Wi-Fi only").check()
-    choose(phone, take(camera, "IMG.jpg", jpeg()))
+    choose_files(phone, write_photo(camera, "IMG.jpg", jpeg()))
     phone.press("Back up")
-    wait_for_kept(phone, 1)
+    wait_for_queued(phone, 1)
     waiting, phone.page = phone.page, phone.context.new_page()
     phone.page.goto("/")
     phone.lists("secret.txt")
@@ -275,14 +277,14 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
             phone.page.get_by_role("button", name="Déconnecter:").tap()
             phone.sees("Send me a code")
         else:
-            phone.sign_in_as(someone(user.cluster))
+            phone.sign_in_as(new_user(user.cluster))
             phone.page.reload()
-    wait_for_kept(phone, 0)
+    wait_for_queued(phone, 0)
     expect(waiting.get_by_text(phone.say("Waiting for Wi-Fi"))).to_have_count(0)
     assert not [word for word in ("secret.txt", user.email) if word in phone.page.evaluate(cached)]
 
 
-def test_a_release_changes_the_service_worker(tmp_path):
+def test_service_worker_changes_when_static_files_change(tmp_path):
     files = StaticFiles(shutil.copytree(STATIC, tmp_path / "static"))
     request = Request({"type": "http", "method": "GET", "headers": []})
     scripts = {files.service_worker(request).body}
@@ -292,17 +294,17 @@ def test_a_release_changes_the_service_worker(tmp_path):
     assert len(scripts) == 5
 
 
-def test_any_upload_copies_a_known_content_and_a_backup_knows_its_photos(phone, user, line, camera):
-    film = take(camera, "film.bin", content(CHUNK + 1))
+def test_regular_upload_reuses_known_content_and_records_photos_for_backup(phone, user, connection, camera):
+    film = write_photo(camera, "film.bin", content(CHUNK + 1))
     user.upload("earlier.bin", film.read_bytes())
     phone.page.goto("/")
     with phone.page.expect_response("**/RecordBackup"):
-        phone.give(film, take(camera, "IMG.jpg", jpeg()))
+        phone.give(film, write_photo(camera, "IMG.jpg", jpeg()))
     phone.sees("{n} files uploaded", n=2)
-    assert line.up.count < MIB
-    assert stored(user, "/")["film.bin"] == film.read_bytes()
+    assert connection.up.count < MIB
+    assert download_folder(user, "/")["film.bin"] == film.read_bytes()
     user.delete(user.resolve("/IMG.jpg").file.file_id, permanent=True)
     phone.press("Add")
     phone.press("Back up this phone", "menuitem")
-    choose(phone, camera)
-    says(phone, "1 photo que vous avez supprimée")
+    choose_files(phone, camera)
+    expect_text(phone, "1 photo que vous avez supprimée")

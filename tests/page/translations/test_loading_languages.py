@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.program import free_port
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
@@ -19,20 +19,20 @@ def loaded_parts(tab):
 
 
 @pytest.mark.parametrize(("language", "parts"), [("en", []), ("de", []), ("fr", ["fr-first"])])
-def test_a_first_visit_loads_only_the_first_messages_of_its_own_language(visit, user, language, parts):
+def test_first_visit_loads_only_initial_messages_for_its_language(visit, user, language, parts):
     tab = visit(user, "/", "phone", language)
     tab.sees("Welcome")
     assert loaded_parts(tab) == parts
 
 
-def test_the_browser_fetches_its_language_without_waiting_for_the_script(visit, calm):
-    tab = visit(calm, "about:blank", "phone", "fr-CM")
+def test_translations_are_fetched_without_waiting_for_app_script(visit, idle_cluster):
+    tab = visit(idle_cluster, "about:blank", "phone", "fr-CM")
     tab.context.route("**/app.js?*", lambda route: route.abort())
     with tab.page.expect_request("**/messages-fr-first.js?v=*"):
         tab.page.goto("/")
 
 
-def test_the_page_is_english_while_its_language_cannot_be_loaded_and_then_recovers(visit, user):
+def test_web_app_falls_back_to_english_until_translations_load(visit, user):
     tab = visit(user, "about:blank", "phone", "fr", service_workers="block")
     tab.context.route("**/messages-*", lambda route: route.abort())
     tab.page.goto("/")
@@ -43,7 +43,7 @@ def test_the_page_is_english_while_its_language_cannot_be_loaded_and_then_recove
     tab.sees("Files")
 
 
-def test_a_language_that_she_chose_after_the_page_was_installed_works_offline(visit, user):
+def test_language_chosen_after_install_works_offline(visit, user):
     tab = visit(user, "/", "phone")
     tab.page.evaluate("navigator.serviceWorker.ready")
     tab.press("Français")
@@ -57,11 +57,11 @@ def test_a_language_that_she_chose_after_the_page_was_installed_works_offline(vi
     expect(tab.page.get_by_role("button", name="Choisir des photos")).to_be_visible()
 
 
-def test_the_sign_in_page_has_the_operators_text_in_the_visitors_language(visit, console, make_cluster):
-    drive = make_cluster(nodes=0, web_port=free_port(), **CALM)
-    operator = console(drive, "/settings")
-    operator.change("Sign-in page text")
-    operator.answer("Save", {"English": "Members only", "Français": "Réservé aux membres"})
-    operator.sees("Members only")
+def test_sign_in_page_shows_admin_text_in_visitors_language(visit, console, make_cluster):
+    cluster = make_cluster(nodes=0, web_port=free_port(), **IDLE)
+    admin_tab = console(cluster, "/settings")
+    admin_tab.change("Sign-in page text")
+    admin_tab.answer("Save", {"English": "Members only", "Français": "Réservé aux membres"})
+    admin_tab.sees("Members only")
     for language, text in (("fr", "Réservé aux membres"), ("de", "Members only")):
-        expect(visit(drive, "/", "phone", language).page.locator(".welcome")).to_have_text(text)
+        expect(visit(cluster, "/", "phone", language).page.locator(".welcome")).to_have_text(text)

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import pytest
 
-from page_messages import in_typescript
+from page_messages import extract_from_typescript
 
 pytestmark = pytest.mark.quick
 
 
-def extracted(code: str) -> list[tuple[str, str, str]]:
-    return [(one.context, one.english, one.plural) for one in in_typescript(code, "notes.tsx", "customers")]
+def extract_messages(code: str) -> list[tuple[str, str, str]]:
+    return [
+        (message.context, message.english, message.plural)
+        for message in extract_from_typescript(code, "notes.tsx", "customers")
+    ]
 
 
 @pytest.mark.parametrize(
@@ -23,11 +26,11 @@ def extracted(code: str) -> list[tuple[str, str, str]]:
         ('split("x"); other.t("y"); translate(TITLE)', []),
     ],
 )
-def test_each_form_of_a_message_is_extracted(code: str, messages: list[tuple[str, str, str]]) -> None:
-    assert extracted(code) == messages
+def test_every_message_form_is_extracted(code: str, messages: list[tuple[str, str, str]]) -> None:
+    assert extract_messages(code) == messages
 
 
 @pytest.mark.parametrize("code", ["t(title)", "t(`Open ${name}`)", 't("Open " + name)', 't(a ? "Open" : b)', "msg(x)"])
-def test_a_computed_text_is_refused_with_its_line(code: str) -> None:
+def test_computed_message_is_rejected_with_line_number(code: str) -> None:
     with pytest.raises(SystemExit, match=r"notes\.tsx:2: "):
-        extracted(f"\n{code}")
+        extract_messages(f"\n{code}")

@@ -8,12 +8,12 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
-from support.clients.browser_tab import translations_in
-from support.clients.simulated_phone import ANDROID
+from support.clients.browser_tab import load_translations
+from support.clients.simulated_phone import ANDROID_USER_AGENT
 from support.media_files import jpeg
 from support.program import ROOT
 from support.pseudo_language import CODE, FORM_MARKS, build_copy
-from support.servers.smtp import Certificate, MailServer
+from support.servers.smtp import SelfSignedCertificate, SmtpServer
 
 pytestmark = pytest.mark.slow
 
@@ -43,12 +43,12 @@ def folder(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def mail(tmp_path_factory):
-    with MailServer(Certificate.make(tmp_path_factory.mktemp("mail"))) as server:
+    with SmtpServer(SelfSignedCertificate.make(tmp_path_factory.mktemp("mail"))) as server:
         yield server
 
 
 @pytest.fixture(scope="module")
-def drive(make_shared_cluster, folder, mail):
+def translated_cluster(make_shared_cluster, folder, mail):
     cluster = make_shared_cluster(nodes=1, capacity_gb=500, start=False, production=True, **mail.variables())
     cluster.checkout = folder.parents[2]
     cluster.start()
@@ -59,20 +59,20 @@ def drive(make_shared_cluster, folder, mail):
 
 
 @pytest.fixture
-def open_phone(visit, drive, folder):
+def open_phone(visit, translated_cluster, folder):
     def open_at(path):
-        tab = visit(drive, path, "phone", CODE, viewport=NARROW, user_agent=ANDROID)
-        tab.translations = translations_in(folder)
+        tab = visit(translated_cluster, path, "phone", CODE, viewport=NARROW, user_agent=ANDROID_USER_AGENT)
+        tab.translations = load_translations(folder)
         return tab
 
     return open_at
 
 
-def english_in(text):
+def find_english_lines(text):
     return [line for line in text.splitlines() if re.search("[A-Za-z]{2}", UNTRANSLATED.sub("", line))]
 
 
-class Review:
+class TranslationReview:
     """Collects the problems on each screen, and saves a screenshot of it."""
 
     def __init__(self, pictures):
@@ -86,111 +86,111 @@ class Review:
         self.faults |= {f"cut off: {text}": name for text in tab.page.evaluate(FIND_CUT_OFF)}
 
     def text(self, text, name):
-        self.faults |= {f"English: {line}": name for line in english_in(text)}
+        self.faults |= {f"English: {line}": name for line in find_english_lines(text)}
 
 
-def sign_in(her, mail, review):
-    her.field("Email address").fill(EMAIL)
-    review.screen(her, "sign-in")
-    her.press("Send me a code")
+def sign_in(tab, mail, review):
+    tab.field("Email address").fill(EMAIL)
+    review.screen(tab, "sign-in")
+    tab.press("Send me a code")
     code = mail.mail_to(EMAIL).code
-    her.field("Code").fill(f"{(int(code) + 1) % 10**6:06}")
-    her.keys("Enter")
-    her.page.locator(".error").wait_for()
-    review.screen(her, "wrong-code")
-    her.field("Code").fill(code)
-    her.keys("Enter")
-    her.field("Your name").fill("Олена Шевчук")
-    review.screen(her, "name")
-    her.press("Open my files")
-    her.sees("Welcome")
-    review.screen(her, "welcome")
+    tab.field("Code").fill(f"{(int(code) + 1) % 10**6:06}")
+    tab.keys("Enter")
+    tab.page.locator(".error").wait_for()
+    review.screen(tab, "wrong-code")
+    tab.field("Code").fill(code)
+    tab.keys("Enter")
+    tab.field("Your name").fill("Олена Шевчук")
+    review.screen(tab, "name")
+    tab.press("Open my files")
+    tab.sees("Welcome")
+    review.screen(tab, "welcome")
 
 
-def back_up(her, review):
+def back_up(tab, review):
     for count, mark in zip((1, 2, 5), FORM_MARKS, strict=True):
-        her.page.goto("/backup")
-        with her.page.expect_file_chooser() as chooser:
-            her.press("Choose photos")
-        review.screen(her, "backup")
+        tab.page.goto("/backup")
+        with tab.page.expect_file_chooser() as chooser:
+            tab.press("Choose photos")
+        review.screen(tab, "backup")
         seeds = range(10 * count, 11 * count)
         chooser.value.set_files(
             [{"name": f"{n}.jpg", "mimeType": "image/jpeg", "buffer": jpeg(size=(64, 48), seed=n)} for n in seeds]
         )
-        expect(her.page.locator(".figure b")).to_have_text(re.compile(f"^{count} .*{mark}$"))
-    review.screen(her, "estimate")
-    her.press("Back up")
-    her.page.locator(".note.ok").wait_for()
-    review.screen(her, "backed-up")
+        expect(tab.page.locator(".figure b")).to_have_text(re.compile(f"^{count} .*{mark}$"))
+    review.screen(tab, "estimate")
+    tab.press("Back up")
+    tab.page.locator(".note.ok").wait_for()
+    review.screen(tab, "backed-up")
 
 
-def share(her, review):
+def share(tab, review):
     """Share a photo with a friend, create a public link to it, and return the link."""
-    her.page.goto("/recent")
-    her.menu("50.jpg")
-    review.screen(her, "menu")
-    her.press("Share", "menuitem")
-    her.press("Create link")
-    link = her.page.get_by_role("textbox", name=her.say("Public link")).input_value()
-    review.screen(her, "link")
-    her.unfold("Invite people")
-    her.field("Email addresses").fill(FRIEND)
-    review.screen(her, "invite")
-    her.press("Invite")
-    her.sees("{n} person has access", n=1)
-    review.screen(her, "invited")
+    tab.page.goto("/recent")
+    tab.menu("50.jpg")
+    review.screen(tab, "menu")
+    tab.press("Share", "menuitem")
+    tab.press("Create link")
+    link = tab.page.get_by_role("textbox", name=tab.say("Public link")).input_value()
+    review.screen(tab, "link")
+    tab.expand("Invite people")
+    tab.field("Email addresses").fill(FRIEND)
+    review.screen(tab, "invite")
+    tab.press("Invite")
+    tab.sees("{n} person has access", n=1)
+    review.screen(tab, "invited")
     return link
 
 
-def buy(her, review):
-    her.page.goto("/buy")
-    her.sees("This is a gift")
-    review.screen(her, "offers")
-    her.press("Continue")
-    her.sees("How would you like to pay?")
-    review.screen(her, "ways-to-pay")
-    her.press("Pay with {name}", name="Гаманець")
-    her.field("Transaction ID or confirmation SMS").fill(TRANSACTION)
-    review.screen(her, "transfer")
-    her.press("I've paid")
-    her.sees("Waiting for the admin to confirm")
-    review.screen(her, "waiting")
-    admin(her.cluster, "payment", "confirm", TRANSACTION, "--amount", 100, "--yes")
-    her.page.reload()
-    her.sees("Receipt number")
-    review.screen(her, "receipt")
+def buy(tab, review):
+    tab.page.goto("/buy")
+    tab.sees("This is a gift")
+    review.screen(tab, "offers")
+    tab.press("Continue")
+    tab.sees("How would you like to pay?")
+    review.screen(tab, "ways-to-pay")
+    tab.press("Pay with {name}", name="Гаманець")
+    tab.field("Transaction ID or confirmation SMS").fill(TRANSACTION)
+    review.screen(tab, "transfer")
+    tab.press("I've paid")
+    tab.sees("Waiting for the admin to confirm")
+    review.screen(tab, "waiting")
+    admin(tab.cluster, "payment", "confirm", TRANSACTION, "--amount", 100, "--yes")
+    tab.page.reload()
+    tab.sees("Receipt number")
+    review.screen(tab, "receipt")
 
 
-def test_a_customer_signs_in_backs_up_shares_and_buys_without_english_or_cut_off_text(open_phone, mail, tmp_path):
-    her = open_phone("/")
-    review = Review(tmp_path)
-    sign_in(her, mail, review)
-    back_up(her, review)
-    link = share(her, review)
+def test_new_language_has_no_english_or_cut_off_text_in_customer_flows(open_phone, mail, tmp_path):
+    tab = open_phone("/")
+    review = TranslationReview(tmp_path)
+    sign_in(tab, mail, review)
+    back_up(tab, review)
+    link = share(tab, review)
     review.screen(open_phone(link), "visitor")
-    buy(her, review)
-    for place in ("photos", "albums", "shared", "trash", "storage", "account", "notices", "help"):
-        her.page.goto(f"/{place}", wait_until="networkidle")
-        review.screen(her, place)
+    buy(tab, review)
+    for path in ("photos", "albums", "shared", "trash", "storage", "account", "notices", "help"):
+        tab.page.goto(f"/{path}", wait_until="networkidle")
+        review.screen(tab, path)
 
-    subject = her.say("Your receipt")
-    her.cluster.wait(lambda: any(subject in one.message["Subject"] for one in mail.received), what="her receipt")
+    subject = tab.say("Your receipt")
+    tab.cluster.wait(lambda: any(subject in email.message["Subject"] for email in mail.received), what="her receipt")
     for received in mail.received:
         if EMAIL in received.recipients:
             review.text(f"{received.message['Subject']}\n{received.part('plain')}", "mail")
     assert review.faults == {}
 
 
-def test_the_chooser_offers_each_language_that_has_a_folder(open_phone):
-    her = open_phone("/")
-    expect(her.field("Language").locator("option")).to_contain_text(["English", "Français", "Українська"])
-    her.field("Language").select_option("fr")
-    expect(her.page.get_by_role("button", name="Recevoir un code")).to_be_visible()
+def test_language_menu_lists_every_language_with_a_folder(open_phone):
+    tab = open_phone("/")
+    expect(tab.field("Language").locator("option")).to_contain_text(["English", "Français", "Українська"])
+    tab.field("Language").select_option("fr")
+    expect(tab.page.get_by_role("button", name="Recevoir un code")).to_be_visible()
 
 
-def test_the_console_and_the_pictures_that_the_translator_left_out_are_english(open_phone):
-    her = open_phone("/help")
-    her.page.locator("summary").first.tap()
-    expect(her.page.locator(".topic img")).to_have_attribute("src", "/static/help-sign-in-en.webp")
-    her.page.goto("/admin")
-    expect(her.page.get_by_label("Admin key")).to_be_visible()
+def test_untranslated_console_and_screenshots_fall_back_to_english(open_phone):
+    tab = open_phone("/help")
+    tab.page.locator("summary").first.tap()
+    expect(tab.page.locator(".topic img")).to_have_attribute("src", "/static/help-sign-in-en.webp")
+    tab.page.goto("/admin")
+    expect(tab.page.get_by_label("Admin key")).to_be_visible()

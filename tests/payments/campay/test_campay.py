@@ -22,7 +22,7 @@ from pytest_httpserver import HTTPServer
 from werkzeug import Request, Response
 
 from cloudgrpc.config import Campay as Settings
-from cloudgrpc.core.payments.payment_states import Record
+from cloudgrpc.core.payments.payment_states import CampayRecord
 from cloudgrpc.errors import (
     AmountRefused,
     CampayDown,
@@ -33,11 +33,11 @@ from cloudgrpc.errors import (
     SettingsWrong,
 )
 from cloudgrpc.integrations.campay import client as module
-from cloudgrpc.integrations.campay.client import Campay, Collected, Unclear
-from cloudgrpc.integrations.campay.http import MAX_BYTES
+from cloudgrpc.integrations.campay.client import CampayClient, CollectOutcomeUnknown, CollectResult
+from cloudgrpc.integrations.campay.http import MAX_RESPONSE_BYTES
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import PASSWORD, USERNAME, SandboxServer
-from support.servers.smtp import Certificate
+from support.servers.smtp import SelfSignedCertificate
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
@@ -51,120 +51,122 @@ T = TypeVar("T")
 
 PHONE = "237670000001"
 TOKEN = "the-token-of-this-test"
-SOON_S = 0.4  # for tests that wait for the timeout to expire
-TRIES = 10
+SHORT_TIMEOUT_S = 0.4  # for tests that wait for the timeout to expire
+MAX_ATTEMPTS = 10
 TODAY = datetime.now(UTC)
 
 
 @pytest.fixture(scope="module")
-def shared() -> Iterator[SandboxServer]:
+def shared_sandbox() -> Iterator[SandboxServer]:
     with SandboxServer() as server:
         yield server
 
 
 @pytest.fixture
-def server(shared: SandboxServer) -> SandboxServer:
-    shared.forget()
-    return shared
+def server(shared_sandbox: SandboxServer) -> SandboxServer:
+    shared_sandbox.reset()
+    return shared_sandbox
 
 
 @pytest.fixture(scope="module")
-def empty() -> Iterator[HTTPServer]:
+def shared_http_server() -> Iterator[HTTPServer]:
     """Start one server for all tests, because stopping it takes half a second."""
     with HTTPServer(host=HOST) as server:
         yield server
 
 
 @pytest.fixture
-def bare(empty: HTTPServer) -> HTTPServer:
+def blank_server(shared_http_server: HTTPServer) -> HTTPServer:
     """Return a server with no responses set up. The test defines them."""
-    empty.clear()
-    return empty
+    shared_http_server.clear()
+    return shared_http_server
 
 
 @pytest.fixture
-def odd(bare: HTTPServer) -> HTTPServer:
+def stub(blank_server: HTTPServer) -> HTTPServer:
     """Return a server that only handles /api/token/. The test defines the other responses."""
-    bare.expect_request("/api/token/").respond_with_json({"token": TOKEN, "expires_in": 3600})
-    return bare
+    blank_server.expect_request("/api/token/").respond_with_json({"token": TOKEN, "expires_in": 3600})
+    return blank_server
 
 
 @pytest.fixture(autouse=True)
 def log(caplog: pytest.LogCaptureFixture) -> Iterator[pytest.LogCaptureFixture]:
     """Check after each test that no log contains a phone number, a token or a password."""
     yield caplog
-    told = [record.getMessage() for record in caplog.records if record.name.startswith("cloudgrpc")]
-    assert [line for line in told if PHONE in line or PASSWORD in line or TOKEN in line] == []
+    messages = [record.getMessage() for record in caplog.records if record.name.startswith("cloudgrpc")]
+    assert [line for line in messages if PHONE in line or PASSWORD in line or TOKEN in line] == []
 
 
-def settings(port: int, **changes: Any) -> Settings:
-    told = {"base_url": f"http://{HOST}:{port}/api", "username": USERNAME, "password": PASSWORD, "timeout_s": 10.0}
-    return Settings(**{**told, **changes})
+def make_settings(port: int, **changes: Any) -> Settings:
+    defaults = {"base_url": f"http://{HOST}:{port}/api", "username": USERNAME, "password": PASSWORD, "timeout_s": 10.0}
+    return Settings(**{**defaults, **changes})
 
 
-def ask(given: Settings, question: Callable[[Campay], Awaitable[T]]) -> T:
+def run_with_client(config: Settings, operation: Callable[[CampayClient], Awaitable[T]]) -> T:
     """Run one operation with a new client and return its result."""
 
     async def once() -> T:
-        with closing(Campay(given)) as campay:
-            return await question(campay)
+        with closing(CampayClient(config)) as campay:
+            return await operation(campay)
 
     return asyncio.run(once())
 
 
-def collect(given: Settings, phone: str = PHONE, amount_xaf: int = 10, payment_id: str = "p-1") -> Collected:
-    return ask(given, lambda campay: campay.collect(payment_id, amount_xaf, phone, f"Starter, payment {payment_id}"))
+def collect(config: Settings, phone: str = PHONE, amount_xaf: int = 10, payment_id: str = "p-1") -> CollectResult:
+    return run_with_client(
+        config, lambda campay: campay.collect(payment_id, amount_xaf, phone, f"Starter, payment {payment_id}")
+    )
 
 
-def transaction(given: Settings, reference: str) -> Record | None:
-    return ask(given, lambda campay: campay.transaction(reference))
+def get_transaction(config: Settings, reference: str) -> CampayRecord | None:
+    return run_with_client(config, lambda campay: campay.get_transaction(reference))
 
 
-def find(given: Settings, payment_id: str, days_ago: int = 0) -> str | None:
+def find_reference(config: Settings, payment_id: str, days_ago: int = 0) -> str | None:
     then = TODAY - timedelta(days=days_ago)
-    return ask(given, lambda campay: campay.find(payment_id, then, then))
+    return run_with_client(config, lambda campay: campay.find(payment_id, then, then))
 
 
-def unclear(given: Settings, **asked: Any) -> str:
-    with pytest.raises(Unclear) as told:
-        collect(given, **asked)
-    assert asked.get("phone", PHONE) not in str(told.value)
-    return str(told.value)
+def expect_unclear(config: Settings, **overrides: Any) -> str:
+    with pytest.raises(CollectOutcomeUnknown) as raised:
+        collect(config, **overrides)
+    assert overrides.get("phone", PHONE) not in str(raised.value)
+    return str(raised.value)
 
 
-def late(given: Settings, **asked: Any) -> None:
+def expect_timeout(config: Settings, **overrides: Any) -> None:
     """Check that a collect request that times out is reported as unclear.
 
     Retry if the machine was too busy to even send the request in time.
     """
-    for _ in range(TRIES):
+    for _ in range(MAX_ATTEMPTS):
         with suppress(MobileMoneyDown):
-            assert unclear(given, **asked) == f"timed out after {SOON_S:g} s"
+            assert expect_unclear(config, **overrides) == f"timed out after {SHORT_TIMEOUT_S:g} s"
             return
     raise AssertionError("nothing was ever sent")
 
 
-def refused(given: Settings, kind: type[CloudError], **asked: Any) -> str:
-    with pytest.raises(kind) as told:
-        collect(given, **asked)
-    assert asked.get("phone", PHONE) not in str(told.value)
-    return str(told.value)
+def expect_rejected(config: Settings, kind: type[CloudError], **overrides: Any) -> str:
+    with pytest.raises(kind) as raised:
+        collect(config, **overrides)
+    assert overrides.get("phone", PHONE) not in str(raised.value)
+    return str(raised.value)
 
 
-def becomes(given: Settings, reference: str, status: str) -> Record:
-    return wait_until(lambda: (record := transaction(given, reference)).status == status and record, status)
+def wait_for_status(config: Settings, reference: str, status: str) -> CampayRecord:
+    return wait_until(lambda: (record := get_transaction(config, reference)).status == status and record, status)
 
 
 # The sandbox's test numbers
 
 
 @pytest.mark.parametrize(("phone", "ussd"), [("237670000001", "*126#"), ("237690000010", "#150*50#")])
-def test_a_number_that_succeeds_at_once(server: SandboxServer, phone: str, ussd: str) -> None:
+def test_sandbox_number_succeeds_immediately(server: SandboxServer, phone: str, ussd: str) -> None:
     collected = collect(server.settings(), phone)
     assert collected.ussd_code == ussd
-    record = transaction(server.settings(), collected.reference)
+    record = get_transaction(server.settings(), collected.reference)
     paid = {"operator_reference": record.operator_reference, "fee_cents": 20}
-    assert record == Record(collected.reference, "p-1", 10, "XAF", "SUCCESSFUL", **paid)
+    assert record == CampayRecord(collected.reference, "p-1", 10, "XAF", "SUCCESSFUL", **paid)
     assert record.operator_reference.isdecimal()
     assert server.sandbox.transactions[collected.reference].phone == phone
 
@@ -180,51 +182,51 @@ def test_a_number_that_succeeds_at_once(server: SandboxServer, phone: str, ussd:
         ("99", ["SUCCESSFUL"]),
     ],
 )
-def test_a_number_whose_transaction_goes_its_way(server: SandboxServer, number: str, statuses: list[str]) -> None:
+def test_sandbox_number_goes_through_expected_statuses(server: SandboxServer, number: str, statuses: list[str]) -> None:
     reference = collect(server.settings(), f"2376700000{number}").reference
-    record = becomes(server.settings(), reference, statuses[-1])
+    record = wait_for_status(server.settings(), reference, statuses[-1])
     assert bool(record.reason) == (statuses[-1] == "FAILED")
     assert [line for line in server.told if reference in line] == [
         f"transaction {reference}: {status}" for status in statuses
     ]
 
 
-def test_a_pending_sandbox_number_stays_pending_until_it_is_settled(server: SandboxServer) -> None:
+def test_pending_sandbox_number_stays_pending_until_settled(server: SandboxServer) -> None:
     reference = collect(server.settings(), "237670000012", payment_id="p-12").reference
-    becomes(server.settings(), collect(server.settings(), "237670000019").reference, "SUCCESSFUL")
-    assert becomes(server.settings(), reference, "PENDING")
+    wait_for_status(server.settings(), collect(server.settings(), "237670000019").reference, "SUCCESSFUL")
+    assert wait_for_status(server.settings(), reference, "PENDING")
     server.sandbox.settle(reference, "FAILED")
-    assert becomes(server.settings(), reference, "FAILED").amount_xaf == 10
+    assert wait_for_status(server.settings(), reference, "FAILED").amount_xaf == 10
 
 
-def test_a_number_whose_collect_is_answered_too_late_is_unclear_and_found(server: SandboxServer) -> None:
-    late(server.settings(timeout_s=SOON_S), phone="237670000016")
-    wait_until(lambda: find(server.settings(), "p-1"))
-    reference = find(server.settings(), "p-1")
+def test_collect_with_late_response_is_unclear_and_found_in_history(server: SandboxServer) -> None:
+    expect_timeout(server.settings(timeout_s=SHORT_TIMEOUT_S), phone="237670000016")
+    wait_until(lambda: find_reference(server.settings(), "p-1"))
+    reference = find_reference(server.settings(), "p-1")
     assert reference is not None
-    assert becomes(server.settings(), reference, "SUCCESSFUL").external_reference == "p-1"
+    assert wait_for_status(server.settings(), reference, "SUCCESSFUL").external_reference == "p-1"
     assert server.sandbox.requests["/collect/"] == 1
 
 
 @pytest.mark.parametrize(("number", "is_made"), [("17", False), ("18", True), ("22", True)])
-def test_a_number_without_a_readable_answer_is_unclear_and_never_asked_again(
+def test_collect_without_readable_response_is_unclear_and_not_retried(
     server: SandboxServer, number: str, is_made: bool
 ) -> None:
-    unclear(server.settings(), phone=f"2376700000{number}")
+    expect_unclear(server.settings(), phone=f"2376700000{number}")
     assert server.sandbox.requests["/collect/"] == 1
-    reference = find(server.settings(), "p-1")
+    reference = find_reference(server.settings(), "p-1")
     assert (reference is not None) == is_made
     if reference is not None:
-        assert becomes(server.settings(), reference, "SUCCESSFUL")
+        assert wait_for_status(server.settings(), reference, "SUCCESSFUL")
 
 
-def test_a_number_that_is_refused_for_its_balance(server: SandboxServer) -> None:
-    assert "Insufficient balance" in refused(server.settings(), PaymentRefused, phone="237670000020")
+def test_collect_is_rejected_for_insufficient_balance(server: SandboxServer) -> None:
+    assert "Insufficient balance" in expect_rejected(server.settings(), PaymentRefused, phone="237670000020")
     assert server.sandbox.transactions == {}
 
 
-def test_a_sandbox_number_can_succeed_with_another_amount(server: SandboxServer) -> None:
-    record = transaction(server.settings(), collect(server.settings(), "237690000021").reference)
+def test_sandbox_number_can_succeed_with_different_amount(server: SandboxServer) -> None:
+    record = get_transaction(server.settings(), collect(server.settings(), "237690000021").reference)
     assert record is not None
     assert (record.amount_xaf, record.status) == (11, "SUCCESSFUL")
 
@@ -238,45 +240,45 @@ def test_a_sandbox_number_can_succeed_with_another_amount(server: SandboxServer)
         ({"amount_xaf": 1_000_001}, AmountRefused),
     ],
 )
-def test_what_campay_does_not_take_is_refused(
+def test_collect_rejects_invalid_phone_or_amount(
     server: SandboxServer, asked: dict[str, Any], kind: type[CloudError]
 ) -> None:
-    refused(server.settings(), kind, **asked)
+    expect_rejected(server.settings(), kind, **asked)
     assert server.sandbox.transactions == {}
 
 
 # Restarting the sandbox
 
 
-def test_a_sandbox_that_starts_again_forgets_nothing_and_goes_on(tmp_path: Path) -> None:
+def test_sandbox_restart_keeps_and_resumes_transactions(tmp_path: Path) -> None:
     journal = tmp_path / "data" / "campay_sandbox.jsonl"
     with SandboxServer(pace=1, journal=journal) as first:
         late = collect(first.settings(), "237670000013", payment_id="late").reference
         done = collect(first.settings(), payment_id="done").reference
-        becomes(first.settings(), done, "SUCCESSFUL")
+        wait_for_status(first.settings(), done, "SUCCESSFUL")
     assert journal.stat().st_mode & 0o077 == 0
     with journal.open("a") as torn:
         torn.write('{"reference": "to')
     for _ in range(2):
         with SandboxServer(pace=0.01, journal=journal) as again:
-            assert becomes(again.settings(), done, "SUCCESSFUL").external_reference == "done"
-            assert find(again.settings(), "late") == late
-            becomes(again.settings(), late, "SUCCESSFUL")
+            assert wait_for_status(again.settings(), done, "SUCCESSFUL").external_reference == "done"
+            assert find_reference(again.settings(), "late") == late
+            wait_for_status(again.settings(), late, "SUCCESSFUL")
 
 
 # History and balance
 
 
-def test_a_payment_is_found_in_the_history_of_its_days_only(server: SandboxServer) -> None:
+def test_history_search_finds_payment_only_within_date_range(server: SandboxServer) -> None:
     reference = collect(server.settings(), payment_id="p-1").reference
     collect(server.settings(), payment_id="p-11")
-    assert find(server.settings(), "p-1") == reference
-    assert find(server.settings(), "p-1", days_ago=10) is None
-    assert find(server.settings(), "p") is None
+    assert find_reference(server.settings(), "p-1") == reference
+    assert find_reference(server.settings(), "p-1", days_ago=10) is None
+    assert find_reference(server.settings(), "p") is None
 
 
 @pytest.mark.parametrize("includes_last_day", [True, False])
-def test_a_history_is_complete_although_campay_cuts_long_lists(odd: HTTPServer, *, includes_last_day: bool) -> None:
+def test_history_is_complete_even_if_campay_truncates_long_lists(stub: HTTPServer, *, includes_last_day: bool) -> None:
     days = [(TODAY - timedelta(days=age)).date().isoformat() for age in range(10)]
 
     def newest_three(request: Request) -> Response:
@@ -285,140 +287,145 @@ def test_a_history_is_complete_although_campay_cuts_long_lists(odd: HTTPServer, 
         entries = [{"reference_uuid": f"r-{day}", "external_reference": f"p-{day}"} for day in within[:3]]
         return Response(json.dumps({"data": entries}))
 
-    odd.expect_request("/api/history/").respond_with_handler(newest_three)
+    stub.expect_request("/api/history/").respond_with_handler(newest_three)
     since = TODAY - timedelta(days=9)
-    listed = ask(settings(odd.port), lambda campay: campay.list_transactions(since, TODAY))
-    assert sorted(one.reference for one in listed) == sorted(f"r-{day}" for day in days)
-    assert ask(settings(odd.port), lambda campay: campay.find(f"p-{days[-1]}", since, TODAY)) == f"r-{days[-1]}"
+    listed = run_with_client(make_settings(stub.port), lambda campay: campay.list_transactions(since, TODAY))
+    assert sorted(entry.reference for entry in listed) == sorted(f"r-{day}" for day in days)
+    assert (
+        run_with_client(make_settings(stub.port), lambda campay: campay.find(f"p-{days[-1]}", since, TODAY))
+        == f"r-{days[-1]}"
+    )
 
 
-def test_a_history_of_decades_takes_a_limited_number_of_requests(server: SandboxServer) -> None:
+def test_history_spanning_decades_uses_limited_number_of_requests(server: SandboxServer) -> None:
     reference = collect(server.settings()).reference
-    listed = ask(
+    listed = run_with_client(
         server.settings(), lambda campay: campay.list_transactions(datetime.fromtimestamp(0, UTC), datetime.now(UTC))
     )
-    assert [one.reference for one in listed] == [reference]
+    assert [entry.reference for entry in listed] == [reference]
     assert server.sandbox.requests["/history/"] <= module.MAX_HISTORY_REQUESTS
 
 
-def test_the_balance_is_what_was_paid_less_the_fee(server: SandboxServer) -> None:
+def test_balance_is_amount_paid_minus_fee(server: SandboxServer) -> None:
     collect(server.settings(), amount_xaf=900)
     collect(server.settings(), "237670000012", amount_xaf=50)
-    assert ask(server.settings(), Campay.balance) == 882
+    assert run_with_client(server.settings(), CampayClient.get_balance) == 882
 
 
-def test_a_transaction_that_campay_does_not_know(server: SandboxServer) -> None:
+def test_unknown_transaction_returns_none(server: SandboxServer) -> None:
     for reference in ("unknown", "ü ?#&", "r-1?x"):
-        assert transaction(server.settings(), reference) is None
+        assert get_transaction(server.settings(), reference) is None
 
 
-def test_a_reference_leads_nowhere_else(server: SandboxServer) -> None:
+def test_transaction_reference_cannot_reach_other_endpoints(server: SandboxServer) -> None:
     for reference in ("../balance", "a/b", "..", ""):
         with pytest.raises(CampayDown):
-            transaction(server.settings(), reference)
+            get_transaction(server.settings(), reference)
     assert server.sandbox.requests["/balance/"] == 0
 
 
-def test_a_page_that_is_not_campays_is_no_answer_about_a_transaction(odd: HTTPServer) -> None:
+def test_transaction_404_from_non_campay_page_raises_campay_down(stub: HTTPServer) -> None:
     for body in ("<h1>Not Found</h1>", "[]"):
-        odd.expect_oneshot_request("/api/transaction/r-1/").respond_with_data(body, status=404)
+        stub.expect_oneshot_request("/api/transaction/r-1/").respond_with_data(body, status=404)
         with pytest.raises(CampayDown):
-            transaction(settings(odd.port), "r-1")
+            get_transaction(make_settings(stub.port), "r-1")
 
 
 # Tokens
 
 
-def test_concurrent_calls_fetch_one_token(server: SandboxServer) -> None:
-    async def often(campay: Campay) -> None:
-        await asyncio.gather(*(campay.balance() for _ in range(8)))
+def test_concurrent_requests_fetch_one_token(server: SandboxServer) -> None:
+    async def often(campay: CampayClient) -> None:
+        await asyncio.gather(*(campay.get_balance() for _ in range(8)))
 
-    ask(server.settings(), often)
+    run_with_client(server.settings(), often)
     assert (server.sandbox.requests["/token/"], server.sandbox.requests["/balance/"]) == (1, 8)
 
 
-def test_a_token_that_is_taken_no_more_is_renewed_once_for_all(server: SandboxServer) -> None:
-    async def after(campay: Campay) -> None:
-        await campay.balance()
-        server.sandbox.forget_tokens()
-        await asyncio.gather(*(campay.balance() for _ in range(4)))
+def test_rejected_token_is_renewed_once_for_concurrent_requests(server: SandboxServer) -> None:
+    async def after(campay: CampayClient) -> None:
+        await campay.get_balance()
+        server.sandbox.revoke_tokens()
+        await asyncio.gather(*(campay.get_balance() for _ in range(4)))
 
-    ask(server.settings(), after)
+    run_with_client(server.settings(), after)
     assert server.sandbox.requests["/token/"] == 2
 
 
-def test_collect_is_sent_once_more_after_a_401_which_is_definite(server: SandboxServer) -> None:
-    async def after(campay: Campay) -> Collected:
-        await campay.balance()
-        server.sandbox.forget_tokens()
+def test_collect_is_retried_once_after_401(server: SandboxServer) -> None:
+    async def after(campay: CampayClient) -> CollectResult:
+        await campay.get_balance()
+        server.sandbox.revoke_tokens()
         return await campay.collect("p-1", 10, PHONE, "Starter")
 
-    reference = ask(server.settings(), after).reference
+    reference = run_with_client(server.settings(), after).reference
     assert list(server.sandbox.transactions) == [reference]
     assert server.sandbox.requests["/collect/"] == 2
 
 
-def test_a_token_is_renewed_before_it_ends(server: SandboxServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_token_is_renewed_before_it_expires(server: SandboxServer, monkeypatch: pytest.MonkeyPatch) -> None:
     server.sandbox.token_s = 300
 
-    async def later(campay: Campay) -> None:
-        await campay.balance()
-        await campay.balance()
+    async def later(campay: CampayClient) -> None:
+        await campay.get_balance()
+        await campay.get_balance()
         now = time.monotonic
         # Only the client's clock advances, so the sandbox still accepts the old token.
         with monkeypatch.context() as clock:
             clock.setattr(module, "time", SimpleNamespace(monotonic=lambda: now() + 290))
-            await campay.balance()
+            await campay.get_balance()
 
-    ask(server.settings(), later)
+    run_with_client(server.settings(), later)
     # The token was renewed early, so the sandbox didn't reject any requests.
     assert (server.sandbox.requests["/token/"], server.sandbox.requests["/balance/"]) == (2, 3)
 
 
-def test_a_token_that_is_refused_again_and_again_ends_the_call(odd: HTTPServer) -> None:
-    odd.expect_request("/api/collect/").respond_with_json({"detail": f"Invalid token {TOKEN}"}, status=401)
-    words = refused(settings(odd.port), MobileMoneyDown)
-    assert "Invalid token …" in words
-    assert len(odd.log) == 4
+def test_repeatedly_rejected_token_fails_the_request(stub: HTTPServer) -> None:
+    stub.expect_request("/api/collect/").respond_with_json({"detail": f"Invalid token {TOKEN}"}, status=401)
+    message = expect_rejected(make_settings(stub.port), MobileMoneyDown)
+    assert "Invalid token …" in message
+    assert len(stub.log) == 4
 
 
-def test_a_wrong_password_is_told_and_surely_nothing_was_charged(server: SandboxServer) -> None:
-    given = server.settings(password="another-pass-Word")
-    assert "get a token: HTTP 400: Unable to log in" in refused(given, MobileMoneyDown)
+def test_wrong_password_is_reported_and_nothing_is_charged(server: SandboxServer) -> None:
+    config = server.settings(password="another-pass-Word")
+    assert "get a token: HTTP 400: Unable to log in" in expect_rejected(config, MobileMoneyDown)
     with pytest.raises(CampayDown, match="get a token"):
-        transaction(given, "r-1")
+        get_transaction(config, "r-1")
     assert server.sandbox.requests["/collect/"] == 0
 
 
 @pytest.mark.parametrize(
     "body", ["", "[]", "{}", '{"token": 7}', '{"token": ""}', '{"token": "a\\nb"}', "[" * 100_000, "<h1>"]
 )
-def test_a_token_that_cannot_be_read_is_none(bare: HTTPServer, body: str) -> None:
-    bare.expect_request("/api/token/").respond_with_data(body)
-    assert "get a token: the response has no valid token" in refused(settings(bare.port), MobileMoneyDown)
+def test_unreadable_token_response_is_treated_as_no_token(blank_server: HTTPServer, body: str) -> None:
+    blank_server.expect_request("/api/token/").respond_with_data(body)
+    assert "get a token: the response has no valid token" in expect_rejected(
+        make_settings(blank_server.port), MobileMoneyDown
+    )
 
 
-def test_who_waited_for_a_token_in_vain_does_not_ask_again() -> None:
-    async def many(campay: Campay) -> list[Any]:
-        calls = [campay.balance() for _ in range(4)]
+def test_requests_waiting_on_failed_token_fetch_do_not_fetch_again() -> None:
+    async def many(campay: CampayClient) -> list[Any]:
+        calls = [campay.get_balance() for _ in range(4)]
         return await asyncio.gather(*calls, return_exceptions=True)
 
-    with closing(socket.create_server((HOST, 0))) as line:
-        ends = ask(settings(line.getsockname()[1], timeout_s=SOON_S), many)
-        assert all(isinstance(end, CampayDown) for end in ends)
-        line.setblocking(False)
-        line.accept()[0].close()
+    with closing(socket.create_server((HOST, 0))) as listener:
+        results = run_with_client(make_settings(listener.getsockname()[1], timeout_s=SHORT_TIMEOUT_S), many)
+        assert all(isinstance(end, CampayDown) for end in results)
+        listener.setblocking(False)
+        listener.accept()[0].close()
         with pytest.raises(BlockingIOError):
-            line.accept()
+            listener.accept()
 
 
 # Unexpected responses to /collect/
 
 
-def test_a_collect_request_carries_amount_phone_reference_and_token(odd: HTTPServer) -> None:
-    odd.expect_request("/api/collect/").respond_with_json({"reference": "r-1", "ussd_code": None, "operator": "mtn"})
-    assert collect(settings(odd.port)) == Collected("r-1", "")
-    request = odd.log[-1][0]
+def test_collect_request_includes_amount_phone_reference_and_token(stub: HTTPServer) -> None:
+    stub.expect_request("/api/collect/").respond_with_json({"reference": "r-1", "ussd_code": None, "operator": "mtn"})
+    assert collect(make_settings(stub.port)) == CollectResult("r-1", "")
+    request = stub.log[-1][0]
     assert json.loads(request.data) == {
         "amount": "10",
         "currency": "XAF",
@@ -439,12 +446,12 @@ def test_a_collect_request_carries_amount_phone_reference_and_token(odd: HTTPSer
         ("<h1>ER301</h1>", PaymentRefused),
     ],
 )
-def test_a_code_of_campays_is_definite_whatever_the_status(
-    odd: HTTPServer, status: int, body: Any, kind: type[CloudError]
+def test_campay_error_code_is_definite_regardless_of_http_status(
+    stub: HTTPServer, status: int, body: Any, kind: type[CloudError]
 ) -> None:
     data = body if isinstance(body, str) else json.dumps(body)
-    odd.expect_request("/api/collect/").respond_with_data(data, status=status)
-    refused(settings(odd.port), kind)
+    stub.expect_request("/api/collect/").respond_with_data(data, status=status)
+    expect_rejected(make_settings(stub.port), kind)
 
 
 @pytest.mark.parametrize(
@@ -457,10 +464,10 @@ def test_a_code_of_campays_is_definite_whatever_the_status(
         (429, MobileMoneyDown),
     ],
 )
-def test_other_refusals_are_told_in_campays_words(odd: HTTPServer, status: int, kind: type[CloudError]) -> None:
-    words = f"No\r\nmore of {PHONE} with {PASSWORD}"
-    odd.expect_request("/api/collect/").respond_with_json({"message": words}, status=status)
-    assert "No more of 23767*****01 with …. You haven't been charged" in refused(settings(odd.port), kind)
+def test_other_rejections_include_campays_message(stub: HTTPServer, status: int, kind: type[CloudError]) -> None:
+    message = f"No\r\nmore of {PHONE} with {PASSWORD}"
+    stub.expect_request("/api/collect/").respond_with_json({"message": message}, status=status)
+    assert "No more of 23767*****01 with …. You haven't been charged" in expect_rejected(make_settings(stub.port), kind)
 
 
 @pytest.mark.parametrize(
@@ -481,68 +488,71 @@ def test_other_refusals_are_told_in_campays_words(odd: HTTPServer, status: int, 
         (204, ""),
     ],
 )
-def test_an_answer_without_a_reference_is_unclear(odd: HTTPServer, status: int, body: str) -> None:
-    odd.expect_request("/api/collect/").respond_with_data(body, status=status)
-    assert f"HTTP {status} response has no reference" in unclear(settings(odd.port))
-    assert len(odd.log) == 2
+def test_collect_response_without_reference_is_unclear(stub: HTTPServer, status: int, body: str) -> None:
+    stub.expect_request("/api/collect/").respond_with_data(body, status=status)
+    assert f"HTTP {status} response has no reference" in expect_unclear(make_settings(stub.port))
+    assert len(stub.log) == 2
 
 
 @pytest.mark.parametrize("status", [301, 302, 303, 307, 308])
-def test_a_redirect_is_unclear_and_not_followed(odd: HTTPServer, status: int) -> None:
-    elsewhere = {"Location": f"http://{HOST}:{odd.port}/elsewhere/"}
-    odd.expect_request("/api/collect/").respond_with_data("", status=status, headers=elsewhere)
-    unclear(settings(odd.port))
-    assert [request.path for request, _ in odd.log] == ["/api/token/", "/api/collect/"]
+def test_redirect_is_unclear_and_not_followed(stub: HTTPServer, status: int) -> None:
+    elsewhere = {"Location": f"http://{HOST}:{stub.port}/elsewhere/"}
+    stub.expect_request("/api/collect/").respond_with_data("", status=status, headers=elsewhere)
+    expect_unclear(make_settings(stub.port))
+    assert [request.path for request, _ in stub.log] == ["/api/token/", "/api/collect/"]
 
 
-def test_an_answer_past_the_limit_is_unclear(odd: HTTPServer) -> None:
-    odd.expect_request("/api/collect/").respond_with_data("x" * (MAX_BYTES + 1))
-    assert unclear(settings(odd.port)) == "the response is too large"
+def test_oversized_response_is_unclear(stub: HTTPServer) -> None:
+    stub.expect_request("/api/collect/").respond_with_data("x" * (MAX_RESPONSE_BYTES + 1))
+    assert expect_unclear(make_settings(stub.port)) == "the response is too large"
 
 
 @pytest.mark.parametrize("body", ["", "[]", "{}", '{"data": {}}', '{"total_balance": "much"}', '{"status": "PENDING"}'])
-def test_answers_to_looks_that_cannot_be_read_are_told(odd: HTTPServer, body: str) -> None:
+def test_unreadable_lookup_responses_raise_campay_down(stub: HTTPServer, body: str) -> None:
     for path in ("/api/transaction/r-1/", "/api/history/", "/api/balance/"):
-        odd.expect_request(path).respond_with_data(body)
-    for look in (lambda: transaction(settings(odd.port), "r-1"), lambda: find(settings(odd.port), "p-1")):
+        stub.expect_request(path).respond_with_data(body)
+    for lookup in (
+        lambda: get_transaction(make_settings(stub.port), "r-1"),
+        lambda: find_reference(make_settings(stub.port), "p-1"),
+    ):
         with pytest.raises(CampayDown):
-            look()
+            lookup()
     with pytest.raises(CampayDown):
-        ask(settings(odd.port), Campay.balance)
+        run_with_client(make_settings(stub.port), CampayClient.get_balance)
 
 
-def test_a_netrc_does_not_replace_our_token(odd: HTTPServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_netrc_does_not_override_token(stub: HTTPServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     netrc = tmp_path / "netrc"
     netrc.write_text(f"machine {HOST} login somebody password else\n")
     monkeypatch.setenv("NETRC", str(netrc))
-    odd.expect_request("/api/collect/").respond_with_json({"reference": "r-1"})
-    collect(settings(odd.port))
-    assert odd.log[-1][0].headers["Authorization"] == f"Token {TOKEN}"
+    stub.expect_request("/api/collect/").respond_with_json({"reference": "r-1"})
+    collect(make_settings(stub.port))
+    assert stub.log[-1][0].headers["Authorization"] == f"Token {TOKEN}"
 
 
 # Servers that are down, don't respond or disconnect
 
 
 @contextmanager
-def silent() -> Iterator[int]:
+def silent_server() -> Iterator[int]:
     """Start a server that accepts connections but never responds, and yield its port."""
-    with closing(socket.create_server((HOST, 0))) as line:
-        yield line.getsockname()[1]
+    with closing(socket.create_server((HOST, 0))) as listener:
+        yield listener.getsockname()[1]
 
 
 @pytest.fixture
-def deaf() -> Iterator[int]:
+def stalled_port() -> Iterator[int]:
     """Return a port that doesn't even accept connections, because its backlog is full."""
     with closing(socket.socket()) as full, closing(socket.socket()) as first, closing(socket.socket()) as second:
         full.bind((HOST, 0))
         full.listen(0)
-        for line in (first, second):  # the first connection fills the backlog, and the second waits forever
-            line.setblocking(False)
-            line.connect_ex(full.getsockname())
+        for sock in (first, second):  # the first connection fills the backlog, and the second waits forever
+            sock.setblocking(False)
+            sock.connect_ex(full.getsockname())
         yield full.getsockname()[1]
 
 
-class Line:
+class FaultyCampayServer:
     """A server that handles `/token/` itself, and passes the socket for any other request to `action`."""
 
     def __init__(self, action: Callable[[socket.socket], None]) -> None:
@@ -552,7 +562,7 @@ class Line:
         self.port: int = self._line.getsockname()[1]
         self._thread = threading.Thread(target=self._serve)
 
-    def __enter__(self) -> Line:
+    def __enter__(self) -> FaultyCampayServer:
         self._thread.start()
         return self
 
@@ -564,236 +574,242 @@ class Line:
     def _serve(self) -> None:
         while True:
             try:
-                line, _ = self._line.accept()
+                sock, _ = self._line.accept()
             except OSError:
                 return
-            with line, suppress(OSError):  # the client may have closed the connection
-                head = request_on(line)
+            with sock, suppress(OSError):  # the client may have closed the connection
+                head = read_request(sock)
                 if b"/token/" in head:
                     body = json.dumps({"token": TOKEN, "expires_in": 3600}).encode()
-                    line.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
+                    sock.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
                 elif head:
                     self.requests += 1
-                    self._action(line)
+                    self._action(sock)
 
 
-def request_on(line: socket.socket) -> bytes:
+def read_request(sock: socket.socket) -> bytes:
     """Read a full request and return its headers. Closing a connection with unread data would reset it."""
-    told = b""
-    while b"\r\n\r\n" not in told:
-        piece = line.recv(65536)
+    data = b""
+    while b"\r\n\r\n" not in data:
+        piece = sock.recv(65536)
         if not piece:
             return b""
-        told += piece
-    head, _, body = told.partition(b"\r\n\r\n")
+        data += piece
+    head, _, body = data.partition(b"\r\n\r\n")
     length = re.search(rb"(?i)content-length: ([0-9]+)", head)
     while length and len(body) < int(length[1]):
-        body += line.recv(65536)
+        body += sock.recv(65536)
     return head
 
 
-def reset(line: socket.socket) -> None:
-    line.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
+def reset(sock: socket.socket) -> None:
+    sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\1\0\0\0\0\0\0\0")
 
 
-def hang_up(line: socket.socket) -> None:
+def hang_up(sock: socket.socket) -> None:
     pass
 
 
-def half(line: socket.socket) -> None:
-    line.sendall(b'HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{"reference": "r-1"}')
+def send_partial_body(sock: socket.socket) -> None:
+    sock.sendall(b'HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n{"reference": "r-1"}')
 
 
-def nonsense(line: socket.socket) -> None:
-    line.sendall(b"SMTP ready\r\n\r\n")
+def send_non_http(sock: socket.socket) -> None:
+    sock.sendall(b"SMTP ready\r\n\r\n")
 
 
-@pytest.mark.parametrize("action", [reset, hang_up, half, nonsense])
-def test_a_connection_that_breaks_after_the_request_is_unclear_and_sent_once(action: Callable[..., None]) -> None:
-    with Line(action) as server:
-        unclear(settings(server.port))
+@pytest.mark.parametrize("action", [reset, hang_up, send_partial_body, send_non_http])
+def test_connection_lost_after_request_is_unclear_and_not_retried(action: Callable[..., None]) -> None:
+    with FaultyCampayServer(action) as server:
+        expect_unclear(make_settings(server.port))
         assert server.requests == 1
 
 
-def trickle_head(line: socket.socket) -> None:
-    trickle(line, b"HTTP/1.1 200 OK\r\nX-Long: ")
+def trickle_head(sock: socket.socket) -> None:
+    trickle(sock, b"HTTP/1.1 200 OK\r\nX-Long: ")
 
 
-def trickle_body(line: socket.socket) -> None:
-    trickle(line, b'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{"reference": "r-1"}')
+def trickle_body(sock: socket.socket) -> None:
+    trickle(sock, b'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{"reference": "r-1"}')
 
 
-def trickle(line: socket.socket, head: bytes) -> None:
+def trickle(sock: socket.socket, head: bytes) -> None:
     """Send one byte at a time, so that the socket's own timeout never fires."""
     with suppress(OSError):  # the client closes the connection
-        line.sendall(head)
+        sock.sendall(head)
         while True:
-            line.sendall(b" ")
+            sock.sendall(b" ")
             time.sleep(0.02)
 
 
-def say_nothing(line: socket.socket) -> None:
+def say_nothing(sock: socket.socket) -> None:
     with suppress(OSError):
-        line.recv(1)  # blocks until the client closes the connection
+        sock.recv(1)  # blocks until the client closes the connection
 
 
 @pytest.mark.parametrize("action", [trickle_head, trickle_body, say_nothing])
-def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(action: Callable[..., None]) -> None:
-    with Line(action) as server:
+def test_request_to_slow_server_times_out_at_deadline(action: Callable[..., None]) -> None:
+    with FaultyCampayServer(action) as server:
         started = time.monotonic()
-        late(settings(server.port, timeout_s=SOON_S))
-        assert time.monotonic() - started >= SOON_S
+        expect_timeout(make_settings(server.port, timeout_s=SHORT_TIMEOUT_S))
+        assert time.monotonic() - started >= SHORT_TIMEOUT_S
 
 
-def test_nobody_there_means_surely_nothing_was_charged(deaf: int) -> None:
-    assert "Connection refused. You haven't been charged" in refused(settings(free_port()), MobileMoneyDown)
-    assert "timed out after 0.4 s" in refused(settings(deaf, timeout_s=SOON_S), MobileMoneyDown)
-    nowhere = settings(1, base_url="https://campay.invalid/api", timeout_s=5)
-    assert "get a token: " in refused(nowhere, MobileMoneyDown)
+def test_unreachable_server_means_nothing_was_charged(stalled_port: int) -> None:
+    assert "Connection refused. You haven't been charged" in expect_rejected(
+        make_settings(free_port()), MobileMoneyDown
+    )
+    assert "timed out after 0.4 s" in expect_rejected(
+        make_settings(stalled_port, timeout_s=SHORT_TIMEOUT_S), MobileMoneyDown
+    )
+    nowhere = make_settings(1, base_url="https://campay.invalid/api", timeout_s=5)
+    assert "get a token: " in expect_rejected(nowhere, MobileMoneyDown)
 
 
-def test_who_is_gone_between_token_and_collect_was_asked_nothing() -> None:
+def test_server_stopping_between_token_and_collect_is_definite_failure() -> None:
     """The server stops after issuing a token. Nothing was collected, so the failure is definite."""
 
-    async def in_between(campay: Campay) -> None:
-        await campay.balance()
+    async def in_between(campay: CampayClient) -> None:
+        await campay.get_balance()
         running.close()
         await campay.collect("p-1", 10, PHONE, "Starter")
 
     with ExitStack() as running:
-        given = running.enter_context(SandboxServer()).settings()
+        config = running.enter_context(SandboxServer()).settings()
         with pytest.raises(MobileMoneyDown, match="Connection refused"):
-            ask(given, in_between)
+            run_with_client(config, in_between)
 
 
 # TLS
 
 
 @pytest.fixture(scope="module")
-def certificates(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Certificate]:
+def certificates(tmp_path_factory: pytest.TempPathFactory) -> dict[str, SelfSignedCertificate]:
     names = {"good": f"IP:{HOST}", "elsewhere": "DNS:campay.example"}
-    return {name: Certificate.make(tmp_path_factory.mktemp(name), told) for name, told in names.items()}
+    return {
+        name: SelfSignedCertificate.make(tmp_path_factory.mktemp(name), alt_name) for name, alt_name in names.items()
+    }
 
 
 @pytest.fixture(scope="module")
-def secure(request: pytest.FixtureRequest, certificates: dict[str, Certificate]) -> Iterator[HTTPServer]:
+def secure(request: pytest.FixtureRequest, certificates: dict[str, SelfSignedCertificate]) -> Iterator[HTTPServer]:
     with HTTPServer(host=HOST, ssl_context=certificates[request.param].context()) as server:
         server.expect_request("/api/token/").respond_with_json({"token": TOKEN, "expires_in": 3600})
         server.expect_request("/api/collect/").respond_with_json({"reference": "r-1"})
         yield server
 
 
-def over_tls(server: HTTPServer, authority: Certificate | None) -> Settings:
+def tls_settings(server: HTTPServer, authority: SelfSignedCertificate | None) -> Settings:
     ca_file = str(authority.file) if authority else ""
-    return settings(0, base_url=f"https://{HOST}:{server.port}/api", ca_file=ca_file)
+    return make_settings(0, base_url=f"https://{HOST}:{server.port}/api", ca_file=ca_file)
 
 
 @pytest.mark.parametrize("secure", ["good"], indirect=True)
-def test_a_server_with_a_trusted_certificate_is_accepted(
-    secure: HTTPServer, certificates: dict[str, Certificate]
-) -> None:
-    assert collect(over_tls(secure, certificates["good"])).reference == "r-1"
+def test_trusted_certificate_is_accepted(secure: HTTPServer, certificates: dict[str, SelfSignedCertificate]) -> None:
+    assert collect(tls_settings(secure, certificates["good"])).reference == "r-1"
 
 
 @pytest.mark.parametrize(
     ("secure", "authority"), [("good", None), ("good", "elsewhere"), ("elsewhere", "elsewhere")], indirect=["secure"]
 )
-def test_a_wrong_certificate_is_told_before_anything_is_sent(
-    secure: HTTPServer, authority: str | None, certificates: dict[str, Certificate]
+def test_untrusted_certificate_is_reported_before_anything_is_sent(
+    secure: HTTPServer, authority: str | None, certificates: dict[str, SelfSignedCertificate]
 ) -> None:
-    given = over_tls(secure, certificates[authority] if authority else None)
+    config = tls_settings(secure, certificates[authority] if authority else None)
     before = len(secure.log)
-    assert "its certificate isn't trusted: " in refused(given, MobileMoneyDown)
+    assert "its certificate isn't trusted: " in expect_rejected(config, MobileMoneyDown)
     assert len(secure.log) == before
 
 
-def test_a_server_without_tls_is_sent_nothing(odd: HTTPServer) -> None:
-    refused(settings(0, base_url=f"https://{HOST}:{odd.port}/api"), MobileMoneyDown)
-    assert odd.log == []
+def test_nothing_is_sent_to_server_without_tls(stub: HTTPServer) -> None:
+    expect_rejected(make_settings(0, base_url=f"https://{HOST}:{stub.port}/api"), MobileMoneyDown)
+    assert stub.log == []
 
 
-def test_certificates_that_cannot_be_read_are_told_at_the_start(tmp_path: Path) -> None:
+def test_unreadable_ca_file_is_reported_at_startup(tmp_path: Path) -> None:
     with pytest.raises(SettingsWrong, match=r"\[campay\] ca_file: .*missing\.pem"):
-        Campay(settings(1, ca_file=str(tmp_path / "missing.pem")))
+        CampayClient(make_settings(1, ca_file=str(tmp_path / "missing.pem")))
 
 
 # Cancellation, closing and queueing
 
 
 @contextmanager
-def busy(turns: module.CallThreads) -> Iterator[None]:
+def occupy_threads(pool: module.RequestThreadPool) -> Iterator[None]:
     """Keep every thread in the pool busy."""
     free = threading.Event()
     for _ in range(module.THREADS):
-        turns._threads.submit(free.wait)
+        pool._threads.submit(free.wait)
     try:
         yield
     finally:
         free.set()
 
 
-def test_what_was_asked_for_is_done_though_its_caller_leaves(server: SandboxServer) -> None:
-    async def leave(campay: Campay) -> None:
-        with busy(campay._collecting):
-            asking = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
+def test_collect_is_still_sent_after_caller_cancels(server: SandboxServer) -> None:
+    async def leave(campay: CampayClient) -> None:
+        with occupy_threads(campay._collecting):
+            task = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
             await asyncio.sleep(0)
-            asking.cancel()
+            task.cancel()
             with pytest.raises(asyncio.CancelledError):
-                await asking
+                await task
         await asyncio.to_thread(wait_until, lambda: server.sandbox.transactions)
 
-    ask(server.settings(), leave)
+    run_with_client(server.settings(), leave)
     assert server.sandbox.requests["/collect/"] == 1
 
 
 @pytest.mark.timeout(50)  # shorter than the requests' own timeout
-def test_closing_the_client_ends_its_running_requests() -> None:
-    begun = threading.Event()
+def test_closing_client_aborts_running_requests() -> None:
+    started = threading.Event()
 
-    def stay(line: socket.socket) -> None:
-        begun.set()
-        say_nothing(line)
+    def stay(sock: socket.socket) -> None:
+        started.set()
+        say_nothing(sock)
 
-    async def close(campay: Campay) -> None:
-        asking = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
-        await asyncio.to_thread(begun.wait, 10)
+    async def close(campay: CampayClient) -> None:
+        task = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
+        await asyncio.to_thread(started.wait, 10)
         campay.close()
-        with pytest.raises(Unclear, match="the gateway is shutting down"):
-            await asking
+        with pytest.raises(CollectOutcomeUnknown, match="the gateway is shutting down"):
+            await task
         with pytest.raises(MobileMoneyDown, match="the gateway is shutting down"):
             await campay.collect("p-2", 10, PHONE, "Starter")
 
-    with Line(stay) as server:
-        ask(settings(server.port, timeout_s=100), close)
+    with FaultyCampayServer(stay) as server:
+        run_with_client(make_settings(server.port, timeout_s=100), close)
 
 
-def test_whose_turn_does_not_come_in_time_is_not_sent(server: SandboxServer) -> None:
-    async def queue(campay: Campay) -> None:
-        with busy(campay._collecting):
-            asking = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
-            await asyncio.sleep(SOON_S)
+def test_request_that_times_out_in_queue_is_not_sent(server: SandboxServer) -> None:
+    async def queue(campay: CampayClient) -> None:
+        with occupy_threads(campay._collecting):
+            task = asyncio.create_task(campay.collect("p-1", 10, PHONE, "Starter"))
+            await asyncio.sleep(SHORT_TIMEOUT_S)
         with pytest.raises(MobileMoneyDown, match=r"after 0\.1 s in the queue"):
-            await asking
+            await task
 
-    ask(server.settings(timeout_s=0.1), queue)
+    run_with_client(server.settings(timeout_s=0.1), queue)
     assert server.sandbox.transactions == {}
 
 
-def test_who_buys_does_not_wait_for_those_who_look(server: SandboxServer) -> None:
-    async def buy(campay: Campay) -> str:
-        with busy(campay._looking):
-            looks = [asyncio.create_task(campay.balance()) for _ in range(module.AT_ONCE)]
+def test_collect_does_not_wait_behind_lookups(server: SandboxServer) -> None:
+    async def buy(campay: CampayClient) -> str:
+        with occupy_threads(campay._looking):
+            lookups = [asyncio.create_task(campay.get_balance()) for _ in range(module.MAX_PENDING_REQUESTS)]
             await asyncio.sleep(0)
             reference = (await campay.collect("p-1", 10, PHONE, "Starter")).reference
-        await asyncio.gather(*looks)
+        await asyncio.gather(*lookups)
         return reference
 
-    assert ask(server.settings(), buy) in server.sandbox.transactions
+    assert run_with_client(server.settings(), buy) in server.sandbox.transactions
 
 
-def test_a_request_beyond_the_limit_fails_while_the_others_still_run() -> None:
-    async def flood(campay: Campay) -> None:
-        calls = [asyncio.create_task(campay.collect("p-0", 10, PHONE, "Starter")) for _ in range(module.AT_ONCE)]
+def test_request_over_concurrency_limit_fails_while_others_keep_running() -> None:
+    async def flood(campay: CampayClient) -> None:
+        calls = [
+            asyncio.create_task(campay.collect("p-0", 10, PHONE, "Starter")) for _ in range(module.MAX_PENDING_REQUESTS)
+        ]
         await asyncio.sleep(0)
         with pytest.raises(MobileMoneyDown, match="already in progress"):
             await campay.collect("p-1", 10, PHONE, "Starter")
@@ -801,5 +817,5 @@ def test_a_request_beyond_the_limit_fails_while_the_others_still_run() -> None:
         campay.close()
         await asyncio.gather(*calls, return_exceptions=True)
 
-    with silent() as port:
-        ask(settings(port, timeout_s=100), flood)
+    with silent_server() as port:
+        run_with_client(make_settings(port, timeout_s=100), flood)

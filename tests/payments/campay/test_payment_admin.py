@@ -13,72 +13,72 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.errors import Exit
-from cloudgrpc.integrations.campay.sandbox_ledger import Transaction
-from support.clients.shell_user import Person, Terminal
+from cloudgrpc.integrations.campay.sandbox_ledger import SandboxTransaction
+from support.clients.shell_user import ShellTerminal, ShellUser
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
     from support.servers.campay_sandbox import SandboxServer
 
 pytestmark = pytest.mark.slow
 
-AT_ONCE, NEVER, FOREIGN, NOTHING_MADE = ("2376700000" + digits for digits in ("01", "12", "21", "17"))
+SUCCEEDS, STAYS_PENDING, WRONG_AMOUNT, NOT_CREATED = ("2376700000" + digits for digits in ("01", "12", "21", "17"))
 KEY = "the-admin-key-of-this-test"
 
 
 @pytest.fixture(scope="module")
-def shop(campay: SandboxServer, make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+def shop(campay: SandboxServer, make_shared_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     """Start a gateway that sells storage through the sandbox."""
     settings: dict[str, Any] = {**campay.variables(), "drive_new_account_mb": 1}
     return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 
 @pytest.fixture
-def hers(shop: Cluster, tmp_path: Path) -> User:
+def alice_user(shop: LocalCluster, tmp_path: Path) -> GrpcUser:
     return shop.enroll(f"alice-{tmp_path.name}@example.org")
 
 
 @pytest.fixture
-def alice(hers: User, tmp_path: Path) -> Person:
-    person = Person(hers.cluster, tmp_path)
-    person.is_signed_in_as(hers)
+def alice(alice_user: GrpcUser, tmp_path: Path) -> ShellUser:
+    person = ShellUser(alice_user.cluster, tmp_path)
+    person.use_session(alice_user)
     return person
 
 
-def bought(person: Person, phone: str, tier: str = "starter", status: str = "completed") -> str:
+def buy_and_wait(person: ShellUser, phone: str, tier: str = "starter", status: str = "completed") -> str:
     """Buy storage, wait until the payment reaches `status`, and return its ID."""
-    person.here("pay", "buy", "--tier", tier, "--phone", phone, "--no-wait", "--yes")
-    person.cluster.wait(lambda: newest(person)["status"] == status, what=f"a payment that is {status}")
-    return str(newest(person)["payment_id"])
+    person.run_in_process("pay", "buy", "--tier", tier, "--phone", phone, "--no-wait", "--yes")
+    person.cluster.wait(lambda: get_latest_payment(person)["status"] == status, what=f"a payment that is {status}")
+    return str(get_latest_payment(person)["payment_id"])
 
 
-def newest(person: Person) -> dict[str, object]:
-    told: dict[str, object] = json.loads(person.here("pay", "status", "--json"))
-    return told
+def get_latest_payment(person: ShellUser) -> dict[str, object]:
+    payment: dict[str, object] = json.loads(person.run_in_process("pay", "status", "--json"))
+    return payment
 
 
-def admin(cluster: Cluster, *words: str, exit_code: int = Exit.OK) -> str:
+def admin(cluster: LocalCluster, *words: str, exit_code: int = Exit.OK) -> str:
     """Run `cloudgrpc admin` and return its output. It runs in-process, which is faster than a subprocess."""
-    told = io.StringIO()
-    with redirect_stdout(told), redirect_stderr(told):
-        left = cli.run(["admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *words])
-    assert left == exit_code, told.getvalue()
-    return told.getvalue()
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
+        actual_code = cli.run(["admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *words])
+    assert actual_code == exit_code, output.getvalue()
+    return output.getvalue()
 
 
-def shown(cluster: Cluster, *words: str) -> dict[str, list[dict[str, object]]]:
-    told: dict[str, list[dict[str, object]]] = json.loads(admin(cluster, "--payments", "--json", *words))
-    return told
+def shown(cluster: LocalCluster, *words: str) -> dict[str, list[dict[str, object]]]:
+    listing: dict[str, list[dict[str, object]]] = json.loads(admin(cluster, "--payments", "--json", *words))
+    return listing
 
 
 # The admin key
 
 
-def test_without_the_right_key_nothing_is_shown(shop: Cluster, tmp_path: Path) -> None:
+def test_payment_list_requires_correct_admin_key(shop: LocalCluster, tmp_path: Path) -> None:
     missing = shop.run("admin", "--data-dir", str(tmp_path), "--payments")
     assert missing.returncode == Exit.NOT_SIGNED_IN
     assert str(tmp_path) in missing.stderr
@@ -87,7 +87,7 @@ def test_without_the_right_key_nothing_is_shown(shop: Cluster, tmp_path: Path) -
     assert KEY not in wrong.stdout + wrong.stderr
 
 
-def test_a_key_that_others_may_read_is_refused(shop: Cluster, tmp_path: Path) -> None:
+def test_admin_key_file_readable_by_others_is_rejected(shop: LocalCluster, tmp_path: Path) -> None:
     path = tmp_path / "secrets" / "admin.key"
     path.parent.mkdir()
     path.write_text(KEY)
@@ -98,39 +98,41 @@ def test_a_key_that_others_may_read_is_refused(shop: Cluster, tmp_path: Path) ->
     assert KEY not in refused.stderr
 
 
-def test_a_person_types_the_key_unseen(shop: Cluster, alice: Person) -> None:
+def test_admin_key_prompt_does_not_echo_input(shop: LocalCluster, alice: ShellUser) -> None:
     key = (shop.data / "secrets" / "admin.key").read_text().strip()
-    terminal = Terminal([sys.executable, "-m", "cloudgrpc", "admin", "--payments"], alice.folder, alice.environment)
+    terminal = ShellTerminal(
+        [sys.executable, "-m", "cloudgrpc", "admin", "--payments"], alice.folder, alice.environment
+    )
     terminal.expect_exact("Admin key")
     terminal.sendline(key)
     terminal.expect_exact("Success rate")
     assert key not in str(terminal.before)
-    assert terminal.left() == Exit.OK
+    assert terminal.wait_for_exit() == Exit.OK
 
 
 # Listing payments
 
 
-def test_operators_see_everybodys_payments_what_they_add_up_to_and_what_waits(alice: Person, hers: User) -> None:
-    bought(alice, AT_ONCE)
-    paid = bought(alice, AT_ONCE, "standard")
-    waiting = bought(alice, FOREIGN, "basic", "processing")
-    told = admin(alice.cluster, "--payments", "--user", hers.email)
-    assert told.index(waiting[:12]) < told.index(paid[:12]), "the newest first"
-    assert "Sandbox" in told
-    assert "11 XAF instead of 10 XAF" in told, "why it waits"
-    assert "3: 1 processing, 2 completed" in told
-    assert "100.0% of finished payments" in told
-    assert "20 XAF (2)" in told.splitlines()[-1], "today's bar comes last"
-    attention = admin(alice.cluster, "--payments", "--attention", "--user", hers.email)
+def test_payment_list_shows_totals_and_payments_needing_attention(alice: ShellUser, alice_user: GrpcUser) -> None:
+    buy_and_wait(alice, SUCCEEDS)
+    paid = buy_and_wait(alice, SUCCEEDS, "standard")
+    waiting = buy_and_wait(alice, WRONG_AMOUNT, "basic", "processing")
+    output = admin(alice.cluster, "--payments", "--user", alice_user.email)
+    assert output.index(waiting[:12]) < output.index(paid[:12]), "the newest first"
+    assert "Sandbox" in output
+    assert "11 XAF instead of 10 XAF" in output, "why it waits"
+    assert "3: 1 processing, 2 completed" in output
+    assert "100.0% of finished payments" in output
+    assert "20 XAF (2)" in output.splitlines()[-1], "today's bar comes last"
+    attention = admin(alice.cluster, "--payments", "--attention", "--user", alice_user.email)
     assert waiting[:12] in attention
     assert paid[:12] not in attention
 
 
-def test_payments_are_filtered_by_status_buyer_and_time(alice: Person, hers: User) -> None:
-    paid = bought(alice, AT_ONCE)
-    bought(alice, NEVER, "basic", "processing")
-    mine = ("--user", hers.email)
+def test_payment_list_filters_by_status_customer_and_time(alice: ShellUser, alice_user: GrpcUser) -> None:
+    paid = buy_and_wait(alice, SUCCEEDS)
+    buy_and_wait(alice, STAYS_PENDING, "basic", "processing")
+    mine = ("--user", alice_user.email)
 
     def found(*words: str) -> list[object]:
         return [payment["payment_id"] for payment in shown(alice.cluster, *mine, *words)["payments"]]
@@ -150,44 +152,44 @@ def test_payments_are_filtered_by_status_buyer_and_time(alice: Person, hers: Use
 # Subcommands
 
 
-def test_a_refund_takes_the_storage_back_deletes_nothing_and_makes_a_full_account_read_only(
-    alice: Person, hers: User
+def test_refund_removes_storage_keeps_files_and_makes_full_account_read_only(
+    alice: ShellUser, alice_user: GrpcUser
 ) -> None:
-    paid = bought(alice, AT_ONCE)
-    hers.upload("a.bin", bytes(2 << 20))
+    paid = buy_and_wait(alice, SUCCEEDS)
+    alice_user.upload("a.bin", bytes(2 << 20))
     subcommand = ("payment", "refund", paid[:8], "--reason", "bought twice")
     assert "--yes" in admin(alice.cluster, *subcommand, exit_code=Exit.USAGE)
-    told = admin(alice.cluster, *subcommand, "--yes")
-    assert "removed 250.0 MB of storage" in told
-    assert "quota is now 1.0 MB, with 2.0 MB used." in told
-    assert "read-only" in told
-    assert "mobile network" in told
-    assert "a.bin" in alice.here("ls")
-    assert "bought twice" in alice.here("pay", "status")
+    output = admin(alice.cluster, *subcommand, "--yes")
+    assert "removed 250.0 MB of storage" in output
+    assert "quota is now 1.0 MB, with 2.0 MB used." in output
+    assert "read-only" in output
+    assert "mobile network" in output
+    assert "a.bin" in alice.run_in_process("ls")
+    assert "bought twice" in alice.run_in_process("pay", "status")
     admin(alice.cluster, *subcommand, "--yes", exit_code=Exit.NOT_NOW)
 
 
-def test_campay_is_asked_when_an_operator_wants_it(alice: Person, campay: SandboxServer) -> None:
-    open_one = bought(alice, NEVER, "premium", "processing")
-    told = admin(alice.cluster, "payment", "reconcile", open_one, "--yes")
-    assert "is still processing" in told
-    reference = str(newest(alice)["transaction_ref"])
+def test_reconcile_command_queries_campay(alice: ShellUser, campay: SandboxServer) -> None:
+    payment_id = buy_and_wait(alice, STAYS_PENDING, "premium", "processing")
+    output = admin(alice.cluster, "payment", "reconcile", payment_id, "--yes")
+    assert "is still processing" in output
+    reference = str(get_latest_payment(alice)["transaction_ref"])
     campay.sandbox.transactions[reference].status = "SUCCESSFUL"
-    told = admin(alice.cluster, "payment", "reconcile", open_one[:8], "--yes")
-    assert "is now completed" in told
-    known = admin(alice.cluster, "payment", "reference", open_one, "another", "--yes", exit_code=Exit.NOT_NOW)
+    output = admin(alice.cluster, "payment", "reconcile", payment_id[:8], "--yes")
+    assert "is now completed" in output
+    known = admin(alice.cluster, "payment", "reference", payment_id, "another", "--yes", exit_code=Exit.NOT_NOW)
     assert reference in known
 
 
-def test_an_action_is_asked_about_once_at_a_terminal(alice: Person) -> None:
-    paid = bought(alice, AT_ONCE)
-    words = ["admin", "--data-dir", str(alice.cluster.data), "payment", "refund", paid, "--reason", "why not"]
-    terminal = Terminal([sys.executable, "-m", "cloudgrpc", *words], alice.folder, alice.environment)
+def test_refund_asks_for_confirmation_once_in_terminal(alice: ShellUser) -> None:
+    paid = buy_and_wait(alice, SUCCEEDS)
+    args = ["admin", "--data-dir", str(alice.cluster.data), "payment", "refund", paid, "--reason", "why not"]
+    terminal = ShellTerminal([sys.executable, "-m", "cloudgrpc", *args], alice.folder, alice.environment)
     terminal.expect_exact("remove the purchased storage? [y/N]")
     terminal.sendline("n")
     terminal.expect_exact("Nothing was changed.")
-    assert terminal.left() == Exit.OK
-    assert newest(alice)["status"] == "completed"
+    assert terminal.wait_for_exit() == Exit.OK
+    assert get_latest_payment(alice)["status"] == "completed"
 
 
 @pytest.mark.parametrize(
@@ -201,25 +203,25 @@ def test_an_action_is_asked_about_once_at_a_terminal(alice: Person) -> None:
     ],
     ids=" ".join,
 )
-def test_words_that_make_no_sense_are_refused(shop: Cluster, words: list[str]) -> None:
+def test_invalid_arguments_are_rejected(shop: LocalCluster, words: list[str]) -> None:
     admin(shop, *words, exit_code=Exit.USAGE)
 
 
-def test_a_payment_that_does_not_exist_is_not_found(shop: Cluster) -> None:
+def test_reconcile_of_unknown_payment_exits_with_not_found(shop: LocalCluster) -> None:
     for name in ("abcdef", "0" * 32):
         admin(shop, "payment", "reconcile", name, "--yes", exit_code=Exit.NOT_FOUND)
 
 
-def test_what_never_comes_is_ended_and_what_has_no_reference_gets_it(alice: Person, campay: SandboxServer) -> None:
+def test_admin_closes_unpaid_payment_and_sets_missing_reference(alice: ShellUser, campay: SandboxServer) -> None:
     shop = alice.cluster
-    never = bought(alice, NOTHING_MADE, status="processing")
-    told = admin(shop, "payment", "close", never[:8], "--reason", "unknown to Campay", "--yes")
-    assert "is now failed. The payment failed: unknown to Campay. No storage was added." in told
-    lost = bought(alice, NOTHING_MADE, "basic", status="processing")
-    made = Transaction(
-        lost, NOTHING_MADE, "MTN", 10, "", status="SUCCESSFUL", made_at=0
+    never = buy_and_wait(alice, NOT_CREATED, status="processing")
+    output = admin(shop, "payment", "close", never[:8], "--reason", "unknown to Campay", "--yes")
+    assert "is now failed. The payment failed: unknown to Campay. No storage was added." in output
+    lost = buy_and_wait(alice, NOT_CREATED, "basic", status="processing")
+    transaction = SandboxTransaction(
+        lost, NOT_CREATED, "MTN", 10, "", status="SUCCESSFUL", made_at=0
     )  # too old to appear in the history that the gateway requests
-    campay.sandbox.transactions[made.reference] = made
-    told = admin(shop, "payment", "reference", lost[:12], made.reference, "--yes")
-    assert f"now has the Campay reference {made.reference}." in told
-    assert "is now completed. 512.0 MB has been added" in told
+    campay.sandbox.transactions[transaction.reference] = transaction
+    output = admin(shop, "payment", "reference", lost[:12], transaction.reference, "--yes")
+    assert f"now has the Campay reference {transaction.reference}." in output
+    assert "is now completed. 512.0 MB has been added" in output

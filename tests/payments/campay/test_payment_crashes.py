@@ -11,19 +11,19 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
-from support.faults.backdating import end_leases, execute
+from support.faults.backdating import delete_leases, execute
 from support.program import FAULTS
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 pytestmark = pytest.mark.slow
 
 LAUNCHER = FAULTS / "crash_launcher.py"
-AT_ONCE = "237670000015"  # this test number succeeds after 3 s and never calls the webhook
+NO_WEBHOOK_PHONE = "237670000015"  # this test number succeeds after 3 s and never calls the webhook
 BOUGHT_BYTES = 250 << 20
 # At these crash points the request definitely wasn't sent, so the client's retry sends it.
 UNCLAIMED = ["before begin 1", "after begin 1", "before mark_requested 1"]
@@ -31,9 +31,15 @@ CLAIMED = [
     "after mark_requested 1",
     "before collect 1",
 ]  # as far as the restarted gateway knows, the request may have been sent
-SENT = ["after collect 1", "before collected 1", "after collected 1", "before complete 1", "after complete 1"]
+SENT = [
+    "after collect 1",
+    "before record_reference 1",
+    "after record_reference 1",
+    "before complete 1",
+    "after complete 1",
+]
 SHORT_RUN = {"after mark_requested 1", "after collect 1", "before complete 1"}
-MOMENTS = [
+CRASH_POINTS = [
     pytest.param(moment, marks=[] if moment in SHORT_RUN else [pytest.mark.soak], id=moment)
     for moment in UNCLAIMED + CLAIMED + SENT
 ]
@@ -46,9 +52,9 @@ def campay() -> Iterator[SandboxServer]:
 
 
 @pytest.mark.sample
-@pytest.mark.parametrize("moment", MOMENTS)
-def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
-    make_cluster: Callable[..., Cluster], campay: SandboxServer, monkeypatch: pytest.MonkeyPatch, moment: str
+@pytest.mark.parametrize("moment", CRASH_POINTS)
+def test_gateway_crash_loses_no_money_and_never_charges_twice(
+    make_cluster: Callable[..., LocalCluster], campay: SandboxServer, monkeypatch: pytest.MonkeyPatch, moment: str
 ) -> None:
     settings = {**campay.variables(), "payments_look_s": 0.2}
     cluster = make_cluster(nodes=1, capacity_gb=100, start=False, **settings)
@@ -60,19 +66,19 @@ def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
     before = alice.quota()
     orders.write_text(moment)
     with contextlib.suppress(grpc.RpcError):
-        alice.buy(AT_ONCE, request_id="one")
+        alice.buy(NO_WEBHOOK_PHONE, request_id="one")
     cluster.wait(lambda: not cluster.gateway.is_running, what="the gateway to be dead")
     orders.unlink()
     # Make the payment's next check due now, and expire the killed gateway's lease.
     execute(cluster, "UPDATE payment SET look_at = 1 WHERE state = 'processing'")
-    end_leases(cluster)
+    delete_leases(cluster)
     cluster.start_gateway()
-    again = alice.buy(AT_ONCE, request_id="one")
+    retried = alice.buy(NO_WEBHOOK_PHONE, request_id="one")
     if moment in CLAIMED:  # the request wasn't sent, but the gateway can't know that and must not resend it
         assert len(campay.sandbox.transactions) == 0
-        assert again.payment.status == "processing"
+        assert retried.payment.status == "processing"
         assert alice.quota() == before
         return
-    cluster.wait(lambda: alice.payment(again.payment_id).status == "completed", what="the room")
+    cluster.wait(lambda: alice.payment(retried.payment_id).status == "completed", what="the room")
     assert len(campay.sandbox.transactions) == 1
     assert alice.quota() == before + BOUGHT_BYTES

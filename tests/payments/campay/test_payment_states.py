@@ -13,27 +13,32 @@ from cloudgrpc.core.payments.payment_states import (
     CREDITABLE,
     GIVE_UP_US,
     OPEN,
-    Expected,
-    Record,
-    State,
-    Verdict,
-    judge,
-    wait_us,
+    CampayRecord,
+    ExpectedCampayRecord,
+    PaymentState,
+    PaymentVerdict,
+    evaluate_record,
+    poll_delay_us,
 )
 
 pytestmark = pytest.mark.quick
 
 SECOND = 1_000_000
-EXPECTED = Expected("reference", "a" * 32, 500)
-RECORD = Record("reference", "a" * 32, 500, "XAF", "SUCCESSFUL")
+EXPECTED = ExpectedCampayRecord("reference", "a" * 32, 500)
+RECORD = CampayRecord("reference", "a" * 32, 500, "XAF", "SUCCESSFUL")
 
 
 @pytest.mark.parametrize(
     ("status", "verdict"),
-    [("SUCCESSFUL", Verdict.COMPLETE), ("FAILED", Verdict.FAIL), ("PENDING", Verdict.WAIT), ("odd", Verdict.FOREIGN)],
+    [
+        ("SUCCESSFUL", PaymentVerdict.COMPLETE),
+        ("FAILED", PaymentVerdict.FAIL),
+        ("PENDING", PaymentVerdict.WAIT),
+        ("odd", PaymentVerdict.FOREIGN),
+    ],
 )
-def test_a_record_that_fits_means_what_its_status_says(status: str, verdict: Verdict) -> None:
-    assert judge(EXPECTED, replace(RECORD, status=status))[0] is verdict
+def test_matching_record_verdict_follows_its_status(status: str, verdict: PaymentVerdict) -> None:
+    assert evaluate_record(EXPECTED, replace(RECORD, status=status))[0] is verdict
 
 
 @pytest.mark.parametrize(
@@ -50,26 +55,26 @@ def test_a_record_that_fits_means_what_its_status_says(status: str, verdict: Ver
     ],
 )
 @pytest.mark.parametrize("status", ["SUCCESSFUL", "FAILED", "PENDING"])
-def test_a_record_of_something_else_is_never_believed(changed: dict[str, object], words: str, status: str) -> None:
-    verdict, why = judge(EXPECTED, replace(RECORD, status=status, **changed))  # type: ignore[arg-type]
-    assert verdict is Verdict.FOREIGN
-    assert words in str(why)
+def test_mismatched_record_is_never_trusted(changed: dict[str, object], words: str, status: str) -> None:
+    verdict, reason = evaluate_record(EXPECTED, replace(RECORD, status=status, **changed))  # type: ignore[arg-type]
+    assert verdict is PaymentVerdict.FOREIGN
+    assert words in str(reason)
 
 
 @given(st.integers(0, 2 * GIVE_UP_US), st.integers(0, 10_000))
-def test_campay_is_asked_ever_more_rarely_and_no_more_after_72_hours(age: int, looks: int) -> None:
-    wait = wait_us(age, looks)
+def test_polling_backs_off_and_stops_after_72_hours(age: int, looks: int) -> None:
+    wait = poll_delay_us(age, looks)
     assert (wait is None) == (age >= GIVE_UP_US)
     if wait is not None:
         assert wait in (5 * SECOND, 30 * SECOND, 900 * SECOND)
-        later = wait_us(age + wait, looks + 1)
+        later = poll_delay_us(age + wait, looks + 1)
         assert later is None or later >= wait
 
 
-def test_campay_is_asked_every_5_s_twelve_times_then_every_30_s_then_every_15_minutes() -> None:
+def test_polling_runs_every_5_s_twelve_times_then_every_30_s_then_every_15_minutes() -> None:
     age, waits = 0, []
-    for looks in range(12 + 118 + 3):
-        wait = wait_us(age, looks)
+    for poll_count in range(12 + 118 + 3):
+        wait = poll_delay_us(age, poll_count)
         assert wait is not None
         waits.append(wait // SECOND)
         age += wait
@@ -78,27 +83,29 @@ def test_campay_is_asked_every_5_s_twelve_times_then_every_30_s_then_every_15_mi
     assert waits[130:] == [900] * 3
 
 
-def test_what_has_failed_is_asked_about_seldom() -> None:
-    assert [wait_us(age, 0, has_failed=True) for age in (0, 60 * SECOND, GIVE_UP_US)] == [900 * SECOND] * 2 + [None]
+def test_failed_payment_is_polled_rarely() -> None:
+    assert [poll_delay_us(age, 0, has_failed=True) for age in (0, 60 * SECOND, GIVE_UP_US)] == [900 * SECOND] * 2 + [
+        None
+    ]
 
 
-def test_what_is_open_or_may_still_credit_is_never_what_was_granted_or_paid_back() -> None:
-    settled = {State.COMPLETED, State.REFUNDED}
+def test_open_and_creditable_states_exclude_completed_and_refunded() -> None:
+    settled = {PaymentState.COMPLETED, PaymentState.REFUNDED}
     assert not settled & {*OPEN, *CREDITABLE}
-    assert set(State) - settled - {State.PENDING} == set(CREDITABLE)
+    assert set(PaymentState) - settled - {PaymentState.PENDING} == set(CREDITABLE)
 
 
 @pytest.mark.parametrize(("mode", "charged"), [("production", 500), ("demo", 10), ("sandbox", 10), ("", 500)])
-def test_the_demo_charges_little_and_production_the_price(mode: str, charged: int) -> None:
+def test_demo_and_sandbox_charge_small_amount_and_production_charges_full_price(mode: str, charged: int) -> None:
     assert charged_xaf(500, mode, 10) == charged
     assert charged_xaf(5, mode, 10) == 5
 
 
 @pytest.mark.parametrize("is_unclear", [False, True])
-@pytest.mark.parametrize("state", State)
-def test_every_state_has_words(state: State, is_unclear: bool) -> None:
+@pytest.mark.parametrize("state", PaymentState)
+def test_every_payment_state_has_description(state: PaymentState, is_unclear: bool) -> None:
     if is_unclear and f"unclear {state}" not in DESCRIPTIONS:
         return
-    words = describe_state(state, is_unclear=is_unclear, reason="no", storage_bytes=1 << 20, ussd_code="*126#")
-    assert words.endswith(".")
-    assert "{" not in words
+    description = describe_state(state, is_unclear=is_unclear, reason="no", storage_bytes=1 << 20, ussd_code="*126#")
+    assert description.endswith(".")
+    assert "{" not in description

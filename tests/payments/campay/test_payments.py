@@ -9,24 +9,24 @@ import pytest
 import requests
 
 from cloudgrpc.config import MIB
-from cloudgrpc.integrations.campay.webhook import signature_of
+from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, refused
-from support.cluster import Cluster
+from support.clients.grpc_user import CALL_S, rejected
+from support.cluster import LocalCluster
 from support.every_rpc import admin_key
 from support.program import HOST, free_port
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer
-from support.settings import CALM
+from support.settings import IDLE
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster as AnyCluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster as AnyCluster
     from support.servers.postgres import Database
 
-AT_ONCE, WAITING, TWICE = ("2376700000" + digits for digits in ("01", "12", "14"))
+PAYS_IMMEDIATELY, STAYS_PENDING, NOTIFIES_TWICE = ("2376700000" + digits for digits in ("01", "12", "14"))
 BOUGHT_BYTES = 250 * MIB
 
 
@@ -36,8 +36,8 @@ def shop(campay: SandboxServer, tmp_path_factory: pytest.TempPathFactory) -> Ite
     port = free_port()
     campay.sandbox.webhook_url = f"http://{HOST}:{port}/webhooks/campay"
     folder = tmp_path_factory.mktemp("shop")
-    sells = {**campay.variables(), "http_port": port, "limits_admin_tries_per_hour": 5}
-    cluster = Cluster(folder, nodes=1, capacity_gb=500, **CALM, **sells)  # type: ignore[arg-type]
+    payment_settings = {**campay.variables(), "http_port": port, "limits_admin_tries_per_hour": 5}
+    cluster = LocalCluster(folder, nodes=1, capacity_gb=500, **IDLE, **payment_settings)  # type: ignore[arg-type]
     try:
         yield cluster.start()
     finally:
@@ -45,59 +45,69 @@ def shop(campay: SandboxServer, tmp_path_factory: pytest.TempPathFactory) -> Ite
 
 
 @pytest.fixture
-def alice(shop: AnyCluster, tmp_path: Path) -> User:
+def alice(shop: AnyCluster, tmp_path: Path) -> GrpcUser:
     return shop.enroll(f"alice-{tmp_path.name}@example.org")
 
 
-def state_of(shop: AnyCluster, payment_id: str) -> str:
+def read_state(shop: AnyCluster, payment_id: str) -> str:
     """Return the payment's state from the database, without asking Campay."""
     return str(shop.rows(f"SELECT state FROM payment WHERE payment_id = '{payment_id}'")[0][0])
 
 
-@pytest.mark.parametrize(("phone", "rings"), [(AT_ONCE, 1), (TWICE, 2)], ids=["rung once", "rung twice"])
-def test_a_webhook_alone_brings_the_storage_and_only_once(
-    campay: SandboxServer, shop: AnyCluster, alice: User, phone: str, rings: int
+@pytest.mark.parametrize(
+    ("phone", "rings"), [(PAYS_IMMEDIATELY, 1), (NOTIFIES_TWICE, 2)], ids=["rung once", "rung twice"]
+)
+def test_webhook_alone_grants_storage_exactly_once(
+    campay: SandboxServer, shop: AnyCluster, alice: GrpcUser, phone: str, rings: int
 ) -> None:
     before = alice.quota()
     payment = alice.buy(phone)
     assert payment.amount_xaf == 10
-    rung = f"webhook for {payment.transaction_ref}: 200"
-    shop.wait(lambda: campay.told.count(rung) == rings, what="the webhook")
-    shop.wait(lambda: state_of(shop, payment.payment_id) == "completed", what="the webhook's effect")
+    log_line = f"webhook for {payment.transaction_ref}: 200"
+    shop.wait(lambda: campay.told.count(log_line) == rings, what="the webhook")
+    shop.wait(lambda: read_state(shop, payment.payment_id) == "completed", what="the webhook's effect")
     assert alice.quota() == before + BOUGHT_BYTES
-    seen = alice.payment(payment.payment_id)
-    assert (seen.status, seen.storage_added, seen.quota_bytes) == ("completed", BOUGHT_BYTES, before + BOUGHT_BYTES)
+    checked = alice.payment(payment.payment_id)
+    assert (checked.status, checked.storage_added, checked.quota_bytes) == (
+        "completed",
+        BOUGHT_BYTES,
+        before + BOUGHT_BYTES,
+    )
 
 
 @pytest.mark.parametrize("quantity", [-1, -(2**31), 101, 2**31 - 1])
-def test_a_quantity_out_of_range_is_refused(shop: AnyCluster, alice: User, quantity: int) -> None:
+def test_purchase_rejects_quantity_out_of_range(shop: AnyCluster, alice: GrpcUser, quantity: int) -> None:
     request = pb.InitiatePaymentRequest(
-        session_token=alice.token, tier_id="starter", provider="mtn_momo", phone_number=AT_ONCE, quantity=quantity
+        session_token=alice.token,
+        tier_id="starter",
+        provider="mtn_momo",
+        phone_number=PAYS_IMMEDIATELY,
+        quantity=quantity,
     )
-    with refused("INVALID_ARGUMENT"):
+    with rejected("INVALID_ARGUMENT"):
         shop.payments.InitiatePayment(request, timeout=CALL_S)
     assert not shop.rows(f"SELECT 1 FROM payment WHERE email = '{alice.email}'")
 
 
-def test_a_client_that_knows_only_the_contract_buys(shop: AnyCluster, alice: User) -> None:
+def test_purchase_works_with_plain_grpc_client(shop: AnyCluster, alice: GrpcUser) -> None:
     tiers = shop.payments.GetStorageTiers(pb.GetStorageTiersRequest(), timeout=CALL_S).tiers
     assert [(tier.tier_id, tier.price_xaf) for tier in tiers][:2] == [("starter", 500), ("basic", 900)]
-    begun = alice.buy(AT_ONCE, "basic")
-    assert (begun.success, len(begun.payment_id)) == (True, 32)
-    shop.wait(lambda: alice.payment(begun.payment_id).status == "completed", what="the payment to be completed")
+    payment = alice.buy(PAYS_IMMEDIATELY, "basic")
+    assert (payment.success, len(payment.payment_id)) == (True, 32)
+    shop.wait(lambda: alice.payment(payment.payment_id).status == "completed", what="the payment to be completed")
     (record,) = shop.payments.GetPaymentHistory(
         pb.GetPaymentHistoryRequest(session_token=alice.token, limit=5), timeout=CALL_S
     ).payments
     assert (record.tier_name, record.storage_bytes, record.status) == ("Basic", 512 * MIB, "completed")
 
 
-def test_eight_clients_that_look_at_once_are_granted_once(campay: SandboxServer, alice: User) -> None:
-    before, payment = alice.quota(), alice.buy(WAITING)
+def test_concurrent_status_checks_grant_storage_once(campay: SandboxServer, alice: GrpcUser) -> None:
+    before, payment = alice.quota(), alice.buy(STAYS_PENDING)
     campay.sandbox.settle(payment.transaction_ref, "SUCCESSFUL")
     with ThreadPoolExecutor(8) as clients:
-        seen = list(clients.map(lambda _: alice.payment(payment.payment_id), range(8)))
-    assert {one.status for one in seen} == {"completed"}
-    assert {one.quota_bytes for one in seen} == {before + BOUGHT_BYTES}
+        checked = list(clients.map(lambda _: alice.payment(payment.payment_id), range(8)))
+    assert {response.status for response in checked} == {"completed"}
+    assert {response.quota_bytes for response in checked} == {before + BOUGHT_BYTES}
 
 
 @pytest.mark.parametrize(
@@ -105,103 +115,105 @@ def test_eight_clients_that_look_at_once_are_granted_once(campay: SandboxServer,
     [
         "",
         "nonsense",
-        signature_of({"iat": 1}, "another-key-than-the-one-it-has"),
+        sign_claims({"iat": 1}, "another-key-than-the-one-it-has"),
         "eyJhbGciOiJub25lIiwidHlwIjoiSldUIn0.e30.",
     ],
     ids=["missing", "nonsense", "another key", "none"],
 )
-def test_a_webhook_that_is_not_campays_changes_nothing(
-    campay: SandboxServer, shop: AnyCluster, alice: User, signature: str
+def test_webhook_with_invalid_signature_changes_nothing(
+    campay: SandboxServer, shop: AnyCluster, alice: GrpcUser, signature: str
 ) -> None:
-    payment = alice.buy(WAITING)
+    payment = alice.buy(STAYS_PENDING)
     campay.sandbox.settle(payment.transaction_ref, "SUCCESSFUL")
-    asked = campay.sandbox.requests.total()
+    request_count = campay.sandbox.requests.total()
     assert campay.sandbox.send_webhook(payment.transaction_ref, signature=signature) == 403
-    assert (state_of(shop, payment.payment_id), campay.sandbox.requests.total()) == ("processing", asked)
+    assert (read_state(shop, payment.payment_id), campay.sandbox.requests.total()) == ("processing", request_count)
 
 
-def test_what_a_signed_webhook_says_is_not_believed(campay: SandboxServer, shop: AnyCluster, alice: User) -> None:
-    payment = alice.buy(WAITING)
-    asked = campay.sandbox.requests["/transaction/"]
+def test_signed_webhook_is_verified_with_campay(campay: SandboxServer, shop: AnyCluster, alice: GrpcUser) -> None:
+    payment = alice.buy(STAYS_PENDING)
+    request_count = campay.sandbox.requests["/transaction/"]
     assert campay.sandbox.send_webhook(payment.transaction_ref, status="SUCCESSFUL", amount="1000000") == 200
-    shop.wait(lambda: campay.sandbox.requests["/transaction/"] > asked, what="Campay to be asked")
+    shop.wait(lambda: campay.sandbox.requests["/transaction/"] > request_count, what="Campay to be asked")
     assert alice.payment(payment.payment_id).status == "processing"
     unknown = requests.get(
         campay.sandbox.webhook_url,
-        params={"external_reference": "0" * 32, "signature": signature_of({}, WEBHOOK_KEY)},
+        params={"external_reference": "0" * 32, "signature": sign_claims({}, WEBHOOK_KEY)},
         timeout=CALL_S,
     )
     assert unknown.status_code == 200
 
 
-def test_a_session_that_ended_sees_no_tiers_of_its_own(shop: AnyCluster, alice: User) -> None:
-    with refused("UNAUTHENTICATED", "session_ended"):
+def test_tier_list_rejects_invalid_session(shop: AnyCluster, alice: GrpcUser) -> None:
+    with rejected("UNAUTHENTICATED", "session_ended"):
         shop.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token="gone"), timeout=CALL_S)
 
 
-def test_what_is_sold_out_is_told_to_operators(shop: AnyCluster, alice: User) -> None:
+def test_sold_out_purchase_records_event_for_admins(shop: AnyCluster, alice: GrpcUser) -> None:
     shop.change("UPDATE node SET capacity_bytes = 1")
     try:
-        with refused("RESOURCE_EXHAUSTED", "sold_out"):
-            alice.buy(WAITING)
+        with rejected("RESOURCE_EXHAUSTED", "sold_out"):
+            alice.buy(STAYS_PENDING)
     finally:
         shop.change(f"UPDATE node SET capacity_bytes = {500 << 30}")
     shop.wait(lambda: bool(shop.rows("SELECT 1 FROM event WHERE kind = 'refused.sold_out'")), what="its event")
-    assert alice.buy(WAITING).success
+    assert alice.buy(STAYS_PENDING).success
 
 
-def test_other_clients_get_the_amount_the_totals_and_the_list(shop: AnyCluster, alice: User) -> None:
+def test_released_rpcs_return_payment_amount_totals_and_list(shop: AnyCluster, alice: GrpcUser) -> None:
     key = admin_key(shop)
     before = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
-    paid = alice.buy(AT_ONCE)
+    paid = alice.buy(PAYS_IMMEDIATELY)
     assert {field.number: value for field, value in paid.ListFields()}.items() >= {(5, 10), (6, 10)}
-    shop.wait(lambda: state_of(shop, paid.payment_id) == "completed")
-    waiting = alice.buy(WAITING)
+    shop.wait(lambda: read_state(shop, paid.payment_id) == "completed")
+    waiting = alice.buy(STAYS_PENDING)
     after = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
     released_totals = [field.name for field in after.DESCRIPTOR.fields if 2 <= field.number <= 7]
-    grown = [getattr(after, name) - getattr(before, name) for name in released_totals]
-    assert grown == [2, 1, 1, 0, 10, BOUGHT_BYTES]
+    increases = [getattr(after, name) - getattr(before, name) for name in released_totals]
+    assert increases == [2, 1, 1, 0, 10, BOUGHT_BYTES]
     for status, newest in [("", waiting), ("completed", paid)]:
         (listed,) = shop.admin.GetAllPayments(pb.GetAllPaymentsRequest(admin_key=key, limit=1, status=status)).payments
         assert (listed.payment_id, listed.email) == (newest.payment_id, alice.email)
 
 
-def test_who_guesses_the_admin_key_is_soon_not_heard_at_all(shop: AnyCluster) -> None:
+def test_wrong_admin_keys_lock_out_even_the_correct_key(shop: AnyCluster) -> None:
     def ask(key: str) -> None:
         shop.admin.GetPaymentTotals(pb.PaymentTotalsRequest(admin_key=key), timeout=CALL_S)
 
     for _ in range(50):
         ask(admin_key(shop))
     for _ in range(5):
-        with refused("UNAUTHENTICATED", "admin_key_wrong"):
+        with rejected("UNAUTHENTICATED", "admin_key_wrong"):
             ask("a guess of sixteen")
     for key in ("another guess of it", admin_key(shop)):
-        with refused("RESOURCE_EXHAUSTED", "too_many_tries"):
+        with rejected("RESOURCE_EXHAUSTED", "too_many_tries"):
             ask(key)
 
 
-def test_without_an_account_at_campay_nothing_is_sold_and_the_rest_works(calm: AnyCluster, tmp_path: Path) -> None:
-    bob = calm.enroll(f"bob-{tmp_path.name}@example.org")
-    with refused("UNAVAILABLE", "payments_off"):
-        bob.buy(AT_ONCE)
-    told = calm.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=bob.token), timeout=CALL_S)
-    assert (told.mode, len(told.tiers)) == ("", 4)
-    assert calm.payments.GetPaymentHistory(pb.GetPaymentHistoryRequest(session_token=bob.token), timeout=CALL_S).success
+def test_missing_campay_account_disables_purchases_only(idle_cluster: AnyCluster, tmp_path: Path) -> None:
+    bob = idle_cluster.enroll(f"bob-{tmp_path.name}@example.org")
+    with rejected("UNAVAILABLE", "payments_off"):
+        bob.buy(PAYS_IMMEDIATELY)
+    response = idle_cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=bob.token), timeout=CALL_S)
+    assert (response.mode, len(response.tiers)) == ("", 4)
+    assert idle_cluster.payments.GetPaymentHistory(
+        pb.GetPaymentHistoryRequest(session_token=bob.token), timeout=CALL_S
+    ).success
 
 
-def test_a_gateway_for_real_customers_refuses_a_sandbox(
+def test_production_gateway_rejects_campay_sandbox(
     campay: SandboxServer, tmp_path: Path, postgres_database: Database
 ) -> None:
-    on_postgres = Cluster(tmp_path / "one", nodes=0, database=postgres_database, **campay.variables())  # type: ignore[arg-type]
-    beyond = Cluster(
+    on_postgres = LocalCluster(tmp_path / "one", nodes=0, database=postgres_database, **campay.variables())  # type: ignore[arg-type]
+    on_all_interfaces = LocalCluster(
         tmp_path / "two", nodes=0, gateway_host="0.0.0.0", cluster_allow_plaintext=True, **campay.variables()
     )  # type: ignore[arg-type]
-    for cluster, words in ((on_postgres, ()), (beyond, ("--host", "0.0.0.0"))):
-        ran = cluster.run("gateway", *words)
-        assert ran.returncode == 2
-        assert "points to a local sandbox" in ran.stderr
+    for cluster, args in ((on_postgres, ()), (on_all_interfaces, ("--host", "0.0.0.0"))):
+        result = cluster.run("gateway", *args)
+        assert result.returncode == 2
+        assert "points to a local sandbox" in result.stderr
 
 
-def test_a_tier_has_its_short_name_and_a_name_for_people(calm: Cluster) -> None:
-    tier = calm.payments.GetStorageTiers(pb.GetStorageTiersRequest(), timeout=CALL_S).tiers[0]
+def test_tier_has_short_name_and_display_name(idle_cluster: LocalCluster) -> None:
+    tier = idle_cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest(), timeout=CALL_S).tiers[0]
     assert (tier.name, tier.display_name) == ("starter", "Starter (250.0 MB)")

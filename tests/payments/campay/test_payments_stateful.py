@@ -19,17 +19,17 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockState
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay import sandbox_scenarios
-from cloudgrpc.integrations.campay.sandbox_scenarios import Reply, Scenario
+from cloudgrpc.integrations.campay.sandbox_scenarios import SandboxReply, SandboxScenario
 from cloudgrpc.meta.accounts.models import Account, Pace
 from cloudgrpc.meta.clock.models import Clock
-from cloudgrpc.meta.clock.moments import Moments, Spans
+from cloudgrpc.meta.clock.timestamp_repair import MaxDurations, TimestampRepair
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
-from support.metadata.backups import another, back_up, restore
-from support.metadata.payments import BOSS, TIER, TIMED, Shop
+from support.metadata.backups import another_database, back_up, restore
+from support.metadata.payments import ADMIN, TIER, TIMED, PaymentHarness
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
@@ -42,23 +42,23 @@ pytestmark = pytest.mark.quick
 
 # How the sandbox responds to a payment from each phone number. No payment succeeds until the test settles it.
 PHONES = {
-    "237670000090": Scenario("answers, and stays pending"),
-    "237670000091": Scenario("answers 500, but it was made", reply=Reply.ERROR),
-    "237670000092": Scenario("is cut, but it was made", reply=Reply.CUT),
-    "237670000093": Scenario("answers 500, and nothing was made", reply=Reply.ERROR, is_made=False),
-    "237670000094": Scenario("refuses", reply=Reply.REFUSED, is_made=False),
+    "237670000090": SandboxScenario("answers, and stays pending"),
+    "237670000091": SandboxScenario("answers 500, but it was made", reply=SandboxReply.ERROR),
+    "237670000092": SandboxScenario("is cut, but it was made", reply=SandboxReply.CUT),
+    "237670000093": SandboxScenario("answers 500, and nothing was made", reply=SandboxReply.ERROR, is_made=False),
+    "237670000094": SandboxScenario("refuses", reply=SandboxReply.REFUSED, is_made=False),
 }
 TIERS = st.sampled_from([TIER, "month", "week"])
 TIMED_TIERS = st.sampled_from([tier.tier_id for tier in TIMED])
 QUANTITIES = st.sampled_from([1, 1, 3])
 DAYS = st.sampled_from([1.013, 6.013, 24.013, 31.013, 340.013])
-MOMENTS = Moments(Spans(*[DAY_US] * len(fields(Spans))))
+MOMENTS = TimestampRepair(MaxDurations(*[DAY_US] * len(fields(MaxDurations))))
 REQUESTS = st.sampled_from(["", "phone", "laptop", "tablet"])
-ANY = st.integers(0, 1 << 30)
-EFFECTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
+ANY_INDEX = st.integers(0, 1 << 30)
+CRASH_POINTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
 
 
-class Ledger:
+class PrepaidTimeModel:
     """The reference model: a queue of prepaid periods, the first of which is used up day by day."""
 
     def __init__(self) -> None:
@@ -67,30 +67,34 @@ class Ledger:
 
     def valid_bytes(self, payments: list[Payment], later_days: float) -> int:
         """Return the storage granted by the completed payments, treating newly seen ones as paid today."""
-        paid = sorted((one for one in payments if one.state == State.COMPLETED), key=lambda one: one.completed_at)
+        paid = sorted(
+            (payment for payment in payments if payment.state == PaymentState.COMPLETED),
+            key=lambda payment: payment.completed_at,
+        )
         queue: list[list[Any]] = []  # each item is a payment and its remaining days
         day = 0.0
-        for new in (one for one in paid if one.days):
-            self._use(queue, self.paid_on.setdefault(new.payment_id, self.today) - day)
+        for new in (payment for payment in paid if payment.days):
+            self._consume_days(queue, self.paid_on.setdefault(new.payment_id, self.today) - day)
             day, days = self.paid_on[new.payment_id], float(new.days)
             while queue and queue[-1][0].storage_bytes < new.storage_bytes:
                 old, left = queue.pop()
                 days += left * min(1, (old.price_xaf / old.days) / (new.price_xaf / new.days))
             queue.append([new, days])
-        self._use(queue, self.today + later_days - day)
+        self._consume_days(queue, self.today + later_days - day)
         return sum(
-            one.storage_bytes for one in [*(one for one in paid if not one.days), *(one for one, _ in queue[:1])]
+            payment.storage_bytes
+            for payment in [*(payment for payment in paid if not payment.days), *(payment for payment, _ in queue[:1])]
         )
 
     @staticmethod
-    def _use(queue: list[list[Any]], days: float) -> None:
+    def _consume_days(queue: list[list[Any]], days: float) -> None:
         while queue and queue[0][1] <= days:
             days -= queue.pop(0)[1]
         if queue:
             queue[0][1] -= days
 
 
-class Shopping(RuleBasedStateMachine):
+class PaymentStateMachine(RuleBasedStateMachine):
     database: Meta
     campay: SandboxServer
     request: pytest.FixtureRequest
@@ -102,32 +106,32 @@ class Shopping(RuleBasedStateMachine):
         self.database.sql("UPDATE payment SET look_at = NULL")  # only check this run's payments
         self.alice = self.database.enroll()
         self.answered: dict[str, dict[str, str]] = {}  # payment IDs by tier and request ID
-        self.at_first = self.look()[0]
+        self.at_first = self.read_account()[0]
         self.database.sql("DELETE FROM plan")
         self.database.sql("DELETE FROM clock")
-        self.ledger, self.was_restored = Ledger(), False
+        self.ledger, self.was_restored = PrepaidTimeModel(), False
         self.shop, self.second = self.gateway(), self.gateway()
 
-    def gateway(self) -> Shop:
-        return Shop(self.database.database, self.campay.settings(), more_tiers=TIMED)
+    def gateway(self) -> PaymentHarness:
+        return PaymentHarness(self.database.database, self.campay.settings(), more_tiers=TIMED)
 
     def teardown(self) -> None:
         """Check that the next maintenance runs settle every payment, regardless of what happened before."""
-        self.everything_due()
-        self.shop.run(self.shop.settling.look_due())
+        self.make_all_checks_due()
+        self.shop.run(self.shop.settling.poll_due())
         self.check_every_payment_is_granted()
-        self.the_laws_hold()
-        self.she_renews("month", 1, None)
-        self.the_laws_hold()
+        self.check_invariants()
+        self.renew("month", 1, None)
+        self.check_invariants()
         for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong expiry date only shows once it has passed
-            self.time_passes(days, None)
-            self.the_laws_hold()
+            self.advance_time(days, None)
+            self.check_invariants()
         self.shop.close()
         self.second.close()
 
     # Helpers
 
-    def look(self) -> tuple[int, list[Payment], dict[str, StorageGrant]]:
+    def read_account(self) -> tuple[int, list[Payment], dict[str, StorageGrant]]:
         """Return Alice's quota, payments and grants.
 
         This runs after every step, so it reads them all in a single transaction.
@@ -141,12 +145,12 @@ class Shopping(RuleBasedStateMachine):
 
         return self.database.run(work)
 
-    def answered_for(self, tier: str) -> dict[str, str]:
+    def payment_ids_for(self, tier: str) -> dict[str, str]:
         return self.answered.setdefault(tier, {})
 
-    def pick(self, which: int) -> Payment | None:
-        _, there, _ = self.look()
-        return there[which % len(there)] if there else None
+    def pick_payment(self, which: int) -> Payment | None:
+        _, payments, _ = self.read_account()
+        return payments[which % len(payments)] if payments else None
 
     def attempt(self, crash_at: int | None, work: Coroutine[Any, Any, Any]) -> Any:
         self.shop.fuse.left = crash_at
@@ -157,16 +161,16 @@ class Shopping(RuleBasedStateMachine):
         finally:
             self.shop.fuse.left = None
 
-    def everything_due(self) -> None:
+    def make_all_checks_due(self) -> None:
         mine = f"account_id = '{self.alice.account_id}'"
         self.database.sql(f"UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL AND {mine}")
 
-    def turn_clock(self, days: float) -> None:
+    def shift_clock(self, days: float) -> None:
         self.database.age("storage_grant", "granted_at", int(days * DAY_US))
         for column in ("until_at", "ended_at", "settled_at", "check_at"):
             self.database.age("plan", column, int(days * DAY_US), f"{column} > 0")
 
-    def paid_at_campay(self, tier: str, quantity: int) -> None:
+    def pay_at_campay(self, tier: str, quantity: int) -> None:
         """Start a payment and confirm it on the phone, without any gateway learning of the confirmation."""
         self.buy(tier, min(PHONES), "", None, quantity)
         for made in list(self.campay.sandbox.transactions.values())[-1:]:
@@ -175,175 +179,177 @@ class Shopping(RuleBasedStateMachine):
 
     # Rules
 
-    @rule(tier=TIMED_TIERS, quantity=QUANTITIES, crash_at=EFFECTS)
-    def she_renews(self, tier: str, quantity: int, crash_at: int | None) -> None:
-        self.paid_at_campay(tier, quantity)
-        self.a_round_comes(crash_at)
+    @rule(tier=TIMED_TIERS, quantity=QUANTITIES, crash_at=CRASH_POINTS)
+    def renew(self, tier: str, quantity: int, crash_at: int | None) -> None:
+        self.pay_at_campay(tier, quantity)
+        self.run_payment_checks(crash_at)
 
-    @rule(tier=TIMED_TIERS, which=ANY)
-    def two_gateways_learn_of_a_renewal_during_a_refund(self, tier: str, which: int) -> None:
-        async def handle_webhook(shop: Shop) -> None:
+    @rule(tier=TIMED_TIERS, which=ANY_INDEX)
+    def race_renewal_webhooks_with_refund(self, tier: str, which: int) -> None:
+        async def handle_webhook(shop: PaymentHarness) -> None:
             for made in list(self.campay.sandbox.transactions.values())[-1:]:
                 await shop.settling.handle_webhook(made.external_reference, made.reference)
 
-        self.paid_at_campay(tier, 1)
+        self.pay_at_campay(tier, 1)
         others = [self.second, self.gateway()]
         with ThreadPoolExecutor(2) as pool:
-            rings = [pool.submit(shop.run, handle_webhook(shop)) for shop in others]
-            self.an_operator_pays_back(which, None)
-            for one in rings:
-                one.result()
+            futures = [pool.submit(shop.run, handle_webhook(shop)) for shop in others]
+            self.refund_as_admin(which, None)
+            for future in futures:
+                future.result()
         others[1].close()
 
-    @rule(tier=st.one_of(TIERS, TIMED_TIERS), crash_at=EFFECTS)
-    def she_redeems_a_voucher_twice(self, tier: str, crash_at: int | None) -> None:
-        before = len(self.look()[1])
-        ((_, code),) = self.shop.run(self.shop.actions.make_vouchers(BOSS, tier, 1, "", is_gift=False))
+    @rule(tier=st.one_of(TIERS, TIMED_TIERS), crash_at=CRASH_POINTS)
+    def redeem_voucher_twice(self, tier: str, crash_at: int | None) -> None:
+        before = len(self.read_account()[1])
+        ((_, code),) = self.shop.run(self.shop.actions.create_vouchers(ADMIN, tier, 1, "", is_gift=False))
         self.attempt(crash_at, self.shop.actions.redeem(self.alice, code))
         self.second.run(self.second.actions.redeem(self.alice, code))
         self.database.run(Pace.delete().execute)  # a crash counts as a wrong guess
-        assert len(self.look()[1]) == before + 1
+        assert len(self.read_account()[1]) == before + 1
 
-    @rule(days=DAYS, crash_at=EFFECTS)
-    def time_passes(self, days: float, crash_at: int | None) -> None:
-        self.turn_clock(days)
+    @rule(days=DAYS, crash_at=CRASH_POINTS)
+    def advance_time(self, days: float, crash_at: int | None) -> None:
+        self.shift_clock(days)
         self.ledger.today += days
-        self.attempt(crash_at, self.shop.actions.round())
-        self.shop.run(self.shop.actions.round())
+        self.attempt(crash_at, self.shop.actions.run_maintenance())
+        self.shop.run(self.shop.actions.run_maintenance())
 
     @rule(days=st.sampled_from([-400.37, -20.37, 20.37, 400.37]), tier=TIMED_TIERS)
-    def she_pays_while_the_clock_is_wrong(self, days: float, tier: str) -> None:
-        self.turn_clock(days)
+    def pay_with_wrong_clock(self, days: float, tier: str) -> None:
+        self.shift_clock(days)
         began_at = self.database.run(now)
         self.database.run(Clock.create, name="database", **vars(ClockState(began_at, is_confirmed=False)))
-        self.shop.run(self.shop.actions.round())
-        self.the_laws_hold()
-        self.she_redeems_a_voucher_twice(tier, None)
-        self.the_laws_hold()
-        self.turn_clock(-days)
+        self.shop.run(self.shop.actions.run_maintenance())
+        self.check_invariants()
+        self.redeem_voucher_twice(tier, None)
+        self.check_invariants()
+        self.shift_clock(-days)
         if days < 0:
             behind_us = int(-days * DAY_US)
             first_at, last_at = began_at - behind_us - MINUTE_US, self.database.run(now) - behind_us + MINUTE_US
             self.database.run(MOMENTS.postpone, first_at, last_at, behind_us)
         self.database.sql("DELETE FROM clock")
         self.database.run(MOMENTS.limit, self.database.run(now), is_confirmed=True)
-        self.shop.run(self.shop.actions.round())
+        self.shop.run(self.shop.actions.run_maintenance())
 
     @rule(tier=TIMED_TIERS, days=DAYS)
-    def a_renewal_arrives_in_a_restored_backup(self, tier: str, days: float) -> None:
+    def settle_renewal_after_restore(self, tier: str, days: float) -> None:
         # This can't be a precondition: races decide what was paid, and Hypothesis fails if its choices depend on them.
         if self.was_restored or not self.ledger.paid_on:
             return
         self.was_restored = True
-        self.paid_at_campay(tier, 1)
+        self.pay_at_campay(tier, 1)
         data, kept = back_up(self.database), (self.database, self.shop, copy.deepcopy(self.ledger))
-        with another(self.request, "sqlite", self.folder / secrets.token_hex(4)) as restored:
+        with another_database(self.request, "sqlite", self.folder / secrets.token_hex(4)) as restored:
             restore(restored, data)
             self.database = restored
             self.shop = self.gateway()
             try:
-                self.time_passes(days, None)
-                self.a_round_comes(None)
+                self.advance_time(days, None)
+                self.run_payment_checks(None)
                 self.check_every_payment_is_granted()
-                self.the_laws_hold()
+                self.check_invariants()
             finally:
                 self.shop.close()
                 self.database, self.shop, self.ledger = kept
 
-    @rule(tier=TIERS, phone=st.sampled_from(sorted(PHONES)), request=REQUESTS, crash_at=EFFECTS, quantity=QUANTITIES)
+    @rule(
+        tier=TIERS, phone=st.sampled_from(sorted(PHONES)), request=REQUESTS, crash_at=CRASH_POINTS, quantity=QUANTITIES
+    )
     def buy(self, tier: str, phone: str, request: str, crash_at: int | None, quantity: int = 1) -> None:
-        before = len(self.look()[1])
+        before = len(self.read_account()[1])
         request_id = request and f"{request}-{tier}"
         outcome = self.attempt(
             crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id, quantity=quantity)
         )
         if isinstance(outcome, tuple):
             assert outcome[0].quantity == quantity
-        if request in self.answered_for(tier):
-            assert len(self.look()[1]) == before, "a repeated request began another payment"
+        if request in self.payment_ids_for(tier):
+            assert len(self.read_account()[1]) == before, "a repeated request began another payment"
         if request and isinstance(outcome, tuple):
             payment_id = outcome[0].payment_id
-            assert self.answered_for(tier).setdefault(request, payment_id) == payment_id
+            assert self.payment_ids_for(tier).setdefault(request, payment_id) == payment_id
 
     @rule(tier=TIERS)
-    def another_device_joins(self, tier: str) -> None:
-        for request in ("", f"device-{len(self.answered_for(tier))}"):
+    def buy_from_another_device(self, tier: str) -> None:
+        for request in ("", f"device-{len(self.payment_ids_for(tier))}"):
             self.buy(tier, min(PHONES), request, None)
 
-    @rule(tier=TIERS, crash_at=EFFECTS)
-    def every_device_repeats_its_request(self, tier: str, crash_at: int | None) -> None:
-        for request in list(self.answered_for(tier)):
+    @rule(tier=TIERS, crash_at=CRASH_POINTS)
+    def retry_all_requests(self, tier: str, crash_at: int | None) -> None:
+        for request in list(self.payment_ids_for(tier)):
             self.buy(tier, min(PHONES), request, crash_at)
 
-    @rule(which=ANY, status=st.sampled_from(["SUCCESSFUL", "SUCCESSFUL", "FAILED"]))
-    def money_moves_or_not(self, which: int, status: str) -> None:
+    @rule(which=ANY_INDEX, status=st.sampled_from(["SUCCESSFUL", "SUCCESSFUL", "FAILED"]))
+    def settle_at_campay(self, which: int, status: str) -> None:
         made = [each for each in self.campay.sandbox.transactions.values() if each.status != "SUCCESSFUL"]
         if made:
             self.campay.sandbox.settle(made[which % len(made)].reference, status)
 
-    @rule(which=ANY, crash_at=EFFECTS, lies=st.booleans())
-    def the_webhook_arrives(self, which: int, crash_at: int | None, lies: bool) -> None:
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS, lies=st.booleans())
+    def deliver_webhook(self, which: int, crash_at: int | None, lies: bool) -> None:
         made = list(self.campay.sandbox.transactions.values())
         if made:
-            told = made[which % len(made)]
-            reference = made[0].reference if lies else told.reference
-            self.attempt(crash_at, self.shop.settling.handle_webhook(told.external_reference, reference))
+            transaction = made[which % len(made)]
+            reference = made[0].reference if lies else transaction.reference
+            self.attempt(crash_at, self.shop.settling.handle_webhook(transaction.external_reference, reference))
 
-    @rule(crash_at=EFFECTS)
-    def a_round_comes(self, crash_at: int | None) -> None:
-        self.everything_due()
-        self.attempt(crash_at, self.shop.settling.look_due())
+    @rule(crash_at=CRASH_POINTS)
+    def run_payment_checks(self, crash_at: int | None) -> None:
+        self.make_all_checks_due()
+        self.attempt(crash_at, self.shop.settling.poll_due())
 
-    @rule(which=ANY, crash_at=EFFECTS)
-    def the_buyer_looks(self, which: int, crash_at: int | None) -> None:
-        payment = self.pick(which)
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS)
+    def check_as_customer(self, which: int, crash_at: int | None) -> None:
+        payment = self.pick_payment(which)
         if payment:
             self.attempt(crash_at, self.shop.payments.check(self.alice, payment.payment_id))
 
-    @rule(which=ANY, crash_at=EFFECTS)
-    def the_buyer_cancels(self, which: int, crash_at: int | None) -> None:
-        payment = self.pick(which)
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS)
+    def cancel_as_customer(self, which: int, crash_at: int | None) -> None:
+        payment = self.pick_payment(which)
         if payment:
             self.attempt(crash_at, self.shop.payments.cancel(self.alice, payment.payment_id))
 
-    @rule(which=ANY, crash_at=EFFECTS)
-    def an_operator_asks(self, which: int, crash_at: int | None) -> None:
-        payment = self.pick(which)
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS)
+    def reconcile_as_admin(self, which: int, crash_at: int | None) -> None:
+        payment = self.pick_payment(which)
         if payment:
-            self.attempt(crash_at, self.shop.desk.reconcile(BOSS, payment.payment_id))
+            self.attempt(crash_at, self.shop.desk.reconcile(ADMIN, payment.payment_id))
 
-    @rule(which=ANY, of=ANY, crash_at=EFFECTS)
-    def an_operator_gives_a_reference(self, which: int, of: int, crash_at: int | None) -> None:
-        payment, made = self.pick(which), list(self.campay.sandbox.transactions)
+    @rule(which=ANY_INDEX, of=ANY_INDEX, crash_at=CRASH_POINTS)
+    def set_reference_as_admin(self, which: int, of: int, crash_at: int | None) -> None:
+        payment, made = self.pick_payment(which), list(self.campay.sandbox.transactions)
         if payment and made:
-            self.attempt(crash_at, self.shop.desk.set_reference(BOSS, payment.payment_id, made[of % len(made)]))
+            self.attempt(crash_at, self.shop.desk.set_reference(ADMIN, payment.payment_id, made[of % len(made)]))
 
-    @rule(which=ANY, crash_at=EFFECTS)
-    def an_operator_pays_back(self, which: int, crash_at: int | None) -> None:
-        payment = self.pick(which)
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS)
+    def refund_as_admin(self, which: int, crash_at: int | None) -> None:
+        payment = self.pick_payment(which)
         if payment:
-            self.attempt(crash_at, self.shop.desk.refund(BOSS, payment.payment_id, "a mistake"))
+            self.attempt(crash_at, self.shop.desk.refund(ADMIN, payment.payment_id, "a mistake"))
 
-    @rule(which=ANY, crash_at=EFFECTS)
-    def an_operator_ends_it(self, which: int, crash_at: int | None) -> None:
-        payment = self.pick(which)
+    @rule(which=ANY_INDEX, crash_at=CRASH_POINTS)
+    def close_as_admin(self, which: int, crash_at: int | None) -> None:
+        payment = self.pick_payment(which)
         if payment:
-            self.attempt(crash_at, self.shop.desk.close(BOSS, payment.payment_id, "nothing came"))
+            self.attempt(crash_at, self.shop.desk.close(ADMIN, payment.payment_id, "nothing came"))
 
     @rule()
-    def two_minutes_pass(self) -> None:
+    def advance_two_minutes(self) -> None:
         self.database.age("payment", "created_at", 120_000_000)
 
     # Invariants
 
     @invariant()
-    def the_laws_hold(self) -> None:
-        quota, payments, grants = self.look()
+    def check_invariants(self) -> None:
+        quota, payments, grants = self.read_account()
         made = list(self.campay.sandbox.transactions.values())
         granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
         # The test itself takes time, so storage that expires in the next few minutes may already have expired.
         assert quota - self.at_first in {self.ledger.valid_bytes(payments, later) for later in (0, 0.005)}
-        assert {*granted} == {each.payment_id for each in payments if each.state == State.COMPLETED}
+        assert {*granted} == {each.payment_id for each in payments if each.state == PaymentState.COMPLETED}
         vouchers = [each for each in payments if each.mode == "voucher"]
         numbers = self.database.rows("SELECT COUNT(receipt_number), COALESCE(MAX(receipt_number), 0) FROM payment")
         assert all(each.receipt_number for each in vouchers)
@@ -351,40 +357,42 @@ class Shopping(RuleBasedStateMachine):
         assert {*grants} - {each.payment_id for each in vouchers} <= {
             each.external_reference for each in made if each.status == "SUCCESSFUL"
         }
-        asked = [each.external_reference for each in made]
-        assert len(asked) == len(set(asked)), "Campay was asked twice to collect"
-        tiers = [each.tier_id for each in payments if each.state in (State.PENDING, State.PROCESSING)]
+        collected_ids = [each.external_reference for each in made]
+        assert len(collected_ids) == len(set(collected_ids)), "Campay was asked twice to collect"
+        tiers = [each.tier_id for each in payments if each.state in (PaymentState.PENDING, PaymentState.PROCESSING)]
         assert len(tiers) == len(set(tiers)), "two payments for one tier are open"
 
     def check_every_payment_is_granted(self) -> None:
-        _, payments, grants = self.look()
+        _, payments, grants = self.read_account()
         for payment in payments:
-            if payment.state == State.REFUNDED or payment.mode == "voucher":
+            if payment.state == PaymentState.REFUNDED or payment.mode == "voucher":
                 continue
-            came = [
+            successful = [
                 each
                 for each in self.campay.sandbox.transactions.values()
                 if (each.external_reference, each.status) == (payment.payment_id, "SUCCESSFUL")
             ]
-            assert bool(came) == (payment.payment_id in grants), payment.__data__
+            assert bool(successful) == (payment.payment_id in grants), payment.__data__
 
 
 @pytest.fixture
 def campay(monkeypatch: pytest.MonkeyPatch) -> Iterator[SandboxServer]:
-    for phone, play in PHONES.items():
-        monkeypatch.setitem(sandbox_scenarios.PLAYS, int(phone[-2:]), play)
+    for phone, scenario in PHONES.items():
+        monkeypatch.setitem(sandbox_scenarios.SCENARIOS, int(phone[-2:]), scenario)
     with SandboxServer() as server:
         yield server
 
 
 @pytest.mark.timeout(5400)
 @pytest.mark.lengthy
-def test_every_money_that_came_is_storage_once_whatever_happens_in_between(
+def test_each_successful_payment_grants_storage_once_in_any_event_order(
     database: Meta, campay: SandboxServer, pytestconfig: pytest.Config, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     is_long = pytestconfig.getoption("--soak")
     runs = settings(max_examples=200 if is_long else 12, stateful_step_count=60 if is_long else 20)
     machine = type(
-        "Shopping", (Shopping,), {"database": database, "campay": campay, "request": request, "folder": tmp_path}
+        "Shopping",
+        (PaymentStateMachine,),
+        {"database": database, "campay": campay, "request": request, "folder": tmp_path},
     )
     run_state_machine_as_test(machine, settings=runs)

@@ -14,9 +14,9 @@ import jwt
 import pytest
 import requests
 
-from cloudgrpc.api.http.webhook import ID_LETTERS, MAX_BYTES, build_app
+from cloudgrpc.api.http.webhook import MAX_BYTES, MAX_ID_CHARS, build_app
 from cloudgrpc.errors import DatabaseUnavailable, PortInUse
-from cloudgrpc.integrations.campay.webhook import signature_of
+from cloudgrpc.integrations.campay.webhook import sign_claims
 from cloudgrpc.servers.http_listener import HttpListener
 from support.program import HOST
 from support.servers.campay_sandbox import WEBHOOK_KEY, SandboxServer, serving
@@ -27,11 +27,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-TOLD = {"status": "SUCCESSFUL", "reference": "r-1", "external_reference": "p-1", "amount": "10"}
-OFTEN = 6_000
+PARAMS = {"status": "SUCCESSFUL", "reference": "r-1", "external_reference": "p-1", "amount": "10"}
+HIGH_RATE_LIMIT = 6_000
 
 
-class Receiver:
+class FakeWebhookHandler:
     """A stub for the gateway's payment handling. Records each notification and raises `failure` if it's set."""
 
     def __init__(self) -> None:
@@ -48,14 +48,14 @@ class Receiver:
 
 
 @pytest.fixture(scope="module")
-def shared() -> Iterator[tuple[Receiver, str]]:
-    receiver = Receiver()
-    with serving(build_app(receiver, WEBHOOK_KEY, OFTEN)) as port:
+def shared() -> Iterator[tuple[FakeWebhookHandler, str]]:
+    receiver = FakeWebhookHandler()
+    with serving(build_app(receiver, WEBHOOK_KEY, HIGH_RATE_LIMIT)) as port:
         yield receiver, f"http://{HOST}:{port}/webhooks/campay"
 
 
 @pytest.fixture
-def receiver(shared: tuple[Receiver, str]) -> Receiver:
+def receiver(shared: tuple[FakeWebhookHandler, str]) -> FakeWebhookHandler:
     receiver, _ = shared
     receiver.rung.clear()
     receiver.failure = None
@@ -63,38 +63,38 @@ def receiver(shared: tuple[Receiver, str]) -> Receiver:
 
 
 @pytest.fixture
-def url(shared: tuple[Receiver, str]) -> str:
+def url(shared: tuple[FakeWebhookHandler, str]) -> str:
     return shared[1]
 
 
 def signature(key: str = WEBHOOK_KEY, **claims: Any) -> str:
-    return signature_of({"iat": int(time.time()), **claims}, key)
+    return sign_claims({"iat": int(time.time()), **claims}, key)
 
 
-def in_query(url: str, told: dict[str, Any]) -> int:
-    return requests.get(url, params=told, timeout=10).status_code
+def send_query(url: str, params: dict[str, Any]) -> int:
+    return requests.get(url, params=params, timeout=10).status_code
 
 
-def in_query_of_post(url: str, told: dict[str, Any]) -> int:
-    return requests.post(url, params=told, timeout=10).status_code
+def post_query(url: str, params: dict[str, Any]) -> int:
+    return requests.post(url, params=params, timeout=10).status_code
 
 
-def in_form(url: str, told: dict[str, Any]) -> int:
-    return requests.post(url, data=told, timeout=10).status_code
+def post_form(url: str, params: dict[str, Any]) -> int:
+    return requests.post(url, data=params, timeout=10).status_code
 
 
-def in_json(url: str, told: dict[str, Any]) -> int:
-    return requests.post(url, json=told, timeout=10).status_code
+def post_json(url: str, params: dict[str, Any]) -> int:
+    return requests.post(url, json=params, timeout=10).status_code
 
 
-WAYS = [in_query, in_query_of_post, in_form, in_json]
+SEND_FUNCTIONS = [send_query, post_query, post_form, post_json]
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_a_signed_call_is_accepted_however_its_parameters_arrive(
-    receiver: Receiver, url: str, way: Callable[..., int]
+@pytest.mark.parametrize("way", SEND_FUNCTIONS)
+def test_signed_webhook_is_accepted_as_query_form_or_json(
+    receiver: FakeWebhookHandler, url: str, way: Callable[..., int]
 ) -> None:
-    assert way(url, {**TOLD, "signature": signature()}) == 200
+    assert way(url, {**PARAMS, "signature": signature()}) == 200
     assert receiver.rung == [("p-1", "r-1")]
 
 
@@ -102,7 +102,7 @@ def part(fields: dict[str, Any]) -> str:
     return base64.urlsafe_b64encode(json.dumps(fields).encode()).rstrip(b"=").decode()
 
 
-BAD = {
+BAD_SIGNATURES = {
     "missing": None,
     "empty": "",
     "garbage": "garbage",
@@ -118,71 +118,71 @@ BAD = {
 }
 
 
-@pytest.mark.parametrize("name", BAD)
-def test_a_bad_signature_changes_nothing(receiver: Receiver, url: str, name: str) -> None:
-    for way in WAYS:
-        told = TOLD if BAD[name] is None else {**TOLD, "signature": BAD[name]}
-        assert way(url, told) == 403
+@pytest.mark.parametrize("name", BAD_SIGNATURES)
+def test_webhook_rejects_bad_signature(receiver: FakeWebhookHandler, url: str, name: str) -> None:
+    for way in SEND_FUNCTIONS:
+        params = PARAMS if BAD_SIGNATURES[name] is None else {**PARAMS, "signature": BAD_SIGNATURES[name]}
+        assert way(url, params) == 403
     assert receiver.rung == []
 
 
-def test_a_body_that_is_no_form_and_no_json_object_says_nothing(receiver: Receiver, url: str) -> None:
+def test_webhook_rejects_malformed_body(receiver: FakeWebhookHandler, url: str) -> None:
     for body in (b"{", b"[1]", b'{"signature": 1}', b"\xff\xfe", b"[" * 10_000, b"a=1&" * 3_000):
         for kind in ("application/json", "application/x-www-form-urlencoded"):
             assert requests.post(url, data=body, headers={"Content-Type": kind}, timeout=10).status_code == 403
     assert receiver.rung == []
 
 
-def test_a_body_past_the_limit_is_not_read_however_it_comes(receiver: Receiver, url: str) -> None:
-    told = {**TOLD, "signature": signature(), "more": "x" * MAX_BYTES}
-    assert in_form(url, told) == 413
+def test_webhook_rejects_oversized_body_even_if_chunked(receiver: FakeWebhookHandler, url: str) -> None:
+    params = {**PARAMS, "signature": signature(), "more": "x" * MAX_BYTES}
+    assert post_form(url, params) == 413
     pieces = (b"x" * 1000 for _ in range(40))  # chunked, so there is no Content-Length
     assert requests.post(url, data=pieces, timeout=10).status_code == 413
     assert receiver.rung == []
 
 
-def test_who_calls_too_often_waits(receiver: Receiver) -> None:
+def test_webhook_is_rate_limited(receiver: FakeWebhookHandler) -> None:
     with serving(build_app(receiver, WEBHOOK_KEY, 3)) as port:
         url = f"http://{HOST}:{port}/webhooks/campay"
-        told = {**TOLD, "signature": signature()}
-        assert [in_query(url, told) for _ in range(4)] == [200, 200, 200, 429]
-        refused = requests.get(url, params=told, timeout=10)
+        params = {**PARAMS, "signature": signature()}
+        assert [send_query(url, params) for _ in range(4)] == [200, 200, 200, 429]
+        refused = requests.get(url, params=params, timeout=10)
         assert 0 < int(refused.headers["Retry-After"]) <= 20
     assert len(receiver.rung) == 3
 
 
-def test_bad_signatures_count_towards_the_rate_limit(receiver: Receiver) -> None:
+def test_bad_signatures_count_towards_the_rate_limit(receiver: FakeWebhookHandler) -> None:
     with serving(build_app(receiver, WEBHOOK_KEY, 2)) as port:
         url = f"http://{HOST}:{port}/webhooks/campay"
-        assert [in_query(url, TOLD) for _ in range(3)] == [403, 403, 429]
+        assert [send_query(url, PARAMS) for _ in range(3)] == [403, 403, 429]
 
 
-def test_behind_a_proxy_the_address_counts_that_the_proxy_saw(receiver: Receiver) -> None:
+def test_rate_limit_behind_proxy_uses_address_seen_by_proxy(receiver: FakeWebhookHandler) -> None:
     with serving(build_app(receiver, WEBHOOK_KEY, 1, behind_proxy=True)) as port:
         url = f"http://{HOST}:{port}/webhooks/campay"
-        told = {**TOLD, "signature": signature()}
+        params = {**PARAMS, "signature": signature()}
 
-        def call(seen: str) -> int:
-            return requests.get(url, params=told, headers={"X-Forwarded-For": seen}, timeout=10).status_code
+        def call(forwarded_for: str) -> int:
+            return requests.get(url, params=params, headers={"X-Forwarded-For": forwarded_for}, timeout=10).status_code
 
         assert [call("9.9.9.9, 10.0.0.1"), call("8.8.8.8, 10.0.0.1"), call("10.0.0.2")] == [200, 429, 200]
 
 
-def test_without_a_key_nothing_can_be_checked(receiver: Receiver) -> None:
-    with serving(build_app(receiver, "", OFTEN)) as port:
+def test_webhook_returns_503_without_webhook_key(receiver: FakeWebhookHandler) -> None:
+    with serving(build_app(receiver, "", HIGH_RATE_LIMIT)) as port:
         for signed in (signature(), jwt.encode({}, "\0" * 64, algorithm="HS256")):
-            assert in_query(f"http://{HOST}:{port}/webhooks/campay", {**TOLD, "signature": signed}) == 503
+            assert send_query(f"http://{HOST}:{port}/webhooks/campay", {**PARAMS, "signature": signed}) == 503
     assert receiver.rung == []
 
 
-def test_while_the_database_is_away_campay_is_asked_to_call_again(receiver: Receiver, url: str) -> None:
+def test_webhook_returns_503_while_database_is_unavailable(receiver: FakeWebhookHandler, url: str) -> None:
     receiver.failure = DatabaseUnavailable(reason="away")
-    assert in_query(url, {**TOLD, "signature": signature()}) == 503
+    assert send_query(url, {**PARAMS, "signature": signature()}) == 503
     receiver.failure = None
-    assert in_query(url, {**TOLD, "signature": signature()}) == 200
+    assert send_query(url, {**PARAMS, "signature": signature()}) == 200
 
 
-def test_other_paths_and_methods_are_refused(receiver: Receiver, url: str) -> None:
+def test_other_paths_and_methods_are_rejected(receiver: FakeWebhookHandler, url: str) -> None:
     site = url.removesuffix("/webhooks/campay")
     for path in ("/", "/webhooks", "/webhooks/campay/", "/webhooks/campay/x", "/docs", "//"):
         assert requests.get(site + path, timeout=10, allow_redirects=False).status_code == 404
@@ -190,36 +190,36 @@ def test_other_paths_and_methods_are_refused(receiver: Receiver, url: str) -> No
     assert receiver.rung == []
 
 
-def test_only_short_ids_of_a_call_are_passed_on_and_logged(
-    receiver: Receiver, url: str, caplog: pytest.LogCaptureFixture
+def test_webhook_passes_on_and_logs_only_sanitised_ids(
+    receiver: FakeWebhookHandler, url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     receiver.failure = DatabaseUnavailable(reason="away")
-    told = {"external_reference": "p\n\x1b[31m" + "x" * 500, "reference": "r" * 500, "operator": "0xSECRET"}
-    assert in_query(url, {**told, "signature": signature()}) == 503
+    params = {"external_reference": "p\n\x1b[31m" + "x" * 500, "reference": "r" * 500, "operator": "0xSECRET"}
+    assert send_query(url, {**params, "signature": signature()}) == 503
     ((payment_id, reference),) = receiver.rung
     assert payment_id.isprintable()
-    assert (len(payment_id), len(reference)) == (ID_LETTERS - 2, ID_LETTERS)
+    assert (len(payment_id), len(reference)) == (MAX_ID_CHARS - 2, MAX_ID_CHARS)
     assert payment_id in caplog.text
     assert "SECRET" not in caplog.text
     assert signature()[:20] not in caplog.text
 
 
-def test_who_leaves_within_the_body_leaves_no_trace(
-    receiver: Receiver, url: str, caplog: pytest.LogCaptureFixture
+def test_client_disconnect_during_body_is_ignored_silently(
+    receiver: FakeWebhookHandler, url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     port = urlsplit(url).port
-    with socket.create_connection((HOST, port)) as line:
-        line.sendall(b"POST /webhooks/campay HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nsignature=")
-    assert in_query(url, {**TOLD, "signature": signature()}) == 200
+    with socket.create_connection((HOST, port)) as connection:
+        connection.sendall(b"POST /webhooks/campay HTTP/1.1\r\nHost: x\r\nContent-Length: 1000\r\n\r\nsignature=")
+    assert send_query(url, {**PARAMS, "signature": signature()}) == 200
     assert len(receiver.rung) == 1
     assert caplog.records == []
 
 
 @pytest.mark.parametrize("method", ["GET", "POST"])
-def test_the_sandbox_rings_as_campay_does(receiver: Receiver, url: str, method: str) -> None:
+def test_sandbox_calls_webhook_like_campay(receiver: FakeWebhookHandler, url: str, method: str) -> None:
     with SandboxServer(url) as campay:
         campay.sandbox.webhook_method = method
-        answer = requests.post(
+        response = requests.post(
             f"http://{HOST}:{campay.port}/api/token/",
             json={"username": campay.settings().username, "password": campay.settings().password},
             timeout=10,
@@ -228,7 +228,7 @@ def test_the_sandbox_rings_as_campay_does(receiver: Receiver, url: str, method: 
         collected = requests.post(
             f"http://{HOST}:{campay.port}/api/collect/",
             json=request,
-            headers={"Authorization": f"Token {answer.json()['token']}"},
+            headers={"Authorization": f"Token {response.json()['token']}"},
             timeout=10,
         )
         reference = collected.json()["reference"]
@@ -240,10 +240,10 @@ def test_the_sandbox_rings_as_campay_does(receiver: Receiver, url: str, method: 
     assert len(receiver.rung) == 3
 
 
-def test_a_port_in_use_is_told_with_the_setting_to_change(receiver: Receiver) -> None:
+def test_port_in_use_error_names_setting_to_change(receiver: FakeWebhookHandler) -> None:
     with socket.create_server((HOST, 0)) as taken:
         port = taken.getsockname()[1]
-        listener = HttpListener(build_app(receiver, WEBHOOK_KEY, OFTEN), HOST, port, "[http] port")
+        listener = HttpListener(build_app(receiver, WEBHOOK_KEY, HIGH_RATE_LIMIT), HOST, port, "[http] port")
         with pytest.raises(PortInUse, match=f"Port {port} ") as refused:
             asyncio.run(listener.start())
     assert refused.value.advice == "Use [http] port to choose a different port."

@@ -7,14 +7,14 @@ from dataclasses import replace
 import pytest
 
 from cloudgrpc.core.accounts.site import SiteSettings
-from cloudgrpc.core.payments.payment_states import Listed
+from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.database import money_replay
-from cloudgrpc.meta.monitoring import census, overview
-from cloudgrpc.meta.payments import payment_lists, payments, rebuilding, shop_report, vouchers
+from cloudgrpc.meta.monitoring import cluster_totals, overview
+from cloudgrpc.meta.payments import payment_lists, payment_rebuild, payments, shop_report, vouchers
 from cloudgrpc.meta.payments.models import Payment, Voucher
-from support.metadata.backups import another, back_up, journal_of, restore
-from support.metadata.payments import PLENTY
+from support.metadata.backups import another_database, back_up, journal_records, restore
+from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, buy
 
 pytestmark = pytest.mark.quick
@@ -23,23 +23,23 @@ IN_SHILLINGS = replace(MONTH, price_xaf=100, amount_xaf=100, currency="KES")
 TIER = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 100}
 
 
-def test_no_total_adds_two_currencies(database, alice):
+def test_totals_keep_currencies_separate(database, alice):
     buy(database, alice)
     buy(database, alice, IN_SHILLINGS)
     both = {"XAF": 500, "KES": 100}
-    assert database.read(census.count, 1).revenue == both
+    assert database.read(cluster_totals.count, 1).revenue == both
     assert database.read(overview.overview).revenue_today == both
-    months = database.read(shop_report.report, "production", 0).months
+    months = database.read(shop_report.build, "production", 0).months
     assert {currency: sums["revenue_xaf"] for (_, currency), sums in months.items()} == both
-    totals = database.read(payment_lists.totals, payment_lists.Filter(), "KES")
+    totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "KES")
     assert (totals.revenue_xaf, totals.by_mode, totals.other_currencies) == (100, {"production": (100, 0)}, ["XAF"])
     assert list(totals.days.values()) == [(100, 1)]
 
 
-def test_prices_are_offered_only_in_the_currency_in_which_they_were_set(database):
+def test_prices_are_offered_only_in_their_original_currency(database):
     def prices_after(**values):
         database.run(site.change, SiteSettings(), values, [], "boss")
-        return [tier.price_xaf for tier in database.read(site.current, SiteSettings()).tiers]
+        return [tier.price_xaf for tier in database.read(site.get_current, SiteSettings()).tiers]
 
     assert prices_after(tiers=[TIER]) == [100]
     assert prices_after(currency="KES") == []
@@ -50,23 +50,23 @@ def test_prices_are_offered_only_in_the_currency_in_which_they_were_set(database
 
 
 @pytest.mark.parametrize("is_of_earlier_release", [False, True])
-def test_a_journal_brings_each_sale_back_in_its_currency(database, alice, request, tmp_path, is_of_earlier_release):
+def test_journal_replay_restores_currency_of_each_sale(database, alice, request, tmp_path, is_of_earlier_release):
     backup = back_up(database)
     database.run(vouchers.add, ["a" * 64, "b" * 64], IN_SHILLINGS, "", "boss")
-    assert database.run(vouchers.redeem, alice, "a" * 64, PLENTY, "").currency == "KES"
+    assert database.run(vouchers.redeem, alice, "a" * 64, GENEROUS_POLICY, "").currency == "KES"
     assert '"currency": "KES"' in database.rows("SELECT facts FROM notice WHERE kind = 'receipt'")[0][0]
-    records = journal_of(database)
+    records = journal_records(database)
     if is_of_earlier_release:
         for row in [*records.rows[Payment].values(), *records.rows[Voucher].values()]:
             del row["currency"]
-    with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, backup)
         restored.run(money_replay.replay, records)
         currencies = restored.rows("SELECT currency FROM payment UNION ALL SELECT currency FROM voucher")
         assert currencies == [("XAF" if is_of_earlier_release else "KES",)] * 3
 
 
-def test_a_rebuilt_payment_has_no_made_up_price_or_storage(database):
-    database.run(rebuilding.add, Listed("reference", "a" * 32, None, "SUCCESSFUL"), "production")
-    payment = database.read(payments.known, "a" * 32)
+def test_rebuilt_payment_does_not_invent_price_or_storage(database):
+    database.run(payment_rebuild.add, CampayHistoryEntry("reference", "a" * 32, None, "SUCCESSFUL"), "production")
+    payment = database.read(payments.get_payment, "a" * 32)
     assert (payment.price_xaf, payment.storage_bytes) == (0, 0)

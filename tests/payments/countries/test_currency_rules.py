@@ -8,15 +8,15 @@ import sys
 import pytest
 
 from cloudgrpc import config
-from cloudgrpc.core.accounts import countries, notices, terms
+from cloudgrpc.core.accounts import countries, notifications, terms
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import check_region, configured, international_contacts
+from cloudgrpc.core.accounts.site import check_region, from_config, international_contacts
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import phone
 from cloudgrpc.core.payments.money import check_client_currency
-from cloudgrpc.core.payments.plans import Purchase, periods
+from cloudgrpc.core.payments.plans import PlanPurchase, build_timeline
 from cloudgrpc.errors import CurrencyChanged, CurrencyUnsupported, InvalidField, PhoneWrong, SettingsWrong
-from cloudgrpc.meta.accounts.locales import is_zone
+from cloudgrpc.meta.accounts.locales import is_known_zone
 from support.program import ROOT
 
 pytestmark = pytest.mark.quick
@@ -41,18 +41,18 @@ def load(tmp_path):
         ("US", ("US", "USD", "America/New_York")),
     ],
 )
-def test_a_country_by_name_or_code_proposes_its_currency_and_time_zone(typed, expected):
+def test_country_name_or_code_suggests_currency_and_time_zone(typed, expected):
     assert countries.find(typed) == countries.Country(*expected)
 
 
-def test_every_proposal_is_accepted():
+def test_all_suggested_currencies_and_time_zones_are_valid():
     for country in countries.by_code().values():
         check_region({"country": country.code, "currency": country.currency})
-        assert not country.time_zone or is_zone(country.time_zone)
+        assert not country.time_zone or is_known_zone(country.time_zone)
 
 
 @pytest.mark.parametrize("values", [{"country": "ZZ"}, {"country": ""}, {"currency": "KSH"}, {"currency": "FRF"}])
-def test_an_unknown_country_or_currency_is_refused(values):
+def test_unknown_country_or_currency_is_rejected(values):
     with pytest.raises(InvalidField, match=r"must be a (country|currency) code"):
         check_region(values)
 
@@ -70,64 +70,64 @@ def test_an_unknown_country_or_currency_is_refused(values):
         ("CI", "07 07 12 34 56", "2250707123456"),
     ],
 )
-def test_a_mobile_number_is_read_as_its_country_writes_it(country, typed, expected):
-    assert phone.normalised(typed, country) == expected
+def test_mobile_number_is_parsed_in_local_format(country, typed, expected):
+    assert phone.normalise(typed, country) == expected
 
 
 @pytest.mark.parametrize("typed", ["", "0712 345", "020 2012345", "+237670000001", "0712 345 67x", "7" * 5000])
-def test_a_wrong_number_in_kenya_is_refused_with_a_kenyan_example(typed):
+def test_invalid_kenyan_number_is_rejected_with_kenyan_example(typed):
     with pytest.raises(PhoneWrong) as caught:
-        phone.normalised(typed, "KE")
+        phone.normalise(typed, "KE")
     assert caught.value.advice == "Use a format like 0712 123456."
     assert "237" not in str(caught.value)
 
 
-def test_only_the_contact_numbers_that_links_cannot_use_are_rewritten():
+def test_contact_numbers_are_rewritten_only_if_unusable_in_links():
     typed = {"contact_phone": "0712 345678", "contact_whatsapp": "0712 345678"}
     assert international_contacts(typed, "KE") == {"contact_whatsapp": "+254 712 345678"}
     assert international_contacts({"contact_phone": "(020) 2012345"}, "KE") == {"contact_phone": "+254 20 2012345"}
 
 
-def test_the_default_prices_are_not_offered_in_another_currency(load):
-    assert len(configured(load()).overridden_by({}).tiers) == 4
-    assert not configured(load(**KENYA)).overridden_by({}).tiers
-    assert not configured(load()).overridden_by({"currency": "KES"}).tiers
+def test_default_prices_are_not_offered_in_other_currencies(load):
+    assert len(from_config(load()).overridden_by({}).tiers) == 4
+    assert not from_config(load(**KENYA)).overridden_by({}).tiers
+    assert not from_config(load()).overridden_by({"currency": "KES"}).tiers
 
 
-def test_prices_that_an_earlier_release_stored_are_offered_only_in_xaf(load):
+def test_prices_stored_by_earlier_release_are_offered_only_in_xaf(load):
     own_prices = '[{"tier_id": "a", "name": "A", "storage_mb": 1, "price": 100}]'
-    in_kenya = configured(load(**KENYA, CLOUDGRPC_PAYMENTS_TIERS=own_prices))
+    in_kenya = from_config(load(**KENYA, CLOUDGRPC_PAYMENTS_TIERS=own_prices))
     assert [tier.price_xaf for tier in in_kenya.overridden_by({}).tiers] == [100]
     assert not in_kenya.overridden_by({"tiers": [MONTH]}).tiers
-    assert configured(load()).overridden_by({"tiers": [MONTH]}).tiers
+    assert from_config(load()).overridden_by({"tiers": [MONTH]}).tiers
 
 
-def test_a_tier_with_both_names_of_its_price_is_refused(load):
+def test_tier_with_both_price_and_price_xaf_is_rejected(load):
     with pytest.raises(SettingsWrong, match="price"):
         load(CLOUDGRPC_PAYMENTS_TIERS='[{"tier_id": "a", "name": "A", "storage_mb": 1, "price": 1, "price_xaf": 2}]')
 
 
-def test_the_terms_name_campay_only_where_it_collects(load):
+def test_terms_mention_campay_only_where_it_collects_payments(load):
     campay = {"CAMPAY_APP_USERNAME": "a", "CAMPAY_APP_PASSWORD": "b", "CLOUDGRPC_SITE_SERVER_COUNTRIES": "Kenya"}
     in_cameroon = load(**campay)
     in_kenya = load(**campay, **KENYA)
-    assert "Campay" in terms.of(configured(in_cameroon), in_cameroon).english
-    assert "Campay" not in str(terms.of(configured(in_kenya), in_kenya))
+    assert "Campay" in terms.get_current(from_config(in_cameroon), in_cameroon).english
+    assert "Campay" not in str(terms.get_current(from_config(in_kenya), in_kenya))
 
 
 @pytest.mark.parametrize(
     ("language", "currency", "expected"),
     [("en", "KES", "2,500 KES"), ("fr", "XOF", "2 500 F CFA"), ("fr", "XAF", "2 500 FCFA"), ("en", None, "2,500 FCFA")],
 )
-def test_a_receipt_has_its_currency_in_the_readers_language(language, currency, expected):
+def test_receipt_formats_currency_in_readers_language(language, currency, expected):
     facts = {"number": 1, "paid_at": 0, "tier_name": "A", "bytes": 1, "from_at": 0, "until_at": 0, "seller": ""}
     # Earlier releases stored receipts without a currency.
     facts |= {"currency": currency} if currency else {}
-    line = notices.Receipt(amount_xaf=2500, **facts).line(Locale(language))
+    line = notifications.PaymentReceipt(amount_xaf=2500, **facts).line(Locale(language))
     assert line.replace("\u00a0", " ").endswith(f" · {expected}")
 
 
-def test_a_client_buys_only_in_the_currency_that_it_showed():
+def test_client_can_buy_only_in_currency_it_displayed():
     check_client_currency("", "XAF")
     check_client_currency("KES", "KES")
     with pytest.raises(CurrencyUnsupported, match="KES, and your client is too old"):
@@ -136,16 +136,16 @@ def test_a_client_buys_only_in_the_currency_that_it_showed():
         check_client_currency("KES", "XAF")
 
 
-def test_days_left_from_another_currency_are_converted_by_size_and_not_by_price():
-    small = Purchase("a", 1000, 30, 5000, 0, currency="XAF")
-    large = Purchase("b", 4000, 30, 10, 10 * DAY_US, currency="USD")
-    assert periods([small, large])[-1].until_at == (10 + 30 + 20 // 4) * DAY_US
+def test_remaining_days_in_other_currency_are_converted_by_size_not_price():
+    small = PlanPurchase("a", 1000, 30, 5000, 0, currency="XAF")
+    large = PlanPurchase("b", 4000, 30, 10, 10 * DAY_US, currency="USD")
+    assert build_timeline([small, large])[-1].until_at == (10 + 30 + 20 // 4) * DAY_US
 
 
-def test_the_libraries_are_not_imported_for_cameroon():
+def test_babel_and_phonenumbers_are_not_imported_for_cameroon():
     code = (
-        "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.buying as buying;"
+        "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.checkout as buying;"
         "buying.normalised('670000001'); print({'babel', 'phonenumbers'} & set(sys.modules))"
     )
-    ran = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
-    assert ran.stdout.strip() == "set()"
+    result = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
+    assert result.stdout.strip() == "set()"

@@ -14,15 +14,15 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json, admin_key
-from support.clients.grpc_user import refused
-from support.clients.shell_user import Person
+from support.clients.grpc_user import rejected
+from support.clients.shell_user import ShellUser
 from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
-from support.settings import CALM
+from support.settings import IDLE
 
 pytestmark = pytest.mark.slow
 
-OF_CAMEROON = re.compile(r"XAF|FCFA|MTN|Campay|\+237")
+CAMEROON_TERMS = re.compile(r"XAF|FCFA|MTN|Campay|\+237")
 OLDER_SHELL = ((rpc.CLIENT_KEY, "shell 0.4.0 on laptop"),)
 
 
@@ -30,11 +30,11 @@ OLDER_SHELL = ((rpc.CLIENT_KEY, "shell 0.4.0 on laptop"),)
 def drive(make_cluster):
     with SandboxServer() as campay:
         yield make_cluster(
-            nodes=1, capacity_gb=100, sms_url=f"http://127.0.0.1:{free_port()}/sms", **CALM, **campay.variables()
+            nodes=1, capacity_gb=100, sms_url=f"http://127.0.0.1:{free_port()}/sms", **IDLE, **campay.variables()
         )
 
 
-def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_path):
+def test_country_change_requires_new_prices_and_keeps_old_sales_currency(drive, tmp_path):
     def voucher(tier):
         return admin_json(drive, "voucher", "add", tier, "--yes")[0]["code"]
 
@@ -62,33 +62,35 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
 
     # An admin console opened before the change must not save its prices in francs as shillings.
     stale = pb.SiteSettings(currency="XAF", tiers=[pb.TierSetting(tier_id="a", name="A", storage_mb=1, price=500)])
-    with refused("ABORTED", "currency_changed"):
+    with rejected("ABORTED", "currency_changed"):
         drive.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(drive), settings=stale, change=["tiers"]))
 
     user = drive.enroll("wanjiru@example.org")
-    wanjiru = Person(drive, tmp_path)
-    wanjiru.is_signed_in_as(user)
+    wanjiru = ShellUser(drive, tmp_path)
+    wanjiru.use_session(user)
     in_shillings = voucher("month")
     too_old = "uses KES, and your client is too old"
     assert too_old in refusal_of_older_shell(drive.payments.GetStorageTiers, pb.GetStorageTiersRequest())
     redeem = pb.RedeemVoucherRequest(session_token=user.token, code=in_shillings)
     assert too_old in refusal_of_older_shell(drive.payments.RedeemVoucher, redeem)
-    with refused("FAILED_PRECONDITION", "currency_unsupported"):
+    with rejected("FAILED_PRECONDITION", "currency_unsupported"):
         user.buy("237670000001", "month")
     (tier,) = drive.payments.GetStorageTiers(pb.GetStorageTiersRequest()).tiers
     assert (tier.price_xaf, tier.price, tier.amount, tier.currency) == (100, 100, 100, "KES")
 
     screens = [
-        wanjiru.here("pay", "tiers"),
-        wanjiru.here("pay", "redeem", in_shillings),
-        wanjiru.here("pay", "history"),
+        wanjiru.run_in_process("pay", "tiers"),
+        wanjiru.run_in_process("pay", "redeem", in_shillings),
+        wanjiru.run_in_process("pay", "history"),
         drive.history.ListNotices(pb.ListNoticesRequest(session_token=user.token)).notices[0].line,
     ]
     assert all(re.search(r"100\sKES", screen) for screen in screens)
     screens.append(
-        wanjiru.here("pay", "buy", "--tier", "month", "--phone", "670000001", "--yes", exit_code=Exit.UNAVAILABLE)
+        wanjiru.run_in_process(
+            "pay", "buy", "--tier", "month", "--phone", "670000001", "--yes", exit_code=Exit.UNAVAILABLE
+        )
     )
-    assert not OF_CAMEROON.search("".join(screens))
+    assert not CAMEROON_TERMS.search("".join(screens))
     history = pb.GetPaymentHistoryRequest(session_token=user.token)
     assert too_old in refusal_of_older_shell(drive.payments.GetPaymentHistory, history)
 
@@ -98,7 +100,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
     drive.run_round("shop")
     assert "EAT" in drive.history.ListNotices(pb.ListNoticesRequest(session_token=user.token)).notices[0].line
 
-    receipt = json.loads(wanjiru.here("pay", "redeem", in_francs, "--json"))
+    receipt = json.loads(wanjiru.run_in_process("pay", "redeem", in_francs, "--json"))
     assert (receipt["amount"], receipt["currency"]) == (500, "XAF")
     months = admin_json(drive, "sales")["months"]
     assert {month["currency"]: month["revenue"] for month in months} == {"KES": 100, "XAF": 500}
@@ -115,7 +117,7 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
         session_token=user.token, tier_id="month", provider="transfer", place_id=place.place_id, currency="KES"
     )
     payment_id = drive.payments.InitiatePayment(order).payment_id
-    wanjiru.here("pay", "claim", "QGH7KL9M2X", "--payment-id", payment_id, "--payer", "0712 345 678")
+    wanjiru.run_in_process("pay", "claim", "QGH7KL9M2X", "--payment-id", payment_id, "--payer", "0712 345 678")
     notices = pb.ListNoticesRequest(session_token=user.token)
     assert not drive.history.ListNotices(notices).sms_phone
     admin(drive, "payment", "confirm", "QGH7KL9M2X", "--amount", 100, "--yes")
@@ -126,18 +128,18 @@ def test_a_change_of_country_needs_new_prices_and_relabels_nothing(drive, tmp_pa
 
     # A renewal uses the payment number that the customer last paid to.
     admin(drive, "places", "add", "Airtel Money", "0733000900", "--holder", "Duka Ltd", "--yes")
-    assert "to M-Pesa till 555111" in wanjiru.here("pay", "renew", "--yes", exit_code=Exit.TOO_SLOW)
-    wanjiru.here("pay", "cancel", "--yes")
+    assert "to M-Pesa till 555111" in wanjiru.run_in_process("pay", "renew", "--yes", exit_code=Exit.TOO_SLOW)
+    wanjiru.run_in_process("pay", "cancel", "--yes")
 
     # With two gifts claimed, a correction without --payment-id could replace the wrong gift's transaction ID.
     order.is_gift = True
     for transaction_id in ("AGH7KL9M21", "BGH7KL9M22"):
         gift_id = drive.payments.InitiatePayment(order).payment_id
-        wanjiru.here("pay", "claim", transaction_id, "--payment-id", gift_id)
-    assert "--payment-id" in wanjiru.here("pay", "claim", "CGH7KL9M23", exit_code=Exit.USAGE)
+        wanjiru.run_in_process("pay", "claim", transaction_id, "--payment-id", gift_id)
+    assert "--payment-id" in wanjiru.run_in_process("pay", "claim", "CGH7KL9M23", exit_code=Exit.USAGE)
 
     # An order must not direct the customer to a payment number that the admin has removed.
     drive.payments.InitiatePayment(order)
-    assert "Send exactly" in wanjiru.here("pay", "status")
+    assert "Send exactly" in wanjiru.run_in_process("pay", "status")
     admin(drive, "places", "remove", "M-Pesa till", "--yes")
-    assert "Don't send money to it" in wanjiru.here("pay", "status")
+    assert "Don't send money to it" in wanjiru.run_in_process("pay", "status")

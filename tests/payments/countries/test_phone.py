@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.config import Payments
-from cloudgrpc.core.payments.phone import check_operator, masked, normalised, operator_of, prefix_of
+from cloudgrpc.core.payments.phone import check_network, get_network, mask, normalise, parse_prefix
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
 
 pytestmark = pytest.mark.quick
@@ -34,8 +34,8 @@ DIGITS = st.from_regex(r"6[0-9]{8}", fullmatch=True, alphabet="0123456789")
         "tel:+237670000001",
     ],
 )
-def test_every_usual_notation_gives_the_same_phone_number(typed: str) -> None:
-    assert normalised(typed) == "237670000001"
+def test_common_phone_formats_normalise_to_same_number(typed: str) -> None:
+    assert normalise(typed) == "237670000001"
 
 
 @pytest.mark.parametrize(
@@ -55,16 +55,16 @@ def test_every_usual_notation_gives_the_same_phone_number(typed: str) -> None:
         "237",
     ],
 )
-def test_what_is_no_number_is_refused(typed: str) -> None:
+def test_invalid_phone_number_is_rejected(typed: str) -> None:
     with pytest.raises(PhoneWrong, match=r"^phone_number: "):
-        normalised(typed)
+        normalise(typed)
 
 
 @given(DIGITS, st.sampled_from(["", "237", "+237", "00237", "+237 "]))
-def test_normalising_is_the_same_for_every_country_code_and_changes_nothing_twice(local: str, code: str) -> None:
-    number = normalised(code + local)
+def test_normalising_accepts_any_country_code_format_and_is_idempotent(local: str, code: str) -> None:
+    number = normalise(code + local)
     assert number == "237" + local
-    assert normalised(number) == number
+    assert normalise(number) == number
 
 
 @pytest.mark.parametrize(
@@ -77,36 +77,36 @@ def test_normalising_is_the_same_for_every_country_code_and_changes_nothing_twic
         ),
     ],
 )
-def test_the_prefix_tells_the_operator(local: str, operator: str) -> None:
-    assert operator_of("237" + local, PREFIXES) == operator
+def test_prefix_determines_mobile_network(local: str, operator: str) -> None:
+    assert get_network("237" + local, PREFIXES) == operator
 
 
 @pytest.mark.parametrize("local", ["660000001", "684000001", "685000001", "222000001", "639000001"])
-def test_a_number_of_neither_operator_is_refused_without_telling_it_whole(local: str) -> None:
+def test_unknown_network_is_rejected_without_revealing_full_number(local: str) -> None:
     with pytest.raises(PhoneWrong) as caught:
-        operator_of("237" + local, PREFIXES)
+        get_network("237" + local, PREFIXES)
     assert local not in str(caught.value)
 
 
-def test_the_wrong_operator_is_told_with_the_right_one() -> None:
+def test_wrong_network_error_names_correct_network() -> None:
     with pytest.raises(OperatorWrong, match="belongs to Orange Money, not to MTN MoMo") as caught:
-        check_operator("237690000001", "mtn_momo", PREFIXES)
+        check_network("237690000001", "mtn_momo", PREFIXES)
     assert "237690000001" not in str(caught.value)
-    check_operator("237690000001", "orange_money", PREFIXES)
+    check_network("237690000001", "orange_money", PREFIXES)
 
 
 @given(DIGITS)
-def test_a_masked_number_hides_five_digits(local: str) -> None:
-    hidden = masked("237" + local)
+def test_masked_number_hides_five_digits(local: str) -> None:
+    hidden = mask("237" + local)
     assert len(hidden) == 12
     assert hidden.count("*") >= 5
     assert hidden[:5] + hidden[-2:] == ("237" + local)[:5] + local[-2:]
 
 
 @pytest.mark.parametrize("told", ["654-650", "65-650", "6-"])
-def test_a_prefix_whose_ends_do_not_fit_is_no_prefix(told: str) -> None:
+def test_prefix_range_with_mismatched_bounds_is_rejected(told: str) -> None:
     if told == "6-":
-        assert prefix_of(told) == prefix_of("6")
+        assert parse_prefix(told) == parse_prefix("6")
         return
     with pytest.raises(ValueError, match=told):
-        prefix_of(told)
+        parse_prefix(told)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cloudgrpc.client.payments import named
+from cloudgrpc.client.payments import find_by_prefix
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.errors import (
     CloudError,
@@ -18,20 +18,20 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.buying import PurchaseOptions, chosen_tier, known_operator
-from cloudgrpc.shell.payments.paying import poll, raise_unless_paid
+from cloudgrpc.shell.payments.checkout import PurchaseOptions, detect_network, parse_tier_choice
+from cloudgrpc.shell.payments.payment_polling import poll, raise_unless_paid
 from cloudgrpc.terminal import countdown
-from cloudgrpc.terminal.money import mode_words
+from cloudgrpc.terminal.money import describe_mode
 
 pytestmark = pytest.mark.quick
 
 OFFERS = pb.GetStorageTiersResponse(
     mode="production", tiers=[pb.StorageTier(tier_id="starter"), pb.StorageTier(tier_id="2")]
 )
-KNOWN = [pb.PaymentRecord(payment_id=digits * 4) for digits in ("3f9c2a17", "3f9c2a18", "deadbeef")]
+KNOWN_PAYMENTS = [pb.PaymentRecord(payment_id=digits * 4) for digits in ("3f9c2a17", "3f9c2a18", "deadbeef")]
 
 
-class Clock:
+class FakePollingClock:
     """A fake clock that only advances when `pause` is called."""
 
     def __init__(self) -> None:
@@ -42,10 +42,10 @@ class Clock:
 
     def poll(self, answers: list[str | CloudError], seconds: float) -> str:
         """Poll until the payment finishes or time runs out. Return the last status received, or "" if none."""
-        told = iter(answers)
+        responses = iter(answers)
 
         def check() -> pb.CheckPaymentStatusResponse:
-            answer = next(told)
+            answer = next(responses)
             if isinstance(answer, CloudError):
                 raise answer
             return pb.CheckPaymentStatusResponse(payment=pb.PaymentRecord(status=answer))
@@ -55,27 +55,27 @@ class Clock:
 
 
 @pytest.fixture
-def clock() -> Clock:
-    return Clock()
+def clock() -> FakePollingClock:
+    return FakePollingClock()
 
 
-def test_a_payment_is_looked_at_every_two_seconds_until_it_has_ended(clock: Clock) -> None:
+def test_payment_is_polled_every_two_seconds_until_finished(clock: FakePollingClock) -> None:
     assert clock.poll(["pending", "processing", "completed"], 120) == "completed"
     assert clock.now_s == 4
 
 
-def test_a_gateway_that_is_away_for_a_moment_ends_no_waiting(clock: Clock) -> None:
-    away = GatewayUnreachable(address="x")
-    assert clock.poll([away, "processing", away, "failed"], 120) == "failed"
+def test_polling_continues_while_gateway_is_briefly_unreachable(clock: FakePollingClock) -> None:
+    unreachable = GatewayUnreachable(address="x")
+    assert clock.poll([unreachable, "processing", unreachable, "failed"], 120) == "failed"
 
 
-def test_waiting_ends_on_time_with_what_was_known_then(clock: Clock) -> None:
+def test_polling_times_out_with_last_known_status(clock: FakePollingClock) -> None:
     assert clock.poll(["processing"] * 99, 5) == "processing"
     assert clock.now_s == 5
-    assert Clock().poll([GatewayUnreachable(address="x")] * 99, 5) == ""
+    assert FakePollingClock().poll([GatewayUnreachable(address="x")] * 99, 5) == ""
 
 
-def test_a_session_that_ends_meanwhile_begins_no_second_purchase(clock: Clock) -> None:
+def test_session_expiry_during_polling_does_not_start_second_purchase(clock: FakePollingClock) -> None:
     assert clock.poll(["processing", SessionEnded()], 120) == "processing"
 
 
@@ -88,70 +88,70 @@ def test_a_session_that_ends_meanwhile_begins_no_second_purchase(clock: Clock) -
         ("processing", True, Exit.TOO_SLOW, "Don't pay again"),
     ],
 )
-def test_what_is_not_paid_has_an_exit_code_that_says_so(
+def test_unpaid_payment_raises_error_with_matching_exit_code(
     status: str, is_unclear: bool, exit_code: int, words: str
 ) -> None:
     payment = pb.PaymentRecord(payment_id="3f9c2a17" * 4, status=status, is_unclear=is_unclear, message="No money.")
-    with pytest.raises(CloudError, match=words) as told:
+    with pytest.raises(CloudError, match=words) as caught:
         raise_unless_paid(payment)
-    assert told.value.exit_code == exit_code
-    assert "3f9c2a17" in str(told.value)
+    assert caught.value.exit_code == exit_code
+    assert "3f9c2a17" in str(caught.value)
     if not is_unclear and exit_code == Exit.NOT_NOW:
-        assert isinstance(told.value, PaymentRefused | PaymentEnded)
+        assert isinstance(caught.value, PaymentRefused | PaymentEnded)
 
 
-def test_a_paid_one_is_no_failure() -> None:
+def test_completed_payment_raises_no_error() -> None:
     raise_unless_paid(pb.PaymentRecord(status="completed"))
 
 
 @pytest.mark.parametrize(
     ("left_s", "clock"), [(120, "2:00"), (119.6, "2:00"), (61, "1:01"), (9.2, "0:09"), (-3, "0:00")]
 )
-def test_the_countdown_tells_minutes_and_seconds(left_s: float, clock: str) -> None:
-    assert countdown.line("Waiting", left_s, 80) == f"Waiting {clock}"
+def test_countdown_shows_minutes_and_seconds(left_s: float, clock: str) -> None:
+    assert countdown.format_line("Waiting", left_s, 80) == f"Waiting {clock}"
 
 
-def test_the_countdown_never_folds() -> None:
+def test_countdown_line_never_wraps() -> None:
     for width in range(1, 40):
-        assert len(countdown.line("Waiting for your confirmation", 90, width)) < max(width, len("0:00") + 2)
+        assert len(countdown.format_line("Waiting for your confirmation", 90, width)) < max(width, len("0:00") + 2)
 
 
-def test_a_tier_is_chosen_by_its_number_or_its_id() -> None:
-    assert chosen_tier(OFFERS, "1").tier_id == "starter"
-    assert chosen_tier(OFFERS, "2").tier_id == "2"
-    assert chosen_tier(OFFERS, "Starter").tier_id == "starter"
+def test_tier_is_chosen_by_number_or_id() -> None:
+    assert parse_tier_choice(OFFERS, "1").tier_id == "starter"
+    assert parse_tier_choice(OFFERS, "2").tier_id == "2"
+    assert parse_tier_choice(OFFERS, "Starter").tier_id == "starter"
     for typed in ("0", "3", "-1", "gold", "²"):
         with pytest.raises(TierUnknown):
-            chosen_tier(OFFERS, typed)
+            parse_tier_choice(OFFERS, typed)
 
 
-def test_a_script_is_told_everything_that_is_missing_at_once() -> None:
-    with pytest.raises(UsageWrong) as told:
+def test_usage_error_lists_all_missing_purchase_options() -> None:
+    with pytest.raises(UsageWrong) as caught:
         PurchaseOptions(None, None, None, is_sure=False).check(OFFERS)
-    assert [option for option in ("--tier", "starter", "--phone", "--yes") if option not in str(told.value)] == []
+    assert [option for option in ("--tier", "starter", "--phone", "--yes") if option not in str(caught.value)] == []
     PurchaseOptions("starter", None, "670000001", is_sure=True).check(OFFERS)
 
 
-def test_the_operator_follows_from_the_number() -> None:
-    assert known_operator("237670000001") == "mtn_momo"
-    assert known_operator("237690000001") == "orange_money"
+def test_mobile_network_is_detected_from_number() -> None:
+    assert detect_network("237670000001") == "mtn_momo"
+    assert detect_network("237690000001") == "orange_money"
 
 
-def test_a_payment_is_named_by_how_its_id_begins() -> None:
-    assert named("DEADBE", KNOWN) is KNOWN[2]
-    assert named("3f9c2a18", KNOWN) is KNOWN[1]
-    for beginning, refusal in (("3f9c2a1", UsageWrong), ("deadb", UsageWrong), ("", UsageWrong)):
-        with pytest.raises(refusal):
-            named(beginning, KNOWN)
+def test_payment_is_found_by_id_prefix() -> None:
+    assert find_by_prefix("DEADBE", KNOWN_PAYMENTS) is KNOWN_PAYMENTS[2]
+    assert find_by_prefix("3f9c2a18", KNOWN_PAYMENTS) is KNOWN_PAYMENTS[1]
+    for prefix, error_class in (("3f9c2a1", UsageWrong), ("deadb", UsageWrong), ("", UsageWrong)):
+        with pytest.raises(error_class):
+            find_by_prefix(prefix, KNOWN_PAYMENTS)
     with pytest.raises(PaymentUnknown):
-        named("abcdef", KNOWN)
+        find_by_prefix("abcdef", KNOWN_PAYMENTS)
 
 
-def test_money_is_written_with_its_thousands() -> None:
+def test_money_is_formatted_with_thousands_separator() -> None:
     assert format_money(1500, "XAF") == "1,500 XAF"
 
 
-def test_only_a_real_sale_says_nothing_of_its_mode() -> None:
-    assert mode_words("production", 2500) == ""
-    assert "10 XAF" in mode_words("demo", 10)
-    assert "no money is charged" in mode_words("sandbox", 10)
+def test_mode_description_is_empty_only_in_production() -> None:
+    assert describe_mode("production", 2500) == ""
+    assert "10 XAF" in describe_mode("demo", 10)
+    assert "no money is charged" in describe_mode("sandbox", 10)

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.core.accounts.notices import OVER_QUOTA, GiftReceipt, Receipt
+from cloudgrpc.core.accounts.notifications import OVER_QUOTA, GiftReceipt, PaymentReceipt
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.payments import payments
@@ -18,26 +18,26 @@ from support.metadata.purchases import MONTH, begin, buy
 pytestmark = pytest.mark.quick
 
 
-def test_a_removed_account_gets_no_credit(database, alice):
+def test_removed_account_is_not_credited(database, alice):
     payment_id = begin(database, alice)
     database.run(payments.mark_requested, payment_id, 1)
-    database.run(closed_accounts.close, alice, database.prove(alice.email), -DAY_US, visitor())
+    database.run(closed_accounts.close, alice, database.verify_email(alice.email), -DAY_US, visitor())
     assert database.run(closed_accounts.remove, alice.account_id)
     assert not database.run(payments.complete, payment_id)
     assert not database.rows("SELECT 1 FROM storage_grant")
 
 
-def test_a_purchase_cancels_only_its_buyers_countdown(database, alice, bob):
+def test_purchase_cancels_only_that_customers_countdown(database, alice, bob):
     for person in (alice, bob):
         database.run(Countdown.create, account=person.account_id, kind=OVER_QUOTA, warnings=3, stepped_at=1)
     buy(database, alice)
     assert database.rows("SELECT account_id FROM countdown") == [(bob.account_id,)]
 
 
-def test_receipts_have_consecutive_numbers_and_the_dates_of_their_payments(database, alice):
-    own = database.run(payments.known, buy(database, alice))
-    gift = database.run(payments.known, buy(database, alice, replace(MONTH, is_gift=True)))
+def test_receipts_have_consecutive_numbers_and_payment_dates(database, alice):
+    own = database.run(payments.get_payment, buy(database, alice))
+    gift = database.run(payments.get_payment, buy(database, alice, replace(MONTH, is_gift=True)))
     receipts = {kind: json.loads(facts) for kind, facts in database.rows("SELECT kind, facts FROM notice")}
     period = {"from_at": own.from_at, "until_at": own.from_at + 30 * DAY_US}
-    assert receipts[Receipt.code].items() >= {"number": 1, "paid_at": own.completed_at, **period}.items()
+    assert receipts[PaymentReceipt.code].items() >= {"number": 1, "paid_at": own.completed_at, **period}.items()
     assert receipts[GiftReceipt.code].items() >= {"number": 2, "paid_at": gift.completed_at, "days": 30}.items()

@@ -9,8 +9,8 @@ import pytest
 from cloudgrpc.config import Tier
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.payments import payment_ids
-from cloudgrpc.core.payments.offers import Offer, offer_of
-from cloudgrpc.core.payments.payment_states import Listed
+from cloudgrpc.core.payments.offers import StorageOffer, build_offer
+from cloudgrpc.core.payments.payment_states import CampayHistoryEntry
 from cloudgrpc.errors import NoGiftToSend, PaymentUnknown, SoldOut, TransactionClaimed, VoucherUnknown, VoucherUsed
 from cloudgrpc.meta.accounts import account_admin, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -21,31 +21,31 @@ from cloudgrpc.meta.payments import (
     gifts,
     payment_admin,
     payment_lists,
+    payment_rebuild,
     payments,
     plans,
-    rebuilding,
     shop_report,
     vouchers,
 )
-from cloudgrpc.meta.payments.claims import Confirmation
-from support.metadata.backups import another, back_up, journal_of, restore
+from cloudgrpc.meta.payments.claims import ClaimConfirmation
+from support.metadata.backups import another_database, back_up, journal_records, restore
 from support.metadata.meta_database import visitor
-from support.metadata.payments import PLENTY
+from support.metadata.payments import GENEROUS_POLICY
 from support.metadata.purchases import MONTH, begin, buy, order_transfer
 
 GIFT = replace(MONTH, is_gift=True)
-LASTING_GIFT = Offer("ever", "Ever", "", 1000, 500, 500, is_gift=True)
+PERMANENT_GIFT = StorageOffer("ever", "Ever", "", 1000, 500, 500, is_gift=True)
 CODE = "a" * 64
 NO_STORAGE_LEFT = OvercommitPolicy(100, 1, 0)
 
 
-def give(database, buyer, offer=GIFT):
+def buy_gift(database, buyer, offer=GIFT):
     purchase_id = buy(database, buyer, offer)
     assert database.run(gifts.issue_voucher, buyer, purchase_id, CODE)
     return purchase_id
 
 
-def redeem(database, person, code=CODE, policy=PLENTY):
+def redeem(database, person, code=CODE, policy=GENEROUS_POLICY):
     return database.run(vouchers.redeem, person, code, policy, "")
 
 
@@ -54,10 +54,10 @@ def refund(database, purchase_id):
 
 
 def quotas(database, *people):
-    return [database.read(payments.quota_of, person.account_id) for person in people]
+    return [database.read(payments.get_quota, person.account_id) for person in people]
 
 
-def mails(database):
+def queued_emails(database):
     return sorted(database.rows("SELECT email, kind FROM notice"))
 
 
@@ -70,59 +70,59 @@ def family(database):
     return database.enroll(100), database.enroll(100)
 
 
-def test_a_redeemed_gift_counts_as_one_sale(database, family):
+def test_redeemed_gift_counts_as_one_sale(database, family):
     child, parent = family
-    give(database, child)
+    buy_gift(database, child)
     redeem(database, parent)
-    months = database.read(shop_report.report, "production", 100).months.values()
+    months = database.read(shop_report.build, "production", 100).months.values()
     assert [(month["payments"], month["revenue_xaf"]) for month in months] == [(1, 500)]
 
 
-def test_the_buyer_gets_the_receipt_and_the_recipient_the_storage_once(database, family):
+def test_gift_sends_receipt_to_purchaser_and_credits_recipient_once(database, family):
     child, parent = family
-    purchase_id = give(database, child)
+    purchase_id = buy_gift(database, child)
     assert quotas(database, child, parent) == [100, 100]
-    assert database.read(plans.to_renew, child.account_id) is None
-    assert database.read(vouchers.page, None, 10) == []
+    assert database.read(plans.find_purchase_to_renew, child.account_id) is None
+    assert database.read(vouchers.get_page, None, 10) == []
 
     redemption = redeem(database, parent)
     assert redeem(database, parent).payment_id == redemption.payment_id
     with pytest.raises(VoucherUsed):
         redeem(database, child)
     assert quotas(database, child, parent) == [100, 1100]
-    purchase = database.read(payments.known, purchase_id)
+    purchase = database.read(payments.get_payment, purchase_id)
     assert (purchase.receipt_number, purchase.redemption_id) == (1, redemption.payment_id)
-    assert (redemption.receipt_number, mails(database)) == (None, [(child.email, "gift_receipt")])
-    totals = database.read(payment_lists.totals, payment_lists.Filter(), "XAF")
+    assert (redemption.receipt_number, queued_emails(database)) == (None, [(child.email, "gift_receipt")])
+    totals = database.read(payment_lists.calculate_totals, payment_lists.PaymentListFilter(), "XAF")
     assert (totals.revenue_xaf, totals.sold_bytes) == (500, 1000)
 
 
-def test_only_the_buyer_of_a_paid_gift_gets_a_voucher(database, family):
+def test_voucher_is_issued_only_to_purchaser_of_paid_gift(database, family):
     child, parent = family
     for payment_id in (buy(database, child), begin(database, child, GIFT)):
         with pytest.raises(NoGiftToSend):
             database.run(gifts.issue_voucher, child, payment_id, CODE)
     with pytest.raises(PaymentUnknown):
-        database.run(gifts.issue_voucher, parent, buy(database, child, LASTING_GIFT), CODE)
+        database.run(gifts.issue_voucher, parent, buy(database, child, PERMANENT_GIFT), CODE)
 
 
-def test_a_claimed_gift_neither_blocks_nor_replaces_the_renewal_of_its_buyer(database, family):
+def test_claimed_gift_does_not_block_or_replace_purchasers_renewal(database, family):
     child, parent = family
     gift_id = order_transfer(database, child, GIFT)
     database.run(claims.claim, child, gift_id, "TLA1000001", "", visitor())
-    assert database.read(plans.claimed_renewals, child.account_id) == []
+    assert database.read(plans.list_claimed_renewals, child.account_id) == []
     own_id = order_transfer(database, child)
     database.run(claims.claim, child, own_id, "TLA1000002", "", visitor())
-    assert database.read(payment_lists.bought, child.account_id) == ({}, {"month": own_id}, {})
+    assert database.read(payment_lists.summarise_purchases, child.account_id) == ({}, {"month": own_id}, {})
 
     # Half the money buys half the days.
-    database.run(claims.confirm, Confirmation(gift_id, "TLA1000001", 250, "prorate"), visitor(), "boss")
+    database.run(claims.confirm, ClaimConfirmation(gift_id, "TLA1000001", 250, "prorate"), visitor(), "boss")
     database.run(gifts.issue_voucher, child, gift_id, CODE)
     assert redeem(database, parent).days == 15
     assert quotas(database, child, parent) == [100, 1100]
 
 
-def test_a_child_pays_for_both_parents_before_the_operator_has_confirmed_either(database, family, request, tmp_path):
+def test_two_gifts_can_be_claimed_before_admin_confirms_either(database, family, request, tmp_path):
     child, _ = family
     backup = back_up(database)
     for_mother = order_transfer(database, child, GIFT)
@@ -133,36 +133,36 @@ def test_a_child_pays_for_both_parents_before_the_operator_has_confirmed_either(
 
     # Correcting one claim leaves the other order open.
     database.run(claims.claim, child, for_mother, "TLA1000001", "", visitor())
-    assert database.read(payment_lists.bought, child.account_id)[2] == {"month": for_father}
+    assert database.read(payment_lists.summarise_purchases, child.account_id)[2] == {"month": for_father}
     with pytest.raises(TransactionClaimed):
         database.run(claims.claim, child, for_father, "tla1000001", "", visitor())
     database.run(claims.claim, child, for_father, "TLA1000002", "", visitor())
 
-    records = journal_of(database)
-    with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
+    records = journal_records(database)
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, backup)
         restored.run(money_replay.replay, records)
-        assert [one.payment.payment_id for one in restored.read(claim_lists.open_claims, "XAF")] == [
+        assert [claim.payment.payment_id for claim in restored.read(claim_lists.open_claims, "XAF")] == [
             for_mother,
             for_father,
         ]
 
 
-def test_a_gift_that_only_campay_remembers_is_rebuilt_as_a_gift(database, family):
+def test_gift_known_only_to_campay_is_rebuilt_as_gift(database, family):
     child, _ = family
     tier = Tier(tier_id="ever", name="Ever", storage_mb=1, price_xaf=500)
-    gift = replace(offer_of(tier, 1, 500, "XAF"), is_gift=True)
+    gift = replace(build_offer(tier, 1, 500, "XAF"), is_gift=True)
     ((cluster_id,),) = database.rows("SELECT cluster_id FROM cluster")
-    payment_id = payment_ids.written("0" * 32, cluster_id, child.email, gift)
-    database.run(rebuilding.add, Listed("a-reference", payment_id, 500, "SUCCESSFUL"), "production")
-    assert database.run(rebuilding.complete, payment_id, SiteSettings(tiers=(tier,)))
+    payment_id = payment_ids.generate("0" * 32, cluster_id, child.email, gift)
+    database.run(payment_rebuild.add, CampayHistoryEntry("a-reference", payment_id, 500, "SUCCESSFUL"), "production")
+    assert database.run(payment_rebuild.complete, payment_id, SiteSettings(tiers=(tier,)))
     assert quotas(database, child) == [100]
     assert database.run(gifts.issue_voucher, child, payment_id, CODE)
 
 
-def test_a_second_code_after_a_new_digest_key_redeems_the_gift_only_once(database, family):
+def test_gift_with_second_code_after_digest_key_change_is_redeemed_once(database, family):
     child, parent = family
-    purchase_id = give(database, child)
+    purchase_id = buy_gift(database, child)
     database.run(gifts.issue_voucher, child, purchase_id, "b" * 64)
     redeem(database, child, "b" * 64)
     with pytest.raises(VoucherUsed):
@@ -170,43 +170,43 @@ def test_a_second_code_after_a_new_digest_key_redeems_the_gift_only_once(databas
     assert quotas(database, child, parent) == [1100, 100]
 
 
-def test_a_gift_is_sold_only_from_free_storage_and_then_keeps_its_storage(database, family):
+def test_gift_requires_available_storage_and_reserves_it(database, family):
     child, parent = family
     buy(database, child)
     # The customer could still renew their own plan, but a gift doesn't count as a renewal.
     with pytest.raises(SoldOut):
         begin(database, child, GIFT, NO_STORAGE_LEFT)
     before = database.read(overcommit.promised_bytes)
-    give(database, child)
+    buy_gift(database, child)
     assert database.read(overcommit.promised_bytes) == before + 1000
     redeem(database, parent, policy=NO_STORAGE_LEFT)
     assert database.read(overcommit.promised_bytes) == before + 1000
 
 
-def test_a_refund_revokes_an_unused_gift_and_leaves_the_buyer_her_storage(database, family):
+def test_refund_revokes_unused_gift_and_keeps_purchasers_quota(database, family):
     child, parent = family
-    refund(database, give(database, child, LASTING_GIFT))
+    refund(database, buy_gift(database, child, PERMANENT_GIFT))
     with pytest.raises(VoucherUnknown):
         redeem(database, parent)
     assert quotas(database, child, parent) == [100, 100]
     assert database.read(overcommit.promised_bytes) == 200
 
 
-@pytest.mark.parametrize("offer", [GIFT, LASTING_GIFT], ids=["month", "for ever"])
-def test_a_refund_takes_a_used_gift_back_and_tells_its_recipient(database, family, offer):
+@pytest.mark.parametrize("offer", [GIFT, PERMANENT_GIFT], ids=["month", "for ever"])
+def test_refund_takes_back_redeemed_gift_and_notifies_recipient(database, family, offer):
     child, parent = family
-    purchase_id = give(database, child, offer)
+    purchase_id = buy_gift(database, child, offer)
     redemption_id = redeem(database, parent).payment_id
     refund(database, purchase_id)
     assert quotas(database, child, parent) == [100, 100]
-    assert (parent.email, "gift_refunded") in mails(database)
-    redemption = database.read(payments.known, redemption_id)
+    assert (parent.email, "gift_refunded") in queued_emails(database)
+    redemption = database.read(payments.get_payment, redemption_id)
     assert (redemption.state, redemption.refund_reason) == ("refunded", "")
 
 
-def test_a_gift_outlives_its_buyer_and_stays_used_after_its_recipient(database, family):
+def test_gift_survives_purchaser_removal_and_stays_used_after_recipient_removal(database, family):
     child, parent = family
-    purchase_id = give(database, child)
+    purchase_id = buy_gift(database, child)
     erase(database, child)
     redeem(database, parent)
     assert quotas(database, parent) == [1100]
@@ -214,23 +214,23 @@ def test_a_gift_outlives_its_buyer_and_stays_used_after_its_recipient(database, 
     with pytest.raises(VoucherUsed):
         redeem(database, database.enroll(100))
     refund(database, purchase_id)
-    assert database.read(payments.known, purchase_id).state == "refunded"
+    assert database.read(payments.get_payment, purchase_id).state == "refunded"
 
 
 @pytest.mark.parametrize("is_refunded", [False, True], ids=["used", "refunded"])
-def test_a_replay_brings_back_what_became_of_a_gift_since_the_backup(database, family, request, tmp_path, is_refunded):
+def test_replay_restores_gift_changes_made_since_backup(database, family, request, tmp_path, is_refunded):
     child, parent = family
     purchase_id = buy(database, child, GIFT)
     data = back_up(database)
     database.run(gifts.issue_voucher, child, purchase_id, CODE)
-    issued = journal_of(database)
+    issued = journal_records(database)
     redeem(database, parent)
     if is_refunded:
         refund(database, purchase_id)
-    latest = journal_of(database)
+    latest = journal_records(database)
 
     queries = [f"SELECT * FROM {table} ORDER BY 1" for table in ("payment", "storage_grant", "voucher")]
-    with another(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
+    with another_database(request, "postgres" if database.is_postgres else "sqlite", tmp_path / "restored") as restored:
         restore(restored, data)
         restored.run(money_replay.replay, issued)
         assert restored.read(vouchers.preview, parent, CODE).voucher.storage_bytes == 1000
@@ -240,8 +240,8 @@ def test_a_replay_brings_back_what_became_of_a_gift_since_the_backup(database, f
         assert quotas(restored, child, parent) == [100, 100 if is_refunded else 1100]
 
 
-def test_a_gift_of_several_units_is_renewed_with_all_of_them(database, family):
+def test_gift_is_renewed_with_its_full_quantity(database, family):
     child, parent = family
-    give(database, child, replace(GIFT, storage_bytes=3000, quantity=3))
+    buy_gift(database, child, replace(GIFT, storage_bytes=3000, quantity=3))
     redeem(database, parent)
-    assert database.read(plans.to_renew, parent.account_id).quantity == 3
+    assert database.read(plans.find_purchase_to_renew, parent.account_id).quantity == 3

@@ -8,12 +8,12 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
-from support.clients.dav_client import Dav
-from support.clients.grpc_user import refused, small_file
-from support.clients.shell_user import Person
+from support.clients.dav_client import DavClient
+from support.clients.grpc_user import rejected, small_file
+from support.clients.shell_user import ShellUser
 from support.program import free_port
-from support.settings import CALM
-from support.shop_words import shop_words
+from support.settings import IDLE
+from support.shop_words import find_shop_words
 
 pytestmark = pytest.mark.slow
 
@@ -24,39 +24,41 @@ ADVICE = re.compile(r"The admin can [\w ]*storage[\w ]*\. Contact: Marie, marie@
 def drive(make_shared_cluster):
     site = {"site_sells": "false", "site_seller_name": "Marie", "site_contact_email": "marie@example.org"}
     # With these settings, countdowns advance in every maintenance run that a test requests.
-    settings = CALM | {"payments_remove_excess_days": 10, "upkeep_round_s": 0.02}
+    settings = IDLE | {"payments_remove_excess_days": 10, "upkeep_round_s": 0.02}
     return make_shared_cluster(nodes=2, capacity_gb=100, web_port=free_port(), **site, **settings)
 
 
-def notices_of(user):
+def list_notifications(user):
     return user.cluster.history.ListNotices(pb.ListNoticesRequest(session_token=user.token)).notices
 
 
-def test_a_full_drive_refers_to_the_operator_in_every_protocol(drive, tmp_path):
+def test_quota_error_refers_to_admin_in_every_protocol(drive, tmp_path):
     user = drive.enroll("ada@example.org")
     drive.change("UPDATE account SET quota_bytes = 10 WHERE email = 'ada@example.org'")
     user.upload("small", bytes(10))
-    ada = Person(drive, tmp_path)
-    ada.is_signed_in_as(user)
+    ada = ShellUser(drive, tmp_path)
+    ada.use_session(user)
     photo = ada.write("photo", bytes(50))
-    with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as found:
+    with rejected("RESOURCE_EXHAUSTED", "quota_exceeded") as caught:
         user.upload("photo", bytes(50))
     screens = [
-        f"{found[0]} {found[0].advice}",
+        f"{caught[0]} {caught[0].advice}",
         user.upload_small(small_file("photo", bytes(50)))[0].message,
-        Dav(user)("PUT", "/photo", 507, bytes(50)).text,
-        ada.here("upload", str(photo), exit_code=Exit.LIMIT),
-        ada.here("storage"),
+        DavClient(user)("PUT", "/photo", 507, bytes(50)).text,
+        ada.run_in_process("upload", str(photo), exit_code=Exit.LIMIT),
+        ada.run_in_process("storage"),
     ]
     assert [screen for screen in screens if not ADVICE.search(screen)] == []
-    screens.append(ada.here("help"))
+    screens.append(ada.run_in_process("help"))
     screens += [admin(drive, "--status"), admin(drive, "--user", user.email), drive.gateway.out.read_text()]
-    assert shop_words("\n".join(screens)) == []
-    assert "doesn't sell storage" in ada.here("pay", "buy", "--tier", "starter", "--yes", exit_code=Exit.NOT_NOW)
+    assert find_shop_words("\n".join(screens)) == []
+    assert "doesn't sell storage" in ada.run_in_process(
+        "pay", "buy", "--tier", "starter", "--yes", exit_code=Exit.NOT_NOW
+    )
 
 
-def test_a_drive_whose_accounts_may_fill_it_refuses_to_sell_and_warns_if_its_settings_do(make_cluster):
-    cluster = make_cluster(nodes=0, site_sells="false", cluster_accepted_copies=1, drive_overcommit=1000, **CALM)
+def test_shared_quotas_block_selling_and_warn_if_enabled_in_settings(make_cluster):
+    cluster = make_cluster(nodes=0, site_sells="false", cluster_accepted_copies=1, drive_overcommit=1000, **IDLE)
     assert "setup --sells yes" in admin(cluster, "site", "set", "--sells", "yes", "--yes", exit_code=Exit.NOT_NOW)
     assert admin_json(cluster, "site")["sells"] is False
     assert "shared_quotas" not in admin_json(cluster, "--status")["warning_codes"]
@@ -69,7 +71,7 @@ def test_a_drive_whose_accounts_may_fill_it_refuses_to_sell_and_warns_if_its_set
     admin(cluster, "site", "reset", "sells", "--yes", exit_code=Exit.NOT_NOW)
 
 
-def test_a_drive_that_stops_selling_serves_its_buyers_and_deletes_nothing(drive, tmp_path):
+def test_disabling_sales_serves_existing_customers_and_deletes_nothing(drive, tmp_path):
     def order(request_id):
         request = pb.InitiatePaymentRequest(
             session_token=user.token, tier_id="month", provider="transfer", place_id=place_id, request_id=request_id
@@ -94,7 +96,7 @@ def test_a_drive_that_stops_selling_serves_its_buyers_and_deletes_nothing(drive,
     admin(drive, "site", "set", "--sells", "no", "--yes")
     drive.wait(lambda: not drive.rows("SELECT 1 FROM countdown"), what="the end of the countdown")
     assert debtor.names() == ["photo"]
-    with refused("FAILED_PRECONDITION", "not_selling"):
+    with rejected("FAILED_PRECONDITION", "not_selling"):
         order("second")
     admin(drive, "voucher", "add", "month", "--yes", exit_code=Exit.NOT_NOW)
     stopped = offer()
@@ -105,20 +107,20 @@ def test_a_drive_that_stops_selling_serves_its_buyers_and_deletes_nothing(drive,
     claim = pb.ClaimPaymentRequest(session_token=user.token, payment_id=payment_id, text="QGH7KL9M2X")
     drive.payments.ClaimPayment(claim)
     admin(drive, "payment", "confirm", "QGH7KL9M2X", "--amount", 100, "--yes")
-    assert notices_of(user)[0].subject == "Your receipt"
+    assert list_notifications(user)[0].subject == "Your receipt"
     assert offer().plan.until
-    bea = Person(drive, tmp_path)
-    bea.is_signed_in_as(user)
-    assert "\n  pay " in bea.here("help")
-    assert payment_id in bea.here("pay", "history", "--json")
+    bea = ShellUser(drive, tmp_path)
+    bea.use_session(user)
+    assert "\n  pay " in bea.run_in_process("help")
+    assert payment_id in bea.run_in_process("pay", "history", "--json")
     assert "Payments" in admin(drive, "--status")
 
     drive.change(f"UPDATE storage_grant SET granted_at = granted_at - {29 * DAY_US}")
     drive.change("UPDATE plan SET check_at = 1")
     drive.run_round("shop")
-    reminder = notices_of(user)[0]
+    reminder = list_notifications(user)[0]
     assert (reminder.subject, reminder.path) == ("Your storage plan expires soon", "/storage")
-    assert shop_words(reminder.advice) == []
+    assert find_shop_words(reminder.advice) == []
 
     drive.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=debtor.token, code=code))
     assert not offer().has_unused_vouchers

@@ -11,7 +11,15 @@ from hypothesis import strategies as st
 from cloudgrpc.core.accounts.mailboxes import mailbox_digest
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import voucher_codes
-from cloudgrpc.core.payments.plans import ClaimedRenewal, Extension, Purchase, current, extension, periods, reminders_at
+from cloudgrpc.core.payments.plans import (
+    ClaimedRenewal,
+    PlanExtension,
+    PlanPurchase,
+    build_timeline,
+    current_period,
+    find_extension,
+    reminder_times,
+)
 
 pytestmark = pytest.mark.quick
 
@@ -20,8 +28,8 @@ SMALL, LARGE = (10, 30, 500), (50, 30, 1000)  # storage, days and price
 
 def timeline(*purchases):
     """Return (storage, start day, end day) for each period. Each of `purchases` is a (day, tier) pair."""
-    found = periods(Purchase(f"{n:03}", *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases))
-    return [(one.storage_bytes, one.from_at / DAY_US, one.until_at / DAY_US) for one in found]
+    result = build_timeline(PlanPurchase(f"{n:03}", *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases))
+    return [(period.storage_bytes, period.from_at / DAY_US, period.until_at / DAY_US) for period in result]
 
 
 @pytest.mark.parametrize(
@@ -34,7 +42,7 @@ def timeline(*purchases):
         pytest.param([(0, SMALL), (10, (50, 30, 1))], [(10, 0, 10), (50, 10, 60)], id="a bargain multiplies nothing"),
     ],
 )
-def test_purchases_follow_each_other(purchases, wanted):
+def test_purchases_form_consecutive_periods(purchases, wanted):
     assert timeline(*purchases) == wanted
 
 
@@ -42,27 +50,27 @@ TIERS = st.tuples(st.integers(1, 4), st.integers(1, 400), st.integers(1, 50_000)
 
 
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=8))
-def test_every_purchase_gives_its_storage_at_once_and_no_time_is_made_from_nothing(purchases):
-    bought = [Purchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
-    found = periods(bought)
-    assert found == periods(reversed(bought))
-    assert all(earlier.until_at <= later.from_at for earlier, later in pairwise(found))
-    assert sum(one.until_at - one.from_at for one in found) <= sum(one.days * DAY_US for one in bought)
-    for one in bought:
+def test_purchases_grant_storage_immediately_and_never_add_unpaid_time(purchases):
+    history = [PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
+    result = build_timeline(history)
+    assert result == build_timeline(reversed(history))
+    assert all(earlier.until_at <= later.from_at for earlier, later in pairwise(result))
+    assert sum(one.until_at - one.from_at for one in result) <= sum(one.days * DAY_US for one in history)
+    for one in history:
         for at in (one.granted_at, one.granted_at + DAY_US - 1):
-            assert current(found, at).storage_bytes >= one.storage_bytes
+            assert current_period(result, at).storage_bytes >= one.storage_bytes
 
 
 @given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=6), TIERS, st.integers(1, 4))
-def test_a_gift_never_shortens_the_time_at_any_size(purchases, gift, size):
-    bought = [Purchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
-    at = max((one.granted_at for one in bought), default=0) + 1
+def test_gift_never_shortens_remaining_time_at_any_size(purchases, gift, size):
+    history = [PlanPurchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
+    at = max((one.granted_at for one in history), default=0) + 1
 
-    def time_us(found):
-        return sum(max(0, one.until_at - max(at, one.from_at)) for one in found if one.storage_bytes >= size)
+    def time_us(result):
+        return sum(max(0, one.until_at - max(at, one.from_at)) for one in result if one.storage_bytes >= size)
 
-    after = periods([*bought, Purchase("gift", *gift, at, is_gift=True)])
-    assert time_us(after) == time_us(periods(bought)) + (gift[1] * DAY_US if gift[0] >= size else 0)
+    after = build_timeline([*history, PlanPurchase("gift", *gift, at, is_gift=True)])
+    assert time_us(after) == time_us(build_timeline(history)) + (gift[1] * DAY_US if gift[0] >= size else 0)
     assert all(earlier.until_at <= later.from_at for earlier, later in pairwise(after))
 
 
@@ -70,23 +78,23 @@ def test_a_gift_never_shortens_the_time_at_any_size(purchases, gift, size):
     ("claim_day", "day", "is_extended"),
     [(29, 29, False), (30, 30, True), (29, 36, True), (29, 37, False), (31, 32, False)],
 )
-def test_a_renewal_that_was_claimed_in_time_keeps_the_old_size_for_a_week(claim_day, day, is_extended):
-    month = periods([Purchase("month", *SMALL, granted_at=0)])
-    found = extension(month, [ClaimedRenewal(50, claim_day * DAY_US)], day * DAY_US)
-    assert found == (Extension(10, 37 * DAY_US) if is_extended else None)
+def test_renewal_claimed_in_time_keeps_old_size_for_a_week(claim_day, day, is_extended):
+    month = build_timeline([PlanPurchase("month", *SMALL, granted_at=0)])
+    result = find_extension(month, [ClaimedRenewal(50, claim_day * DAY_US)], day * DAY_US)
+    assert result == (PlanExtension(10, 37 * DAY_US) if is_extended else None)
 
 
 @pytest.mark.parametrize(("days", "reminder_days"), [(30, [23, 29]), (14, [7, 13]), (13, [12]), (1, [])])
-def test_reminders_come_a_week_and_a_day_before_the_end_but_not_in_the_first_half(days, reminder_days):
-    (period,) = periods([Purchase("plan", 10, days, 500, granted_at=0)])
-    assert reminders_at(period) == [day * DAY_US for day in reminder_days]
+def test_reminders_come_a_week_and_a_day_before_expiry_but_not_in_first_half(days, reminder_days):
+    (period,) = build_timeline([PlanPurchase("plan", 10, days, 500, granted_at=0)])
+    assert reminder_times(period) == [day * DAY_US for day in reminder_days]
 
 
-def test_a_code_is_read_as_people_type_it():
+def test_voucher_code_ignores_case_separators_and_lookalikes():
     assert voucher_codes.digest(" 1o1l abcd–EFGH-jkmn\n") == voucher_codes.digest("1011-ABCD-EFGH-JKMN")  # noqa: RUF001
 
 
-def test_spellings_are_one_mailbox_only_where_the_provider_says_so():
+def test_email_variants_share_mailbox_only_if_provider_treats_them_as_equal():
     assert len({*map(mailbox_digest, ["a.b+1@gmail.com", "ab@googlemail.com", "a.b.@gmail.com"])}) == 1
     assert mailbox_digest("j.oe@example.org") != mailbox_digest("joe@example.org")
     assert mailbox_digest("ab@example.org") != mailbox_digest("ab@example.com")

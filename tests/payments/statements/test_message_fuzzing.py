@@ -9,10 +9,10 @@ import pytest
 
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.core.payments.statements import amounts
-from cloudgrpc.core.payments.statements.entries import Kind
-from cloudgrpc.core.payments.statements.reading import read_message, read_statement
+from cloudgrpc.core.payments.statements.entries import StatementEntryKind
+from cloudgrpc.core.payments.statements.statement_parser import read_message, read_statement
 from cloudgrpc.errors import TransactionIdUnclear
-from support.acknowledged_files import dice
+from support.acknowledged_files import seeded_rng
 from support.network_messages import OWN_NUMBERS, PAYMENTS, RECEIPTS, SAMPLES
 
 pytestmark = pytest.mark.quick
@@ -36,7 +36,7 @@ NOISE = [*" \n\r\t\0\f.,;:\"'-*/(019aF²٣ßİé\u200e\u202f\ufdfa", "9999999999
 STALL_CPU_S = 0.5
 
 
-def damaged(text, random):
+def damage(text, random):
     """Return the text with a few short pieces removed, replaced or repeated."""
     for _ in range(random.randint(1, 4)):
         start = random.randint(0, len(text))
@@ -46,31 +46,31 @@ def damaged(text, random):
     return text
 
 
-def read_in_every_way(text, currency):
+def run_all_parsers(text, currency):
     started = time.thread_time()
     with contextlib.suppress(TransactionIdUnclear):
         transaction_ids.extract_all(text)
-    amounts.typed(text[-12:], currency)
+    amounts.parse_typed(text[-12:], currency)
     entries = [read_message(text, currency, OWN_NUMBERS), *read_statement(text, currency, OWN_NUMBERS)]
     return entries, time.thread_time() - started
 
 
 @pytest.mark.parametrize("rounds", [80, pytest.param(15_000, marks=[pytest.mark.soak, pytest.mark.timeout(3600)])])
-def test_damaged_text_is_read_quickly_and_no_payment_becomes_a_receipt(rounds):
-    random = dice()
+def test_fuzzed_text_is_parsed_quickly_and_outgoing_never_becomes_incoming(rounds):
+    random = seeded_rng()
     for _ in range(rounds):
         first, second = random.choices(TEXTS, k=2)
         receipt = random.choice(RECEIPTS).text()
         cut_off = receipt[: random.randint(0, len(receipt))]
         payment = random.choice(PAYMENTS)
         for text in (
-            damaged(first, random),
-            f"{damaged(first, random)}\n{second}",
+            damage(first, random),
+            f"{damage(first, random)}\n{second}",
             f"{cut_off}\n{payment.text()}",
             payment.text(**{random.choice(["name", "note"]): " ".join(cut_off.split())}),
         ):
-            entries, cpu_s = read_in_every_way(text, payment.currency)
+            entries, cpu_s = run_all_parsers(text, payment.currency)
             # Try twice, because the first attempt may include regex compilation or garbage collection.
-            assert cpu_s < STALL_CPU_S or read_in_every_way(text, payment.currency)[1] < STALL_CPU_S, repr(text)
-            received_ids = {entry.transaction_id for entry in entries if entry.kind == Kind.RECEIVED}
+            assert cpu_s < STALL_CPU_S or run_all_parsers(text, payment.currency)[1] < STALL_CPU_S, repr(text)
+            received_ids = {entry.transaction_id for entry in entries if entry.kind == StatementEntryKind.RECEIVED}
             assert not received_ids & OUTGOING_IDS, repr(text)

@@ -11,8 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.actions.payments import statement_files
-from cloudgrpc.core.payments.incoming.matching import Claimed, Verdict, reconcile
-from cloudgrpc.core.payments.statements.reading import count_rounded_ids, read_statement
+from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, MatchVerdict, reconcile
+from cloudgrpc.core.payments.statements.statement_parser import count_rounded_ids, read_statement
 from cloudgrpc.core.payments.transaction_ids import key
 from cloudgrpc.errors import StatementNotText, StatementTooLong
 
@@ -33,17 +33,17 @@ TLA1000006,2026-11-28 09:50:00,Pay Bill to 888880 - KPLC,Completed,0.00,"1,500.0
 TLA1000007,2026-11-28 10:00:00,Merchant Payment from 0712***007,Held,"1,500.00",,"1,500.00",
 """
 MPESA_VERDICTS = {
-    "tla 100 0001": Verdict.MATCHED,
+    "tla 100 0001": MatchVerdict.MATCHED,
     # This row's balance equals the claimed amount.
-    "TLA1000002": Verdict.OTHER_AMOUNT,
-    "TLA1000003": Verdict.FAILED,
-    "TLA1000004": Verdict.REVERSED,
-    "TLA1000005": Verdict.REVERSED,
-    "TLA1000006": Verdict.PAID_OUT,
-    "TLA1000007": Verdict.UNCLEAR,
+    "TLA1000002": MatchVerdict.OTHER_AMOUNT,
+    "TLA1000003": MatchVerdict.FAILED,
+    "TLA1000004": MatchVerdict.REVERSED,
+    "TLA1000005": MatchVerdict.REVERSED,
+    "TLA1000006": MatchVerdict.PAID_OUT,
+    "TLA1000007": MatchVerdict.UNCLEAR,
     # A payer entered this ID as their account number.
-    "TLA1000099": Verdict.UNCLEAR,
-    "TLA100000": Verdict.NOT_FOUND,
+    "TLA1000099": MatchVerdict.UNCLEAR,
+    "TLA100000": MatchVerdict.NOT_FOUND,
 }
 
 MPESA_PDF = """\
@@ -102,9 +102,9 @@ Payment received for KES 1500.00 from JOHN. Reference: ID: 41000000009. Transact
 
 
 def verdicts(statement, ids, amount=1500, currency="KES"):
-    claims = [Claimed(key(one), amount, currency) for one in ids]
+    claims = [ClaimedPayment(key(claimed_id), amount, currency) for claimed_id in ids]
     findings = reconcile(read_statement(statement, currency, ["024 000 0001"]), claims)
-    return {one: finding.verdict for one, finding in zip(ids, findings, strict=True)}
+    return {claimed_id: finding.verdict for claimed_id, finding in zip(ids, findings, strict=True)}
 
 
 @pytest.mark.parametrize(
@@ -115,12 +115,12 @@ def verdicts(statement, ids, amount=1500, currency="KES"):
             MPESA_PDF,
             "KES",
             {
-                "TLA1000001": Verdict.MATCHED,
-                "TLA1000002": Verdict.OTHER_AMOUNT,
-                "TLA1000003": Verdict.PAID_OUT,
-                "TLA1000004": Verdict.UNCLEAR,
-                "TLA1000005": Verdict.FAILED,
-                "TLA1000006": Verdict.PAID_OUT,
+                "TLA1000001": MatchVerdict.MATCHED,
+                "TLA1000002": MatchVerdict.OTHER_AMOUNT,
+                "TLA1000003": MatchVerdict.PAID_OUT,
+                "TLA1000004": MatchVerdict.UNCLEAR,
+                "TLA1000005": MatchVerdict.FAILED,
+                "TLA1000006": MatchVerdict.PAID_OUT,
             },
             id="M-Pesa's PDF",
         ),
@@ -128,11 +128,11 @@ def verdicts(statement, ids, amount=1500, currency="KES"):
             WAVE,
             "XOF",
             {
-                "T_AB2CD3EF41": Verdict.MATCHED,
-                "T_AB2CD3EF42": Verdict.OTHER_AMOUNT,
-                "T_AB2CD3EF43": Verdict.PAID_OUT,
-                "T_AB2CD3EF44": Verdict.REVERSED,
-                "T_AB2CD3EF45": Verdict.OTHER_CURRENCY,
+                "T_AB2CD3EF41": MatchVerdict.MATCHED,
+                "T_AB2CD3EF42": MatchVerdict.OTHER_AMOUNT,
+                "T_AB2CD3EF43": MatchVerdict.PAID_OUT,
+                "T_AB2CD3EF44": MatchVerdict.REVERSED,
+                "T_AB2CD3EF45": MatchVerdict.OTHER_CURRENCY,
             },
             id="Wave",
         ),
@@ -140,9 +140,9 @@ def verdicts(statement, ids, amount=1500, currency="KES"):
             ORANGE,
             "XOF",
             {
-                "mp261128 0900 a00001": Verdict.MATCHED,
-                "MP261128.0910.A00002": Verdict.FAILED,
-                "CI261128.0920.A00003": Verdict.PAID_OUT,
+                "mp261128 0900 a00001": MatchVerdict.MATCHED,
+                "MP261128.0910.A00002": MatchVerdict.FAILED,
+                "CI261128.0920.A00003": MatchVerdict.PAID_OUT,
             },
             id="Orange Money",
         ),
@@ -150,41 +150,41 @@ def verdicts(statement, ids, amount=1500, currency="KES"):
             MTN_WITH_BALANCES,
             "GHS",
             {
-                "41000000001": Verdict.MATCHED,
-                "41000000002": Verdict.PAID_OUT,
-                "41000000009": Verdict.UNCLEAR,
-                "233240000001": Verdict.UNCLEAR,
+                "41000000001": MatchVerdict.MATCHED,
+                "41000000002": MatchVerdict.PAID_OUT,
+                "41000000009": MatchVerdict.UNCLEAR,
+                "233240000001": MatchVerdict.UNCLEAR,
             },
             id="MTN with balances",
         ),
         pytest.param(
             MTN_WITHOUT_SIGNS,
             "GHS",
-            {"41000000001": Verdict.MATCHED, "41000000002": Verdict.UNCLEAR},
+            {"41000000001": MatchVerdict.MATCHED, "41000000002": MatchVerdict.UNCLEAR},
             id="MTN without signs",
         ),
         pytest.param(
             MESSAGES,
             "KES",
             {
-                "TLA1000001": Verdict.MATCHED,
-                "TLA1000002": Verdict.PAID_OUT,
-                "TLA1000003": Verdict.OTHER_AMOUNT,
-                "PP261128.0930.A00004": Verdict.OTHER_CURRENCY,
-                "41000000009": Verdict.UNCLEAR,
+                "TLA1000001": MatchVerdict.MATCHED,
+                "TLA1000002": MatchVerdict.PAID_OUT,
+                "TLA1000003": MatchVerdict.OTHER_AMOUNT,
+                "PP261128.0930.A00004": MatchVerdict.OTHER_CURRENCY,
+                "41000000009": MatchVerdict.UNCLEAR,
             },
             id="messages",
         ),
-        pytest.param(MESSAGES, "XOF", {"PP261128.0930.A00004": Verdict.MATCHED}, id="a message in French"),
+        pytest.param(MESSAGES, "XOF", {"PP261128.0930.A00004": MatchVerdict.MATCHED}, id="a message in French"),
     ],
 )
-def test_only_money_received_under_the_claimed_id_matches(statement, currency, expected):
+def test_claim_matches_only_money_received_under_claimed_id(statement, currency, expected):
     assert verdicts(statement, list(expected), currency=currency) == expected
 
 
 @pytest.mark.parametrize("delimiter", ";\t|")
 @pytest.mark.parametrize("quoting", [csv.QUOTE_MINIMAL, csv.QUOTE_ALL])
-def test_a_statement_that_a_french_spreadsheet_saved_again_gives_the_same_verdicts(delimiter, quoting):
+def test_statement_resaved_by_french_spreadsheet_gives_same_verdicts(delimiter, quoting):
     french_marks = str.maketrans(",.", "\u202f,")
     saved = io.StringIO()
     writer = csv.writer(saved, delimiter=delimiter, quoting=quoting, lineterminator="\n")
@@ -196,46 +196,48 @@ def test_a_statement_that_a_french_spreadsheet_saved_again_gives_the_same_verdic
 @pytest.mark.parametrize(
     ("written", "balance", "expected"),
     [
-        ("1,500", "900", Verdict.AMBIGUOUS_AMOUNT),
-        ("1.500", "900", Verdict.AMBIGUOUS_AMOUNT),
-        ("1,500", "900.50", Verdict.MATCHED),
-        ("1.500", "900,50", Verdict.MATCHED),
-        ("1.500", "900.50", Verdict.OTHER_AMOUNT),
-        ("1'500.00", "", Verdict.MATCHED),
-        ("Ksh. 1500/-", "", Verdict.MATCHED),
-        ("1500.01", "", Verdict.OTHER_AMOUNT),
-        ("15,00", "", Verdict.OTHER_AMOUNT),
-        ("1,5,00", "", Verdict.AMBIGUOUS_AMOUNT),
-        ("$1500", "", Verdict.OTHER_CURRENCY),
-        ("(1500)", "", Verdict.PAID_OUT),
-        ("\N{MINUS SIGN}1500", "", Verdict.PAID_OUT),
-        ("1500 DR", "", Verdict.PAID_OUT),
+        ("1,500", "900", MatchVerdict.AMBIGUOUS_AMOUNT),
+        ("1.500", "900", MatchVerdict.AMBIGUOUS_AMOUNT),
+        ("1,500", "900.50", MatchVerdict.MATCHED),
+        ("1.500", "900,50", MatchVerdict.MATCHED),
+        ("1.500", "900.50", MatchVerdict.OTHER_AMOUNT),
+        ("1'500.00", "", MatchVerdict.MATCHED),
+        ("Ksh. 1500/-", "", MatchVerdict.MATCHED),
+        ("1500.01", "", MatchVerdict.OTHER_AMOUNT),
+        ("15,00", "", MatchVerdict.OTHER_AMOUNT),
+        ("1,5,00", "", MatchVerdict.AMBIGUOUS_AMOUNT),
+        ("$1500", "", MatchVerdict.OTHER_CURRENCY),
+        ("(1500)", "", MatchVerdict.PAID_OUT),
+        ("\N{MINUS SIGN}1500", "", MatchVerdict.PAID_OUT),
+        ("1500 DR", "", MatchVerdict.PAID_OUT),
     ],
 )
-def test_an_amount_matches_only_if_it_has_one_meaning(written, balance, expected):
+def test_amount_matches_only_if_unambiguous(written, balance, expected):
     statement = f"Receipt;Paid In (KES);Balance\nTLA1000001;{written};{balance}"
     assert verdicts(statement, ["TLA1000001"]) == {"TLA1000001": expected}
 
 
-def test_a_row_that_unquoted_commas_have_shifted_does_not_match():
+def test_row_shifted_by_unquoted_commas_does_not_match():
     statement = "Receipt,Paid In,Balance\nTLA1000001,1,500.00,900.00"
-    assert verdicts(statement, ["TLA1000001"], amount=1) == {"TLA1000001": Verdict.UNCLEAR}
+    assert verdicts(statement, ["TLA1000001"], amount=1) == {"TLA1000001": MatchVerdict.UNCLEAR}
 
 
-def test_a_commission_for_money_paid_out_does_not_match_in_any_order_of_the_columns():
+def test_commission_on_outgoing_payment_does_not_match_with_reversed_columns():
     mirrored = "\n".join("\t".join(reversed(line.split("\t"))) for line in ORANGE.splitlines())
-    assert verdicts(mirrored, ["CI261128.0920.A00003"], currency="XOF") == {"CI261128.0920.A00003": Verdict.UNCLEAR}
+    assert verdicts(mirrored, ["CI261128.0920.A00003"], currency="XOF") == {
+        "CI261128.0920.A00003": MatchVerdict.UNCLEAR
+    }
 
 
-def test_money_that_a_linked_row_took_back_does_not_match_whatever_that_row_is_called():
+def test_payment_reversed_by_linked_row_does_not_match_regardless_of_label():
     statement = MPESA.replace("Pay Merchant Reversal", "Marekebisho")
-    assert verdicts(statement, ["TLA1000004"]) == {"TLA1000004": Verdict.REVERSED}
+    assert verdicts(statement, ["TLA1000004"]) == {"TLA1000004": MatchVerdict.REVERSED}
 
 
 @pytest.mark.parametrize("heading", ["In/Out", "Debit"])
-def test_money_paid_out_does_not_match_if_only_an_unusual_column_says_so(heading):
+def test_outgoing_payment_marked_only_by_unusual_column_does_not_match(heading):
     statement = f"ID,Amount,{heading}\nTLA1000001,1500,{'1500' if heading == 'Debit' else 'Out'}"
-    assert verdicts(statement, ["TLA1000001"]) == {"TLA1000001": Verdict.PAID_OUT}
+    assert verdicts(statement, ["TLA1000001"]) == {"TLA1000001": MatchVerdict.PAID_OUT}
 
 
 @pytest.mark.parametrize(
@@ -246,45 +248,51 @@ def test_money_paid_out_does_not_match_if_only_an_unusual_column_says_so(heading
         pytest.param(b"a,1\r" * 20_000, StatementTooLong, id="lines"),
     ],
 )
-def test_a_file_that_is_no_statement_of_a_usable_size_is_refused(content, refusal):
+def test_non_text_or_oversized_statement_is_rejected(content, refusal):
     with pytest.raises(refusal):
-        asyncio.run(statement_files.text_of(content))
+        asyncio.run(statement_files.extract_text(content))
 
 
-@pytest.mark.parametrize(("written", "expected"), [("500", Verdict.AMBIGUOUS_AMOUNT), ("500 KES", Verdict.MATCHED)])
-def test_a_claim_in_the_drives_former_currency_matches_only_a_row_that_names_it(written, expected):
-    claim = Claimed(key("TLA1000001"), 500, "KES", is_in_former_currency=True)
+@pytest.mark.parametrize(
+    ("written", "expected"), [("500", MatchVerdict.AMBIGUOUS_AMOUNT), ("500 KES", MatchVerdict.MATCHED)]
+)
+def test_claim_in_former_currency_matches_only_row_naming_that_currency(written, expected):
+    claim = ClaimedPayment(key("TLA1000001"), 500, "KES", is_in_former_currency=True)
     (finding,) = reconcile(read_statement(f"Transaction ID;Paid In\nTLA1000001;{written}\n", "KES"), [claim])
     assert finding.verdict == expected
 
 
-def test_overlapping_statements_match_only_while_they_agree():
-    assert verdicts(MPESA + MPESA, ["TLA1000001"]) == {"TLA1000001": Verdict.MATCHED}
+def test_overlapping_statements_match_only_if_they_agree():
+    assert verdicts(MPESA + MPESA, ["TLA1000001"]) == {"TLA1000001": MatchVerdict.MATCHED}
     other = MPESA.replace('Completed,"1,500.00"', "Completed,150.00")
-    assert verdicts(MPESA + other, ["TLA1000001"]) == {"TLA1000001": Verdict.AMBIGUOUS_AMOUNT}
+    assert verdicts(MPESA + other, ["TLA1000001"]) == {"TLA1000001": MatchVerdict.AMBIGUOUS_AMOUNT}
 
 
-def test_an_id_that_two_buyers_claim_matches_for_neither_and_shows_the_row():
-    claims = [Claimed(key("TLA1000001"), amount, "KES", has_rivals=True) for amount in (1500, 2000)]
+def test_id_claimed_by_two_customers_matches_neither_and_shows_row():
+    claims = [ClaimedPayment(key("TLA1000001"), amount, "KES", has_rivals=True) for amount in (1500, 2000)]
     first, second = reconcile(read_statement(MPESA, "KES"), claims)
-    assert (first.verdict, second.verdict) == (Verdict.CONTESTED, Verdict.OTHER_AMOUNT)
+    assert (first.verdict, second.verdict) == (MatchVerdict.CONTESTED, MatchVerdict.OTHER_AMOUNT)
     assert first.entry.line_number == 5
     assert "JANE" in first.entry.text
 
 
-def test_ids_that_a_spreadsheet_took_for_numbers_are_matched_or_counted_as_lost():
+def test_ids_converted_to_numbers_by_spreadsheet_match_or_count_as_rounded():
     statement = 'ID,Amount\n="041000000001",1500\n41000000002.00,1500\n4.1E+10,1500'
-    claims = [Claimed(key(one), 1500, "GHS") for one in ("041000000001", "41000000002", "41000000000")]
+    claims = [ClaimedPayment(key(one), 1500, "GHS") for one in ("041000000001", "41000000002", "41000000000")]
     entries = read_statement(statement, "GHS")
-    assert [one.verdict for one in reconcile(entries, claims)] == [Verdict.MATCHED, Verdict.MATCHED, Verdict.NOT_FOUND]
+    assert [one.verdict for one in reconcile(entries, claims)] == [
+        MatchVerdict.MATCHED,
+        MatchVerdict.MATCHED,
+        MatchVerdict.NOT_FOUND,
+    ]
     assert count_rounded_ids(entries) == 1
 
 
 @given(st.sampled_from([(MPESA, "TLA1000006"), (MPESA_PDF, "TLA1000006"), (MESSAGES, "TLA1000002")]), st.data())
-def test_a_statement_that_was_cut_off_or_damaged_never_matches_a_payment_to_somebody_else(sample, data):
+def test_truncated_or_corrupt_statement_never_matches_outgoing_payment(sample, data):
     statement, paid_out_id = sample
     assert paid_out_id in statement
     start = data.draw(st.integers(0, len(statement)))
     end = data.draw(st.integers(start, len(statement)))
     damaged = statement[start:end] + data.draw(st.text('",;\t\n-.\0', max_size=5))
-    assert verdicts(damaged, [paid_out_id]) != {paid_out_id: Verdict.MATCHED}
+    assert verdicts(damaged, [paid_out_id]) != {paid_out_id: MatchVerdict.MATCHED}

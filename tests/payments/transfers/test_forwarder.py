@@ -4,26 +4,26 @@ import json
 
 from cloudgrpc.errors import Exit
 from support.clients.admin_cli import admin, admin_json, warning_codes
-from support.clients.seller_phone import Mpesa, forward
-from support.clients.shell_user import Person
+from support.clients.seller_phone import FakeMpesaAccount, forward
+from support.clients.shell_user import ShellUser
 
 MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 1500, "days": 30}
 
 
-def test_a_customer_is_served_without_the_seller_until_she_disconnects_her_phone(make_production, tmp_path):
+def test_forwarder_confirms_claims_automatically_until_phone_is_disconnected(make_production, tmp_path):
     cluster = make_production(nodes=1, site_country="KE", site_currency="KES", payments_tiers=json.dumps([MONTH]))
     admin(cluster, "places", "add", "M-Pesa", "0711000900", "--holder", "Shop", "--yes")
     url = admin_json(cluster, "forwarder", "connect", "--sender", "MPESA")["url"]
     assert "1,500 KES per payment and 30,000 KES" in admin(cluster, "forwarder", "set", "--confirm", "yes", "--yes")
-    buyer = Person(cluster, tmp_path)
-    buyer.is_signed_in_as(cluster.enroll("jane@example.org"))
+    customer = ShellUser(cluster, tmp_path)
+    customer.use_session(cluster.enroll("jane@example.org"))
 
     def claim(*words):
-        buyer.here("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
-        buyer.here("pay", "claim", *words)
+        customer.run_in_process("pay", "buy", "--tier", "month", "--yes", exit_code=Exit.TOO_SLOW)
+        customer.run_in_process("pay", "claim", *words)
         return admin_json(cluster, "payment", "claims")
 
-    mpesa = Mpesa()
+    mpesa = FakeMpesaAccount()
     assert forward(url, "Your secret code is 918273", sender="Bank") == 200
     assert forward(url, mpesa.receive("ULTABCQZXA", 1500)) == 200
     (waiting,) = claim("X4HEY21MH7L", "--payer", "0712 345 111")

@@ -10,39 +10,47 @@ import pytest
 from cloudgrpc.config import Tier
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments import payment_ids
-from cloudgrpc.core.payments.incoming.balances import REORDERING_US, RunningBalance, Step, step_of
-from cloudgrpc.core.payments.incoming.forwarder import Rules
-from cloudgrpc.core.payments.incoming.matching import Claimed, UnlistedConfirmation, judge, propose
-from cloudgrpc.core.payments.incoming.transactions import Reversal, Transaction, merged
-from cloudgrpc.core.payments.offers import offer_of
-from cloudgrpc.core.payments.payment_states import Expected, Record, difference
-from cloudgrpc.core.payments.statements.entries import Entry, Kind
-from cloudgrpc.core.payments.transfers import Difference, Sale, sale_for
+from cloudgrpc.core.payments.incoming.balances import REORDERING_US, BalanceChange, RunningBalance, step_from_entry
+from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
+from cloudgrpc.core.payments.incoming.matching import ClaimedPayment, UnlistedConfirmation, evaluate_claim, propose
+from cloudgrpc.core.payments.incoming.transactions import ReportedReversal, ReportedTransaction, merge
+from cloudgrpc.core.payments.offers import build_offer
+from cloudgrpc.core.payments.payment_states import CampayRecord, ExpectedCampayRecord, find_mismatch
+from cloudgrpc.core.payments.statements.entries import Entry, StatementEntryKind
+from cloudgrpc.core.payments.transfers import AmountDifferenceAction, SaleTerms, calculate_sale
 from cloudgrpc.errors import CannotProrate, InvalidField
 from support.metadata.purchases import MONTH
 
 pytestmark = pytest.mark.quick
 
 NOW = 1000 * DAY_US
-CLAIM = Claimed("ID", 500, "KES", ordered_at=NOW, claimed_at=NOW, account_id="buyer")
+CLAIM = ClaimedPayment("ID", 500, "KES", ordered_at=NOW, claimed_at=NOW, account_id="buyer")
 
 
 def received(days_ago=0, **changes):
-    moment = NOW - days_ago * DAY_US
-    facts = {"source": "sms", "amount": Decimal(500), "currency": "KES", "occurred_at": moment, "created_at": moment}
+    timestamp = NOW - days_ago * DAY_US
+    facts = {
+        "source": "sms",
+        "amount": Decimal(500),
+        "currency": "KES",
+        "occurred_at": timestamp,
+        "created_at": timestamp,
+    }
     payer = {"payer_name": "JOHN OTIENO", "payer_number": "0733000222"}
-    return Transaction("ID", "ID", **facts | payer | changes)
+    return ReportedTransaction("ID", "ID", **facts | payer | changes)
 
 
-def test_a_quantity_multiplies_storage_and_price_but_not_the_days():
+def test_quantity_multiplies_storage_and_price_but_not_days():
     tier = Tier(tier_id="month", name="Month", storage_mb=1024, price_xaf=500, days=30)
-    offer = offer_of(tier, quantity=3, amount_xaf=1500, currency="XAF")
+    offer = build_offer(tier, quantity=3, amount_xaf=1500, currency="XAF")
     assert (offer.storage_bytes, offer.price_xaf, offer.days) == (3 << 30, 1500, 30)
 
 
-def test_another_amount_buys_whole_days_from_one_day_to_ten_years():
+def test_prorated_amount_buys_whole_days_from_one_day_to_ten_years():
     def days_for(amount):
-        return sale_for(Sale(amount=300, price=300, days=30), amount, Difference.PRORATE, "KES").days
+        return calculate_sale(
+            SaleTerms(amount=300, price=300, days=30), amount, AmountDifferenceAction.PRORATE, "KES"
+        ).days
 
     assert [days_for(amount) for amount in (10, 159, 36_600)] == [1, 15, 3660]
     for amount in (9, 36_610):
@@ -53,16 +61,16 @@ def test_another_amount_buys_whole_days_from_one_day_to_ten_years():
 @pytest.mark.parametrize(
     ("is_demo", "amount_xaf", "is_accepted"), [(True, 0, True), (True, 1, False), (False, 0, False)]
 )
-def test_only_campays_demo_may_report_a_payment_without_its_amount(is_demo, amount_xaf, is_accepted):
-    record = Record("reference", "payment", amount_xaf, "XAF", "SUCCESSFUL")
-    assert (difference(Expected("reference", "payment", 500, is_demo), record) is None) == is_accepted
+def test_zero_amount_from_campay_is_accepted_only_in_demo_mode(is_demo, amount_xaf, is_accepted):
+    record = CampayRecord("reference", "payment", amount_xaf, "XAF", "SUCCESSFUL")
+    assert (find_mismatch(ExpectedCampayRecord("reference", "payment", 500, is_demo), record) is None) == is_accepted
 
 
-def test_the_id_of_a_gift_does_not_name_the_same_offer_for_its_buyer():
+def test_gift_payment_id_does_not_match_non_gift_offer():
     gift = replace(MONTH, is_gift=True)
-    payment_id = payment_ids.written("0" * 32, "cluster", "buyer@example.org", gift)
-    assert payment_ids.names_offer(payment_id, gift)
-    assert not payment_ids.names_offer(payment_id, MONTH)
+    payment_id = payment_ids.generate("0" * 32, "cluster", "buyer@example.org", gift)
+    assert payment_ids.matches_offer(payment_id, gift)
+    assert not payment_ids.matches_offer(payment_id, MONTH)
 
 
 @pytest.mark.parametrize(
@@ -78,8 +86,8 @@ def test_the_id_of_a_gift_does_not_name_the_same_offer_for_its_buyer():
         ({}, received(hold="balance", source="statement"), "matched"),
     ],
 )
-def test_a_claim_matches_only_without_any_doubt(of_claim, transaction, verdict):
-    assert judge(replace(CLAIM, **of_claim), transaction) == verdict
+def test_claim_matches_only_if_there_is_no_doubt(of_claim, transaction, verdict):
+    assert evaluate_claim(replace(CLAIM, **of_claim), transaction) == verdict
 
 
 @pytest.mark.parametrize(
@@ -93,11 +101,11 @@ def test_a_claim_matches_only_without_any_doubt(of_claim, transaction, verdict):
         (UnlistedConfirmation("other", "Otieno", 500, confirmed_at=NOW + 1), "maybe_counted"),
     ],
 )
-def test_money_that_may_have_been_confirmed_under_another_id_does_not_match(confirmation, verdict):
-    assert judge(replace(CLAIM, unlisted_confirmations=[confirmation]), received(days_ago=1)) == verdict
+def test_transaction_possibly_confirmed_under_another_id_does_not_match(confirmation, verdict):
+    assert evaluate_claim(replace(CLAIM, unlisted_confirmations=[confirmation]), received(days_ago=1)) == verdict
 
 
-def test_the_payers_money_is_proposed_and_otherwise_that_of_the_same_amount_and_time():
+def test_suggestions_match_by_payer_or_else_by_amount_and_time():
     today, yesterday, earlier = (received(days_ago) for days_ago in (0, 1, 2))
     smaller = received(amount=Decimal(100))
     unused = [received(is_reversed=True), received(currency="XAF"), smaller, earlier, yesterday, today]
@@ -108,11 +116,13 @@ def test_the_payers_money_is_proposed_and_otherwise_that_of_the_same_amount_and_
 @pytest.mark.parametrize(
     ("days_ago", "undone_days_ago"), [([8, 7, 0, -1], [7, 0]), ([30, 20, 10], [10]), ([35], [35]), ([36], [])]
 )
-def test_a_reversal_without_an_id_undoes_its_payers_last_week_or_else_the_last_payment(days_ago, undone_days_ago):
-    reversal = Reversal("R", "", NOW, Decimal(500), payer_number="0733000222", payer_name="John Otieno")
+def test_reversal_without_id_undoes_payers_last_week_or_else_last_payment(days_ago, undone_days_ago):
+    reversal = ReportedReversal("R", "", NOW, Decimal(500), payer_number="0733000222", payer_name="John Otieno")
     others = [received(amount=Decimal(100)), received(payer_number="0700000333")]
     transactions = [received(days, payer_number="") for days in days_ago]
-    assert reversal.undone(others + transactions) == [received(days, payer_number="") for days in undone_days_ago]
+    assert reversal.find_reversed(others + transactions) == [
+        received(days, payer_number="") for days in undone_days_ago
+    ]
 
 
 USED = {"payment_id": "payment"}
@@ -139,22 +149,22 @@ WITHOUT_DETAILS = {"currency": "", "occurred_at": None, "payer_name": "", "payer
         (USED | {"alarm": "reversed"}, STATEMENT, USED | STATEMENT | {"alarm": "reversed"}),
     ],
 )
-def test_a_statement_corrects_an_sms_but_a_second_sms_only_casts_doubt(known, reported, result):
-    assert merged(received(**known), received(**reported)) == received(**result)
+def test_statement_corrects_sms_but_second_sms_only_casts_doubt(known, reported, result):
+    assert merge(received(**known), received(**reported)) == received(**result)
 
 
 def step(key, before, after, sent_at):
-    return Step(frozenset([Decimal(before)]), Decimal(after), sent_at, key)
+    return BalanceChange(frozenset([Decimal(before)]), Decimal(after), sent_at, key)
 
 
-def test_an_sms_tells_a_step_only_with_its_amount_and_balance_and_either_side_may_bear_the_fee():
-    sms = Entry(1, "", "ID", Kind.RECEIVED, Decimal(100), balance=Decimal(500), fee=Decimal(5))
-    assert step_of(sms, NOW).before == {400, 405}
-    assert step_of(replace(sms, amount=None), NOW) is None
-    assert step_of(replace(sms, balance=None), NOW) is None
+def test_balance_step_needs_amount_and_balance_and_allows_fee_on_either_side():
+    sms = Entry(1, "", "ID", StatementEntryKind.RECEIVED, Decimal(100), balance=Decimal(500), fee=Decimal(5))
+    assert step_from_entry(sms, NOW).before == {400, 405}
+    assert step_from_entry(replace(sms, amount=None), NOW) is None
+    assert step_from_entry(replace(sms, balance=None), NOW) is None
 
 
-def test_a_statement_vouches_for_each_of_its_steps_and_a_repeated_sms_does_not_wait_again():
+def test_statement_verifies_all_its_steps_and_duplicate_sms_is_not_held():
     steps = [step("first", 0, 100, NOW), step("after a gap", 300, 400, NOW + 1)]
     balance = RunningBalance(waiting=list(steps))
     assert balance.vouch_for(["first", "after a gap"]) == ["first", "after a gap"]
@@ -162,7 +172,7 @@ def test_a_statement_vouches_for_each_of_its_steps_and_a_repeated_sms_does_not_w
     assert not balance.waiting
 
 
-def test_neither_an_early_guess_nor_an_old_confirmation_moves_the_trusted_balance():
+def test_early_guess_or_old_confirmation_does_not_change_trusted_balance():
     balance = RunningBalance(trusted=step("first", 0, 100, NOW))
     assert balance.add(step("guess", 100, 600, NOW - REORDERING_US - 1)) == []
     assert balance.add(step("old", 40, 50, NOW - DAY_US)) == []
@@ -174,8 +184,8 @@ def test_neither_an_early_guess_nor_an_old_confirmation_moves_the_trusted_balanc
 @pytest.mark.parametrize(
     "change", [{"senders": ()}, {"senders": ("",)}, {"senders": ("a\nb",)}, {"confirms": True}, {"max_day": -1}]
 )
-def test_the_forwarders_rules_need_a_sender_and_caps_for_confirming(change):
+def test_forwarder_rules_require_sender_and_caps_for_automatic_confirmation(change):
     valid = {"senders": ("M",), "max_payment": 0}
-    Rules(**valid).check()
+    ForwarderRules(**valid).check()
     with pytest.raises(InvalidField):
-        Rules(**valid | change).check()
+        ForwarderRules(**valid | change).check()

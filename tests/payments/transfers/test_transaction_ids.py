@@ -26,7 +26,7 @@ pytestmark = pytest.mark.quick
         ("17650000321.Nouveau", "17650000321"),
     ],
 )
-def test_the_id_is_found(text, transaction_id):
+def test_transaction_id_is_extracted_from_typed_text(text, transaction_id):
     assert extract_all(text) == [transaction_id]
 
 
@@ -45,11 +45,11 @@ def test_the_id_is_found(text, transaction_id):
         "SGH7K2LM9P " + "x" * 1000,
     ],
 )
-def test_a_text_without_a_single_id_is_refused(text):
+def test_text_without_exactly_one_transaction_id_is_rejected(text):
     with pytest.raises(TransactionIdUnclear):
         extract_all(text)
 
 
-def test_variants_of_an_id_have_one_key():
+def test_transaction_id_variants_have_same_key():
     variants = ["S0H1K2LM9P", "s0h1 k2lm-9p", "SOHIK2LM9P", "00S0H1K2LM9P", "\uff330H1K2LM9P"]
     assert {key(variant) for variant in variants} == {"S0H1K2LM9P"}

@@ -8,13 +8,13 @@ from xml.dom import minidom
 
 import requests
 
-from support.clients.dav_client import Dav
+from support.clients.dav_client import DavClient
 from support.clients.grpc_user import CALL_S
 
 if TYPE_CHECKING:
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
-SPACES = 'xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns"'
+NAMESPACES = 'xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns"'
 PROPERTIES = """<d:prop>
   <d:getetag/><d:getlastmodified/><d:getcontentlength/><d:getcontenttype/><d:resourcetype/><oc:id/><oc:fileid/>
   <oc:permissions/><oc:size/><oc:favorite/><oc:share-types/><oc:owner-id/><oc:checksums/><oc:comments-unread/>
@@ -26,12 +26,12 @@ def _text(node: Any) -> str:
     return node.data if node.nodeType == node.TEXT_NODE else " ".join(map(_text, node.childNodes))
 
 
-class App(Dav):
+class SyncAppClient(DavClient):
     """A client rooted at /remote.php/dav/files/USER that can also call the other routes that sync apps use."""
 
     agent = "Mozilla/5.0 (Linux) mirall/3.16.7 (Nextcloud)"
 
-    def __init__(self, user: User, **options: Any) -> None:
+    def __init__(self, user: GrpcUser, **options: Any) -> None:
         super().__init__(user, **options)
         self.user_id = self.ocs("GET", "/cloud/user")["id"]
         self.root = f"/remote.php/dav/files/{self.user_id}"
@@ -39,35 +39,35 @@ class App(Dav):
 
     def send(self, verb: str, target: str, status: int, body: Any = None, **headers: str) -> requests.Response:
         """Send a request and check its status. `target` is an encoded path relative to the server's root."""
-        named = {name.replace("_", "-"): value for name, value in headers.items()}
+        http_headers = {name.replace("_", "-"): value for name, value in headers.items()}
         with requests.Session() as session:
             session.trust_env, session.headers["User-Agent"] = False, self.agent
             session.auth = (self.user.email, self.key) if self.key else None
-            answer = session.request(verb, self.origin + target, data=body, headers=named, timeout=CALL_S)
-        assert answer.status_code == status, f"{verb} {target}: {answer.status_code} {answer.text[:500]}"
-        return answer
+            response = session.request(verb, self.origin + target, data=body, headers=http_headers, timeout=CALL_S)
+        assert response.status_code == status, f"{verb} {target}: {response.status_code} {response.text[:500]}"
+        return response
 
-    def listed(self, verb: str, target: str, body: str = "", **headers: str) -> dict[str, dict[str, str]]:
+    def multistatus(self, verb: str, target: str, body: str = "", **headers: str) -> dict[str, dict[str, str]]:
         """Fetch a multistatus and parse it like the iOS app: by literal prefix, using each first `propstat` only."""
         reply = minidom.parseString(self.send(verb, target, 207, body.encode(), **headers).content)
         return {
-            unquote(_text(one.getElementsByTagName("d:href")[0])).removeprefix(self.root): {
-                value.nodeName: _text(value) for value in one.getElementsByTagName("d:prop")[0].childNodes
+            unquote(_text(element.getElementsByTagName("d:href")[0])).removeprefix(self.root): {
+                value.nodeName: _text(value) for value in element.getElementsByTagName("d:prop")[0].childNodes
             }
-            for one in reply.getElementsByTagName("d:response")
+            for element in reply.getElementsByTagName("d:response")
         }
 
     def browse(self, path: str, depth: str = "1") -> dict[str, dict[str, str]]:
         """List a path with the properties that the mobile apps request."""
-        return self.listed(
-            "PROPFIND", self.root + quote(path), f"<d:propfind {SPACES}>{PROPERTIES}</d:propfind>", Depth=depth
+        return self.multistatus(
+            "PROPFIND", self.root + quote(path), f"<d:propfind {NAMESPACES}>{PROPERTIES}</d:propfind>", Depth=depth
         )
 
     def details(self, path: str) -> dict[str, str]:
-        (found,) = self.browse(path, "0").values()
-        return found
+        (properties,) = self.browse(path, "0").values()
+        return properties
 
     def ocs(self, verb: str, path: str, status: int = 200, /, **form: object) -> Any:
         """Send an OCS request and return the data from its response."""
-        answer = self.send(verb, f"/ocs/v2.php{path}", status, form, OCS_APIRequest="true", Accept="application/json")
-        return answer.json()["ocs"]["data"]
+        response = self.send(verb, f"/ocs/v2.php{path}", status, form, OCS_APIRequest="true", Accept="application/json")
+        return response.json()["ocs"]["data"]

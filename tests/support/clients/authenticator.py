@@ -13,10 +13,10 @@ from fido2.cose import ES256
 from fido2.utils import websafe_decode, websafe_encode
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.grpc_user import CALL_S, User
+from support.clients.grpc_user import CALL_S, GrpcUser
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 PAGE = "https://drive.example.org"
 FLAG = webauthn.AuthenticatorData.FLAG
@@ -29,30 +29,30 @@ class Authenticator:
         self.id, self.page, self.flags = hashlib.sha256(name.encode()).digest(), page, FLAG.UP | FLAG.UV
         self.key = ec.derive_private_key(int.from_bytes(self.id[:16]), ec.SECP256R1())
 
-    def created(self, challenge: bytes) -> str:
+    def create_credential(self, challenge: bytes) -> str:
         key = ES256.from_cryptography_key(self.key.public_key())
         data = self._data(FLAG.AT, webauthn.AttestedCredentialData.create(bytes(16), self.id, key))
         client = webauthn.CollectedClientData.create("webauthn.create", challenge, self.page)
         return self._json(clientDataJSON=client, attestationObject=webauthn.AttestationObject.create("none", data, {}))
 
-    def signed(self, cluster: Cluster) -> str:
-        return self.answer_to(cluster.auth.BeginPasskey(pb.BeginPasskeyRequest(), timeout=CALL_S).options)
+    def sign_new_challenge(self, cluster: LocalCluster) -> str:
+        return self.sign_challenge(cluster.auth.BeginPasskey(pb.BeginPasskeyRequest(), timeout=CALL_S).options)
 
-    def answer_to(self, options: str) -> str:
+    def sign_challenge(self, options: str) -> str:
         """Sign the challenge in the options returned by BeginPasskey."""
         client, data = (
-            webauthn.CollectedClientData.create("webauthn.get", challenge_in(options), self.page),
+            webauthn.CollectedClientData.create("webauthn.get", parse_challenge(options), self.page),
             self._data(),
         )
         signature = self.key.sign(data + client.hash, ec.ECDSA(hashes.SHA256()))
         return self._json(clientDataJSON=client, authenticatorData=data, signature=signature)
 
-    def add_to(self, user: User) -> Authenticator:
-        add(user, self.created(challenge_in(listed(user).options)))
+    def add_to(self, user: GrpcUser) -> Authenticator:
+        add_passkey(user, self.create_credential(parse_challenge(list_passkeys(user).options)))
         return self
 
-    def log_in(self, cluster: Cluster, email: str = "") -> User:
-        return log_in(cluster, self.signed(cluster), email)
+    def log_in(self, cluster: LocalCluster, email: str = "") -> GrpcUser:
+        return log_in(cluster, self.sign_new_challenge(cluster), email)
 
     def _data(self, flag: Any = 0, credential: bytes = b"") -> Any:
         host = self.page.partition("//")[2].partition(":")[0]
@@ -61,22 +61,22 @@ class Authenticator:
         )
 
     def _json(self, **response: bytes) -> str:
-        named, encoded = websafe_encode(self.id), {key: websafe_encode(value) for key, value in response.items()}
-        return json.dumps({"id": named, "rawId": named, "type": "public-key", "response": encoded})
+        encoded_id, encoded = websafe_encode(self.id), {key: websafe_encode(value) for key, value in response.items()}
+        return json.dumps({"id": encoded_id, "rawId": encoded_id, "type": "public-key", "response": encoded})
 
 
-def challenge_in(options: str) -> bytes:
+def parse_challenge(options: str) -> bytes:
     return websafe_decode(json.loads(options)["challenge"])
 
 
-def listed(user: User) -> pb.ListPasskeysResponse:
+def list_passkeys(user: GrpcUser) -> pb.ListPasskeysResponse:
     return user.cluster.auth.ListPasskeys(pb.ListPasskeysRequest(session_token=user.token), timeout=CALL_S)
 
 
-def add(user: User, passkey: str) -> None:
+def add_passkey(user: GrpcUser, passkey: str) -> None:
     user.cluster.auth.AddPasskey(pb.AddPasskeyRequest(session_token=user.token, passkey=passkey), timeout=CALL_S)
 
 
-def log_in(cluster: Cluster, passkey: str, email: str = "") -> User:
-    answer = cluster.auth.Login(pb.LoginRequest(email=email, passkey=passkey), timeout=CALL_S)
-    return User(cluster, email, answer.user_id, answer.session_token)
+def log_in(cluster: LocalCluster, passkey: str, email: str = "") -> GrpcUser:
+    response = cluster.auth.Login(pb.LoginRequest(email=email, passkey=passkey), timeout=CALL_S)
+    return GrpcUser(cluster, email, response.user_id, response.session_token)

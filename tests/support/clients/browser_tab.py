@@ -12,7 +12,7 @@ from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-unt
 from playwright.sync_api import expect, sync_playwright
 
 from cloudgrpc.languages.folders import FOLDER
-from cloudgrpc.languages.translations import forms_of, read
+from cloudgrpc.languages.translations import read, to_forms
 from support.program import HOST, PATIENCE_S, ROOT
 
 if TYPE_CHECKING:
@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 
     from playwright.sync_api import Browser, Locator
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
-PROGRAMS = (
+CHROMIUM_PROGRAMS = (
     "chromium",
     "chromium-browser",
     "google-chrome",
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 )
-PATIENCE_MS = 1500 * PATIENCE_S  # one step may be an entire upload on a slow connection
+TIMEOUT_MS = 1500 * PATIENCE_S  # one step may be an entire upload on a slow connection
 # Chromium only honours the last --disable-features flag, so this list repeats the important entries from Playwright's.
 UNWANTED_FEATURES = (
     *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),  # cost 1 CPU second per window
@@ -39,7 +39,7 @@ UNWANTED_FEATURES = (
     *("HttpsUpgrades", "HttpsFirstBalancedModeAutoEnable", "LensOverlay", "PaintHolding"),
 )
 FLAGS = ["--disable-gpu", f"--disable-features={','.join(UNWANTED_FEATURES)}"]  # a server would have to emulate a GPU
-MISSING = "the page's tests need Chromium or Chrome (Debian: apt install chromium)"
+CHROMIUM_MISSING = "the page's tests need Chromium or Chrome (Debian: apt install chromium)"
 SCREENS: dict[str, dict[str, Any]] = {
     "desktop": {"viewport": {"width": 1366, "height": 768}},
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
@@ -47,7 +47,7 @@ SCREENS: dict[str, dict[str, Any]] = {
 NO_FOLDER_HANDLES = "delete window.showDirectoryPicker"  # like Safari, which picks folders with a file input
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
 # A toast disappears after eight seconds, which a busy machine can spend between two steps of a test. This script holds
-# that timer, so a toast stays until the next one replaces it, or until the test calls `Tab.expire_toast`.
+# that timer, so a toast stays until the next one replaces it, or until the test calls `BrowserTab.expire_toast`.
 HOLD_TOASTS = """{
     const TOAST_MS = 8000;
     const start = window.setTimeout;
@@ -61,26 +61,26 @@ TAG = re.compile(r"</?\w+>")
 
 
 @functools.cache
-def translations_in(folder: Path) -> dict[str, str]:
+def load_translations(folder: Path) -> dict[str, str]:
     """Return a language's translations, keyed by the English text.
 
     An English plural maps to the second plural form, which is the one used for a count of 2.
     """
-    found: dict[str, str] = {}
+    translations: dict[str, str] = {}
     messages = [message for path in folder.glob("*.po") for message in read(path)]
     # A message without a context takes precedence over messages that have one.
     for message in sorted(messages, key=lambda message: not message.context):
-        found.update(zip(forms_of(message.id), forms_of(message.string), strict=False))
-    return found
+        translations.update(zip(to_forms(message.id), to_forms(message.string), strict=False))
+    return translations
 
 
 def find_chromium() -> str | None:
-    return next(filter(None, map(shutil.which, PROGRAMS)), None)
+    return next(filter(None, map(shutil.which, CHROMIUM_PROGRAMS)), None)
 
 
 @contextmanager
-def launched(*flags: str) -> Iterator[Browser]:
-    expect.set_options(timeout=PATIENCE_MS)
+def launch_browser(*flags: str) -> Iterator[Browser]:
+    expect.set_options(timeout=TIMEOUT_MS)
     with (
         sync_playwright() as playwright,
         playwright.chromium.launch(executable_path=find_chromium(), args=[*FLAGS, *flags]) as browser,
@@ -88,61 +88,61 @@ def launched(*flags: str) -> Iterator[Browser]:
         yield browser
 
 
-class Tab:
+class BrowserTab:
     """The web app, opened in a new browser profile.
 
     `faults` collects script errors, Content Security Policy violations and alerts.
     """
 
     def __init__(
-        self, browser: Browser, cluster: Cluster, screen: str = "desktop", language: str = "en", **options: Any
+        self, browser: Browser, cluster: LocalCluster, screen: str = "desktop", language: str = "en", **options: Any
     ) -> None:
         self.cluster, self.screen, self.language = cluster, screen, language
-        self.translations = translations_in(FOLDER / language)
+        self.translations = load_translations(FOLDER / language)
         if "base_url" not in options:
             options["base_url"] = f"http://{HOST}:{cluster.settings['web_port']}"
         self.address = options["base_url"]
         self.context = browser.new_context(locale=language, reduced_motion="reduce", **{**SCREENS[screen], **options})
-        self.context.set_default_timeout(PATIENCE_MS)
+        self.context.set_default_timeout(TIMEOUT_MS)
         self.context.add_init_script(HOLD_TOASTS)
         self.faults: list[str] = []
         self.context.on("weberror", lambda failure: self.faults.append(str(failure.error.stack)))
         self.context.on("console", lambda said: self.faults.extend(re.findall(".*Security Policy.*", said.text)))
-        self.context.on("dialog", self._answer)
+        self.context.on("dialog", self._handle_dialog)
         self.page = self.context.new_page()
         self.devtools = self.context.new_cdp_session(self.page)
 
-    def _answer(self, dialog: Any) -> None:
+    def _handle_dialog(self, dialog: Any) -> None:
         if dialog.type != "beforeunload":
             self.faults.append(f"alert: {dialog.message}")
         dialog.accept()
 
-    def sign_in_as(self, user: User) -> None:
+    def sign_in_as(self, user: GrpcUser) -> None:
         name = f"cloudgrpc-{self.cluster.settings['web_port']}"
         self.context.add_cookies([{"name": name, "value": user.token, "url": self.address, "httpOnly": True}])
 
     def enrol(self, email: str, lands_on: str = "Welcome") -> None:
-        def ask() -> None:
+        def request_code() -> None:
             self.press("Send me a code")
             self.page.get_by_text(re.compile("doesn.t send email|envoie pas d.e-mail")).wait_for()
 
         self.field("Email address").fill(email)
-        self.enter_code(email, ask)
+        self.enter_code(email, request_code)
         self.field("Your name").fill("Aïcha Ndi")
         self.press("Open my files")
         self.sees(lands_on)
 
-    def enter_code(self, email: str, ask: Callable[[], object]) -> None:
-        """Call `ask` to make the gateway send a code, then type in that code."""
-        seen = self.cluster.gateway.out.stat().st_size
-        ask()
+    def enter_code(self, email: str, request_code: Callable[[], object]) -> None:
+        """Call `request_code` to make the gateway send a code, then type in that code."""
+        offset = self.cluster.gateway.out.stat().st_size
+        request_code()
         field = self.page.locator("#code")
         field.wait_for()
-        self.cluster.wait(lambda: self.cluster._code_after(seen, email), what="a code")
-        field.fill(self.cluster._code_after(seen, email))
+        self.cluster.wait(lambda: self.cluster._code_after(offset, email), what="a code")
+        field.fill(self.cluster._code_after(offset, email))
         field.press("Enter")
 
-    def slow_down(self, latency_ms: float, bits_per_s: float) -> None:
+    def throttle(self, latency_ms: float, bits_per_s: float) -> None:
         """Throttle the connection in both directions. A `bits_per_s` of 0 means no bandwidth limit."""
         speeds = dict.fromkeys(["downloadThroughput", "uploadThroughput"], bits_per_s / 8 or -1)
         self.devtools.send("Network.enable")
@@ -191,7 +191,7 @@ class Tab:
         for item in items:
             self.press(item, "menuitem")
 
-    def unfold(self, title: str) -> None:
+    def expand(self, title: str) -> None:
         """Expand the collapsed page or dialog section with this title."""
         heading = self.page.locator("summary").get_by_text(self.say(title), exact=True).last
         # The trial click checks that a user could reach the heading. A real tap would miss if a list above the heading
@@ -225,12 +225,12 @@ class Tab:
     def lists(self, *names: str) -> None:
         expect(self.page.locator("[data-id] .file")).to_have_text(list(names))
 
-    def has_selected(self, *names: str) -> None:
+    def assert_selected(self, *names: str) -> None:
         expect(self.page.locator("[aria-selected=true] .file")).to_have_text(list(names))
 
-    def is_accessible(self) -> None:
+    def assert_accessible(self) -> None:
         """Check that axe-core finds no violations, and that nothing is wider than the screen."""
         axe = Axe("undefined") if self.page.evaluate("'axe' in window") else Axe()  # loading axe is the slowest part
-        found = axe.run(self.page, options={"resultTypes": ["violations"], "preload": False})
-        assert not found.violations_count, found.generate_report()
+        results = axe.run(self.page, options={"resultTypes": ["violations"], "preload": False})
+        assert not results.violations_count, results.generate_report()
         assert self.page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")

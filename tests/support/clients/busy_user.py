@@ -19,9 +19,9 @@ from support.clients.grpc_user import CALL_S
 if TYPE_CHECKING:
     import threading
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
-PAYS = "237670000015"  # a test number whose payments succeed without a webhook call
+PAYING_PHONE_NUMBER = "237670000015"  # a test number whose payments succeed without a webhook call
 SIZES = (100, 3_000, 20_000, 300_000) * 6 + (9 << 20,)
 
 
@@ -31,7 +31,7 @@ class BusyUser:
     `friend`: the email address to share files with.
     """
 
-    def __init__(self, user: User, gateways: str, friend: str, rng: random.Random) -> None:
+    def __init__(self, user: GrpcUser, gateways: str, friend: str, rng: random.Random) -> None:
         self.user = user
         self.first_quota = user.quota()
         self.files: dict[str, int] = {}  # sizes by path
@@ -69,10 +69,10 @@ class BusyUser:
         for path in self.files:
             self._download(path)
             assert len(list(self._drive.versions(path))) == 1, path
-        for acknowledged, found in ((self.shares, self._drive.shares()), (self.links, self._drive.links())):
-            assert sorted(one.path for one in found if one.path in acknowledged) == sorted(acknowledged)
+        for acknowledged, listed in ((self.shares, self._drive.shares()), (self.links, self._drive.links())):
+            assert sorted(item.path for item in listed if item.path in acknowledged) == sorted(acknowledged)
         for path, url in self.links.items():
-            self._compare(path, requests.get(f"{url}?download=1", timeout=CALL_S).content)
+            self._check_content(path, requests.get(f"{url}?download=1", timeout=CALL_S).content)
         assert self._drive.storage().used_bytes == sum(entry.size_bytes for entry in self._drive.ls())
 
     def _upload(self, path: str) -> None:
@@ -81,9 +81,9 @@ class BusyUser:
         self.files[path], self.wrote_s = size, time.monotonic()
 
     def _download(self, path: str) -> None:
-        self._compare(path, self._drive.read_bytes(path))
+        self._check_content(path, self._drive.read_bytes(path))
 
-    def _compare(self, path: str, content: bytes) -> None:
+    def _check_content(self, path: str, content: bytes) -> None:
         assert content == random.Random(path).randbytes(self.files[path]), path
 
     def _pay(self) -> None:
@@ -100,7 +100,7 @@ class BusyUser:
             session_token=token,
             tier_id="starter",
             provider="mtn_momo",
-            phone_number=PAYS,
+            phone_number=PAYING_PHONE_NUMBER,
             request_id=f"buy{len(self.payments)}",
         )
         self.payments.append(gateway.call(gateway.payments.InitiatePayment, request).payment_id)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from support.clients.browser_tab import Tab
+from support.clients.browser_tab import BrowserTab
 
 
-class Console(Tab):
+class ConsoleTab(BrowserTab):
     def enter(self, key: str) -> None:
         self.field("Admin key").fill(key)
         self.press("Sign in")
@@ -15,13 +15,13 @@ class Console(Tab):
     def answer(self, button: str, fields: dict[str, str] | None = None, **facts: Any) -> None:
         """Fill in the topmost dialog, press its button, and wait until it has closed."""
         form = self.page.locator("dialog form").last
-        asked = form.element_handle()
+        handle = form.element_handle()
         for label, text in (fields or {}).items():
             form.get_by_label(self.say(label, **facts), exact=True).first.fill(text)
         self.press(button, **facts)
-        asked.wait_for_element_state("hidden")
+        handle.wait_for_element_state("hidden")
 
-    def copied(self, button: str) -> Any:
+    def press_and_read_clipboard(self, button: str) -> Any:
         self.press(button)
         return self.page.evaluate("navigator.clipboard.readText()")
 

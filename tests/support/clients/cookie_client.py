@@ -14,12 +14,12 @@ from support.program import HOST
 if TYPE_CHECKING:
     from typing import IO
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 CALL_S = 60.0
 
 
-class Thumbnail(NamedTuple):
+class ThumbnailRecord(NamedTuple):
     """One record in a batch thumbnail response."""
 
     name: str
@@ -28,18 +28,18 @@ class Thumbnail(NamedTuple):
     is_final: bool
 
 
-def next_thumbnail(body: IO[bytes]) -> Thumbnail | None:
+def next_thumbnail(body: IO[bytes]) -> ThumbnailRecord | None:
     line = body.readline()
     if not line:
         return None
     head = json.loads(line)
-    return Thumbnail(head["id"], body.read(head["length"]), head.get("error", ""), head.get("final", False))
+    return ThumbnailRecord(head["id"], body.read(head["length"]), head.get("error", ""), head.get("final", False))
 
 
-class Browser(requests.Session):
+class CookieClient(requests.Session):
     """A signed-in user's browser. URLs are relative to the server's address, as in `get("/files/...")`."""
 
-    def __init__(self, user: User, port: int | None = None) -> None:
+    def __init__(self, user: GrpcUser, port: int | None = None) -> None:
         super().__init__()
         self.cluster = user.cluster
         self.port = port or int(str(user.cluster.settings["web_port"]))
@@ -48,7 +48,7 @@ class Browser(requests.Session):
         self.headers["Origin"] = self.address
         self.sign_in(user)
 
-    def sign_in(self, user: User) -> None:
+    def sign_in(self, user: GrpcUser) -> None:
         self.cookies.set(f"cloudgrpc-{self.port}", user.token)
 
     def request(self, method: str | bytes, url: str | bytes, *arguments: Any, **options: Any) -> requests.Response:
@@ -57,16 +57,16 @@ class Browser(requests.Session):
 
     def upload(self, name: str, content: bytes, parent: str = "", **parameters: str | int) -> Any:
         """Upload a small file and return the JSON response. Raise an error if the upload is rejected."""
-        answer = self.put("/files", params={"name": name, "parent": parent, **parameters}, data=content)
-        answer.raise_for_status()
-        return answer.json()
+        response = self.put("/files", params={"name": name, "parent": parent, **parameters}, data=content)
+        response.raise_for_status()
+        return response.json()
 
-    def thumbnails(self, *names: str) -> dict[str, Thumbnail]:
+    def thumbnails(self, *names: str) -> dict[str, ThumbnailRecord]:
         """Fetch thumbnails in one request. Each name is a file ID, optionally followed by a dot and a version."""
-        answer = self.get("/thumbnails", params={"id": names})
-        answer.raise_for_status()
-        body = io.BytesIO(answer.content)
-        return {one.name: one for one in iter(lambda: next_thumbnail(body), None)}
+        response = self.get("/thumbnails", params={"id": names})
+        response.raise_for_status()
+        body = io.BytesIO(response.content)
+        return {thumbnail.name: thumbnail for thumbnail in iter(lambda: next_thumbnail(body), None)}
 
     def connect(self, head: str, *, receive_buffer: int | None = None) -> socket.socket:
         """Open a new connection, send the request line and headers, and return the socket.
@@ -74,12 +74,12 @@ class Browser(requests.Session):
         `head`: the request line and headers, except for those that every request needs. `receive_buffer`: the buffer
         size in bytes; a reader with a small buffer stalls sooner.
         """
-        line = socket.socket()
+        sock = socket.socket()
         if receive_buffer is not None:
-            line.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
-        line.settimeout(CALL_S)
-        line.connect((HOST, self.port))
+            sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+        sock.settimeout(CALL_S)
+        sock.connect((HOST, self.port))
         cookie = "; ".join(f"{name}={value}" for name, value in self.cookies.items())
         common = f"Host: {HOST}:{self.port}\r\nOrigin: {self.address}\r\nCookie: {cookie}"
-        line.sendall(f"{head}\r\n{common}\r\n\r\n".encode())
-        return line
+        sock.sendall(f"{head}\r\n{common}\r\n\r\n".encode())
+        return sock

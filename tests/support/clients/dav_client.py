@@ -14,9 +14,9 @@ from support.clients.grpc_user import CALL_S
 from support.program import HOST
 
 if TYPE_CHECKING:
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
-NAMES = (
+TRICKY_NAMES = (
     *(
         "two  words.txt",
         "Élève à Yaoundé.pdf",
@@ -42,13 +42,13 @@ RCLONE_PROPFIND = """<?xml version="1.0"?>
  </d:prop>
 </d:propfind>
 """
-LOCK = (
+LOCK_BODY = (
     '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>'
     "<owner><href>PC\\ada</href></owner></lockinfo>"
 )
 
 
-class Dav:
+class DavClient:
     """A WebDAV client with a new access key.
 
     Paths are relative to `root` and aren't URL-encoded. `options`: the access key's options.
@@ -56,7 +56,7 @@ class Dav:
 
     agent = "a file manager"
 
-    def __init__(self, user: User, root: str = "/dav", **options: Any) -> None:
+    def __init__(self, user: GrpcUser, root: str = "/dav", **options: Any) -> None:
         self.root = root
         self.user = user
         self.key_name = secrets.token_hex(4)
@@ -74,7 +74,7 @@ class Dav:
             headers["Destination"] = self.address + quote(headers.pop("to"))
         with requests.Session() as session:
             session.trust_env, session.headers["User-Agent"] = False, self.agent
-            answer = session.request(
+            response = session.request(
                 verb,
                 self.address + quote(path),
                 data=body.encode() if isinstance(body, str) else body,
@@ -82,8 +82,8 @@ class Dav:
                 auth=(self.user.email, self.key),
                 timeout=CALL_S,
             )
-        assert answer.status_code == status, f"{verb} {path}: {answer.status_code} {answer.text[:500]}"
-        return answer
+        assert response.status_code == status, f"{verb} {path}: {response.status_code} {response.text[:500]}"
+        return response
 
     def read(self, path: str) -> bytes:
         return self("GET", path, 200).content
@@ -97,34 +97,37 @@ class Dav:
         body = names and f'<propfind xmlns="DAV:"><prop>{names}</prop></propfind>'
         return {
             unquote(response.findtext("{DAV:}href", "")).removeprefix(self.root): {
-                one.tag.removeprefix("{DAV:}"): "".join(one.itertext())
-                for one in response.iterfind("{DAV:}propstat[{DAV:}status='HTTP/1.1 200 OK']/{DAV:}prop/*")
+                element.tag.removeprefix("{DAV:}"): "".join(element.itertext())
+                for element in response.iterfind("{DAV:}propstat[{DAV:}status='HTTP/1.1 200 OK']/{DAV:}prop/*")
             }
             for response in ElementTree.fromstring(self("PROPFIND", path, 207, body, Depth=depth).content)
         }
 
     def properties(self, path: str, wanted: str = "") -> dict[str, str]:
-        (found,) = self.find(path, "0", wanted).values()
-        return found
+        (properties,) = self.find(path, "0", wanted).values()
+        return properties
 
     def checksums(self, path: str, depth: str = "1") -> dict[str, str]:
         """Send the same PROPFIND as rclone, and return each file's checksums, keyed by file name."""
         reply = ElementTree.fromstring(self("PROPFIND", path, 207, RCLONE_PROPFIND, Depth=depth).content)
-        found = {one.findtext(".//{DAV:}displayname", ""): one.findtext(".//{*}checksums/{*}checksum") for one in reply}
-        return {name: text for name, text in found.items() if text}
+        by_name = {
+            element.findtext(".//{DAV:}displayname", ""): element.findtext(".//{*}checksums/{*}checksum")
+            for element in reply
+        }
+        return {name: text for name, text in by_name.items() if text}
 
     def patch(self, path: str, xml: str, status: int = 207, **headers: str) -> list[int]:
         """Set properties, and return the status codes in the response."""
         body = f'<D:propertyupdate xmlns:D="DAV:"><D:set><D:prop>{xml}</D:prop></D:set></D:propertyupdate>'
         reply = ElementTree.fromstring(self("PROPPATCH", path, status, body, **headers).content)
-        return sorted(int(str(one.text).split()[1]) for one in reply.iter("{DAV:}status"))
+        return sorted(int(str(element.text).split()[1]) for element in reply.iter("{DAV:}status"))
 
     def lock(self, path: str, status: int = 200, **headers: str) -> str:
         """Create a lock and return its token, in angle brackets."""
-        return self("LOCK", path, status, LOCK, **headers).headers.get("Lock-Token", "")
+        return self("LOCK", path, status, LOCK_BODY, **headers).headers.get("Lock-Token", "")
 
     def connect(self, head: str) -> socket.socket:
         """Send a raw request line and headers, and return the socket."""
-        line = socket.create_connection((HOST, self.port), CALL_S)
-        line.sendall(f"{head}\r\nHost: {HOST}\r\nAuthorization: Bearer {self.key}\r\n\r\n".encode())
-        return line
+        sock = socket.create_connection((HOST, self.port), CALL_S)
+        sock.sendall(f"{head}\r\nHost: {HOST}\r\nAuthorization: Bearer {self.key}\r\n\r\n".encode())
+        return sock

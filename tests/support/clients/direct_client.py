@@ -8,30 +8,30 @@ from http.client import HTTPConnection
 from io import BytesIO
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.chunks.base import compute_checksum
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.core.transfers.content import ids_digest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
 from support.clients.grpc_user import CALL_S
-from support.servers.fake_gateway import Progress
-from support.servers.tcp_proxy import Line
+from support.servers.fake_gateway import RecordingProgressMeter
+from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.network.rpc import Tls
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 DATA = os.urandom(2 * CHUNK_BYTES + 5)
-CALLS_BYTES = 100_000  # upper bound on a transfer's RPC traffic, excluding file content
+MAX_OVERHEAD_BYTES = 100_000  # upper bound on a transfer's RPC traffic, excluding file content
 
 
-class Midway(Progress):
+class MidTransferHook(RecordingProgressMeter):
     """A progress meter that calls `action` once, when more than `after` bytes have been transferred."""
 
     def __init__(self, action: Callable[[], object], after: int = CHUNK_BYTES) -> None:
@@ -45,24 +45,24 @@ class Midway(Progress):
 
 
 @contextmanager
-def connected(user: User, tls: Tls | None = None, **options: Any) -> Iterator[tuple[Transfers, Line]]:
+def connect_client(user: GrpcUser, tls: Tls | None = None, **options: Any) -> Iterator[tuple[Transfers, TcpProxy]]:
     """Yield a new client, and the proxy that counts its traffic to and from the gateway."""
-    with Line(user.cluster.port) as line, Gateway(line.address, tls) as gateway:
-        yield Transfers(Session(gateway, user.token), owns_process=False, **options), line
+    with TcpProxy(user.cluster.port) as proxy, Gateway(proxy.address, tls) as gateway:
+        yield Transfers(Session(gateway, user.token), owns_process=False, **options), proxy
 
 
-def read(transfers: Transfers, file_id: str, *extent: int, meter: Progress | None = None) -> bytes:
+def read(transfers: Transfers, file_id: str, *extent: int, meter: RecordingProgressMeter | None = None) -> bytes:
     out = BytesIO()
-    transfers.copy_out(transfers.reader(file_id), out, Extent(*extent), meter or Progress())
+    transfers.copy_out(transfers.reader(file_id), out, Extent(*extent), meter or RecordingProgressMeter())
     return out.getvalue()
 
 
-def call(user: User, method: str, **fields: Any) -> Any:
+def call(user: GrpcUser, method: str, **fields: Any) -> Any:
     request = getattr(pb, f"{method}Request")(session_token=user.token, **fields)
     return getattr(DirectServiceStub(user.cluster.channel), method)(request, timeout=CALL_S)
 
 
-def wait_for_direct_nodes(user: User) -> None:
+def wait_for_direct_nodes(user: GrpcUser) -> None:
     """Wait until the gateway offers every online node for direct transfers.
 
     The gateway only waits one second for a node's first response.
@@ -71,9 +71,9 @@ def wait_for_direct_nodes(user: User) -> None:
     cluster.wait(lambda: len(call(user, "ListDirectNodes").nodes) >= len(cluster.online()), what="the direct nodes")
 
 
-def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tuple[int, bytes]:
+def request_chunk(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tuple[int, bytes]:
     """Read a chunk, or write it if `data` is given. Return the status and the chunk or acknowledgement."""
-    headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data or b"")}
+    headers = {"Ticket": ticket.ticket, "Checksum": compute_checksum(data or b"")}
     with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
         connection.request("GET" if data is None else "PUT", f"/chunks/{chunk_id}", data, headers)
         with connection.getresponse() as response:
@@ -82,23 +82,23 @@ def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tupl
 
 def write(ticket: pb.NodeTicket, chunk_id: str, data: bytes) -> dict[str, str]:
     """Write a chunk and have the node forward it. Return the acknowledgements by node ID."""
-    headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data), "Onward": ticket.onward}
+    headers = {"Ticket": ticket.ticket, "Checksum": compute_checksum(data), "Onward": ticket.onward}
     with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
         connection.request("PUT", f"/chunks/{chunk_id}", data, headers)
         with connection.getresponse() as response:
-            further = dict(word.split("=") for word in response.getheader("Onward-Receipts", "").split())
-            return {ticket.node.node_id: response.getheader("Receipt", ""), **further}
+            forwarded = dict(word.split("=") for word in response.getheader("Onward-Receipts", "").split())
+            return {ticket.node.node_id: response.getheader("Receipt", ""), **forwarded}
 
 
-def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
+def send_to_one_node(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
     """Send a chunk to one node."""
-    status, receipt = ask(chunk.tickets[0], chunk.chunk_id, data)
+    status, receipt = request_chunk(chunk.tickets[0], chunk.chunk_id, data)
     assert status == 200
     receipts = [pb.NodeReceipt(node_id=chunk.tickets[0].node.node_id, receipt=receipt.decode())]
-    return pb.ChunkReceipts(chunk_id=chunk.chunk_id, checksum=checksum_of(data), receipts=receipts)
+    return pb.ChunkReceipts(chunk_id=chunk.chunk_id, checksum=compute_checksum(data), receipts=receipts)
 
 
-def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: str = "") -> str:
+def upload_with_checksum(user: GrpcUser, name: str, data: bytes, checksum: str, folder: str = "") -> str:
     """Upload a large file directly to the nodes, claim that it has this checksum, and return its ID."""
     wait_for_direct_nodes(user)
     upload_id = user.begin(name, len(data), folder)
@@ -107,8 +107,8 @@ def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: s
     for chunk in tickets.chunks:
         part = data[chunk.position * CHUNK_BYTES :][:CHUNK_BYTES]
         sealed = bytearray(len(part) + TAG_BYTES)
-        Seal(tickets.data_key).close(chunk.chunk_id, chunk.position, [part], memoryview(sealed))
-        receipts.append(deliver(chunk, bytes(sealed)))
+        ContentCipher(tickets.data_key).close(chunk.chunk_id, chunk.position, [part], memoryview(sealed))
+        receipts.append(send_to_one_node(chunk, bytes(sealed)))
     call(user, "RecordReceipts", upload_id=upload_id, chunks=receipts)
     covered = ids_digest(chunk.chunk_id for chunk in tickets.chunks)
     finish = pb.FinishUploadRequest(

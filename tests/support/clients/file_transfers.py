@@ -17,7 +17,7 @@ from blake3 import blake3
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceStub, UploadServiceStub
-from support.clients.grpc_user import CALL_S, User
+from support.clients.grpc_user import CALL_S, GrpcUser
 from support.program import HOST
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
     from google.protobuf.message import Message
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 MIB = 1 << 20
 CHUNK = 4 * MIB
@@ -33,7 +33,7 @@ CHUNK = 4 * MIB
 _numbers = itertools.count(1)
 
 
-def someone(cluster: Cluster) -> User:
+def new_user(cluster: LocalCluster) -> GrpcUser:
     return cluster.enroll(f"person{next(_numbers)}@example.org")
 
 
@@ -41,7 +41,7 @@ def content(size: int) -> bytes:
     return blake3(b"%d" % size).digest(size)
 
 
-def prose(size: int) -> bytes:
+def compressible_content(size: int) -> bytes:
     """Return bytes that compress to about half their size, unlike the output of `content`."""
     return content(size // 2 + 1).translate(bytes(range(128)) * 2).hex().encode()[:size]
 
@@ -50,66 +50,68 @@ def digest(data: bytes) -> str:
     return f"blake3:{blake3(data).hexdigest()}"
 
 
-def send(user: User, messages: Iterable[pb.UploadFileRequest]) -> pb.UploadFileResponse:
+def send(user: GrpcUser, messages: Iterable[pb.UploadFileRequest]) -> pb.UploadFileResponse:
     return user.cluster.files.UploadFile(iter(messages), timeout=CALL_S)
 
 
-def metadata(user: User, name: str = "a", size: int = 0, **more: Any) -> pb.UploadFileRequest:
-    told = pb.FileMetadata(session_token=user.token, filename=name, file_size=size, **more)
-    return pb.UploadFileRequest(metadata=told)
+def metadata(user: GrpcUser, name: str = "a", size: int = 0, **fields: Any) -> pb.UploadFileRequest:
+    file_metadata = pb.FileMetadata(session_token=user.token, filename=name, file_size=size, **fields)
+    return pb.UploadFileRequest(metadata=file_metadata)
 
 
 def data(piece: bytes) -> pb.UploadFileRequest:
     return pb.UploadFileRequest(chunk_data=piece)
 
 
-def kept(user: User) -> object:
+def kept(user: GrpcUser) -> object:
     """Return a snapshot of the metadata for this user's files, for later comparison."""
-    mine = f"account_id = '{user.user_id}'"
-    entries = user.cluster.rows(f"SELECT entry_id, name, version_id, trashed_at FROM entry WHERE {mine} ORDER BY 1")
+    condition = f"account_id = '{user.user_id}'"
+    entries = user.cluster.rows(
+        f"SELECT entry_id, name, version_id, trashed_at FROM entry WHERE {condition} ORDER BY 1"
+    )
     versions = user.cluster.rows(
-        f"SELECT version.version_id, size_bytes FROM version JOIN entry USING (entry_id) WHERE {mine}"
+        f"SELECT version.version_id, size_bytes FROM version JOIN entry USING (entry_id) WHERE {condition}"
     )
     return entries, sorted(versions), user.cluster.used_bytes(user.email)
 
 
 @contextmanager
-def nothing_kept(user: User) -> Iterator[None]:
+def assert_nothing_stored(user: GrpcUser) -> Iterator[None]:
     """Check that the `with` block changes neither the user's files nor their quota usage."""
     before = kept(user)
     yield
     assert kept(user) == before
 
 
-def versions_of(user: User, name: str) -> int:
+def count_versions(user: GrpcUser, name: str) -> int:
     query = f"SELECT count(*) FROM version JOIN entry USING (entry_id) WHERE entry.account_id = '{user.user_id}'"
     return int(user.cluster.rows(f"{query} AND name = '{name}'")[0][0])
 
 
-def root_of(user: User) -> str:
+def get_root_id(user: GrpcUser) -> str:
     return str(user.cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{user.user_id}'")[0][0])
 
 
-def arrived(user: User) -> tuple[int, int]:
+def arrived(user: GrpcUser) -> tuple[int, int]:
     """Return the bytes reserved by this user's open uploads, and their number of chunk acknowledgements."""
     query = "SELECT count(*) FROM receipt JOIN upload_chunk USING (chunk_id) JOIN upload USING (upload_id)"
     ((receipts,),) = user.cluster.rows(f"{query} WHERE state = 'open' AND account_id = '{user.user_id}'")
     return user.cluster.used_bytes(user.email)[1], receipts
 
 
-def limit_quota(user: User, quota_bytes: int) -> None:
+def limit_quota(user: GrpcUser, quota_bytes: int) -> None:
     statement = f"UPDATE account SET quota_bytes = {quota_bytes} WHERE account_id = '{user.user_id}'"
-    place = user.cluster.database
-    if place is None:
+    database = user.cluster.database
+    if database is None:
         with closing(sqlite3.connect(user.cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
             connection.execute(statement)
         return
-    link = psycopg2.connect(host=place.host, port=place.port, dbname=place.name, user=place.user)
-    with closing(link), link, link.cursor() as cursor:
+    postgres = psycopg2.connect(host=database.host, port=database.port, dbname=database.name, user=database.user)
+    with closing(postgres), postgres, postgres.cursor() as cursor:
         cursor.execute(statement)
 
 
-class Wire:
+class FaultyGrpcProxy:
     """A proxy between a client and the gateway that can drop responses and break connections."""
 
     def __init__(self, port: int) -> None:
@@ -127,13 +129,13 @@ class Wire:
         with suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)  # otherwise a blocked accept() would return one more connection
         self._listener.close()
-        self._break()
+        self._close_sockets()
 
-    def _break(self) -> None:
-        for end in self._ends:
+    def _close_sockets(self) -> None:
+        for sock in self._ends:
             with suppress(OSError):
-                end.shutdown(socket.SHUT_RDWR)
-            end.close()
+                sock.shutdown(socket.SHUT_RDWR)
+            sock.close()
 
     def _accept(self) -> None:
         with suppress(OSError):
@@ -142,31 +144,33 @@ class Wire:
                 self._ends.append(client)
                 gateway = socket.create_connection(self._gateway)
                 self._ends.append(gateway)
-                threading.Thread(target=self._carry, args=(client, gateway, False), daemon=True).start()
-                threading.Thread(target=self._carry, args=(gateway, client, True), daemon=True).start()
+                threading.Thread(target=self._relay, args=(client, gateway, False), daemon=True).start()
+                threading.Thread(target=self._relay, args=(gateway, client, True), daemon=True).start()
                 if self._is_cut:
-                    self._break()
+                    self._close_sockets()
 
-    def _carry(self, source: socket.socket, target: socket.socket, is_reply: bool) -> None:
+    def _relay(self, source: socket.socket, target: socket.socket, is_reply: bool) -> None:
         with suppress(OSError):
-            while moved := source.recv(1 << 16):
+            while received := source.recv(1 << 16):
                 if not (is_reply and self.swallows_replies):
-                    target.sendall(moved)
+                    target.sendall(received)
 
 
 @contextmanager
-def wire_to(cluster: Cluster) -> Iterator[Wire]:
-    wire = Wire(cluster.port)
+def gateway_proxy(cluster: LocalCluster) -> Iterator[FaultyGrpcProxy]:
+    wire = FaultyGrpcProxy(cluster.port)
     try:
         yield wire
     finally:
         wire.cut()
 
 
-class Halting:
+class PausedUpload:
     """An upload that stalls after sending the given messages, until it's resumed or cancelled."""
 
-    def __init__(self, user: User, messages: Iterable[Message], address: str = "", *, resumable: bool = False) -> None:
+    def __init__(
+        self, user: GrpcUser, messages: Iterable[Message], address: str = "", *, resumable: bool = False
+    ) -> None:
         """Start the upload. `resumable`: whether the messages are for PutChunks rather than UploadFile."""
         options = [*rpc.CHANNEL_OPTIONS, ("grpc.use_local_subchannel_pool", 1)]
         self.channel = grpc.insecure_channel(address or user.cluster.address, options=options)
@@ -187,10 +191,10 @@ class Halting:
         self.channel.close()
 
 
-class Unfinished:
+class PartialUpload:
     """An unfinished resumable upload of `data`."""
 
-    def __init__(self, user: User, name: str, data: bytes, fingerprint: str = "", **more: Any) -> None:
+    def __init__(self, user: GrpcUser, name: str, data: bytes, fingerprint: str = "", **more: Any) -> None:
         self.user = user
         self.data = data
         self._metadata = pb.FileMetadata(session_token=user.token, filename=name, file_size=len(data), **more)
@@ -216,8 +220,8 @@ class Unfinished:
 
     def put_missing(self) -> int:
         """Send the chunks that aren't stored yet, and return how many there were."""
-        here = {span.first + n for span in self.status().stored for n in range(span.count)}
-        return sum(self.put(one, 1) for one in range(-(-len(self.data) // CHUNK)) if one not in here)
+        stored = {span.first + n for span in self.status().stored for n in range(span.count)}
+        return sum(self.put(index, 1) for index in range(-(-len(self.data) // CHUNK)) if index not in stored)
 
     def status(self) -> pb.UploadStatus:
         request = pb.GetUploadRequest(session_token=self.user.token, upload_id=self.upload_id)
@@ -228,8 +232,8 @@ class Unfinished:
 
     def finish(self, checksum: str | None = None) -> pb.FinishUploadResponse:
         """Finish the upload. `checksum` defaults to the correct checksum."""
-        told = digest(self.data) if checksum is None else checksum
-        request = pb.FinishUploadRequest(session_token=self.user.token, upload_id=self.upload_id, checksum=told)
+        declared = digest(self.data) if checksum is None else checksum
+        request = pb.FinishUploadRequest(session_token=self.user.token, upload_id=self.upload_id, checksum=declared)
         return self.user.cluster.uploads.FinishUpload(request, timeout=CALL_S)
 
     def cancel(self) -> None:
@@ -237,7 +241,7 @@ class Unfinished:
         self.user.cluster.uploads.CancelUpload(request, timeout=CALL_S)
 
 
-def delete_on_one_day(user: User, entry_ids: list[str]) -> None:
+def delete_on_one_day(user: GrpcUser, entry_ids: list[str]) -> None:
     """Move entries to the trash in order, and date them all in the same minute, even if midnight passes."""
     minute = int(time.time()) // 60 * 60 * 10**6
     for number, entry_id in enumerate(entry_ids):

@@ -15,16 +15,16 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from cloudgrpc.errors import CloudError
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 CALL_S = 60.0
 
 
 @dataclass
-class User:
+class GrpcUser:
     """A signed-in user of a test cluster, with a method for each common gRPC call."""
 
-    cluster: Cluster
+    cluster: LocalCluster
     email: str
     user_id: str
     token: str
@@ -135,7 +135,7 @@ class User:
         request = pb.ListEndedSharesRequest(session_token=self.token)
         return list(self.cluster.sharing.ListEndedShares(request, timeout=CALL_S).shares)
 
-    def remove_ended(self, owner_email: str, name: str) -> None:
+    def remove_ended_share(self, owner_email: str, name: str) -> None:
         request = pb.RemoveEndedShareRequest(session_token=self.token, owner_email=owner_email, share_name=name)
         self.cluster.sharing.RemoveEndedShare(request, timeout=CALL_S)
 
@@ -145,10 +145,10 @@ class User:
 
     def add_key(self, name: str = "program", **options: Any) -> pb.AddAccessKeyResponse:
         """Create an access key. `options`: folder, read_only, until."""
-        asked = pb.AddAccessKeyRequest(session_token=self.token, options=pb.AccessKeyOptions(name=name, **options))
-        return self.cluster.auth.AddAccessKey(asked, timeout=CALL_S)
+        request = pb.AddAccessKeyRequest(session_token=self.token, options=pb.AccessKeyOptions(name=name, **options))
+        return self.cluster.auth.AddAccessKey(request, timeout=CALL_S)
 
-    def end_key(self, name: str = "program") -> None:
+    def revoke_key(self, name: str = "program") -> None:
         self.cluster.auth.EndAccessKey(pb.EndAccessKeyRequest(session_token=self.token, key_id=name), timeout=CALL_S)
 
     def link(self, entry_id: str, **options: Any) -> pb.LinkInfo:
@@ -193,7 +193,7 @@ class User:
         paths = []
         while True:
             reply = self.cluster.files.SearchFiles(request, timeout=CALL_S)
-            paths += [found.path for found in reply.found]
+            paths += [match.path for match in reply.found]
             if not reply.next_page_token:
                 return sorted(paths)
             request.page_token = reply.next_page_token
@@ -220,44 +220,44 @@ def upload_messages(
 
     `size`: the declared size, which defaults to the actual size.
     """
-    announced = len(data) if size is None and isinstance(data, bytes) else size or 0
+    declared_size = len(data) if size is None and isinstance(data, bytes) else size or 0
     metadata = pb.FileMetadata(
         session_token=token,
         filename=name,
-        file_size=announced,
+        file_size=declared_size,
         mime_type=mime_type,
         parent_folder_id=folder,
         request_id=request_id,
     )
     yield pb.UploadFileRequest(metadata=metadata)
-    for piece in _cut(data) if isinstance(data, bytes) else data:
+    for piece in _split_into_pieces(data) if isinstance(data, bytes) else data:
         yield pb.UploadFileRequest(chunk_data=piece)
 
 
-def small_file(name: str, data: bytes, *, size: int | None = None, folder: str = "", **more: Any) -> pb.SmallFile:
-    """Return a file for `User.upload_small`. `size`: the declared size, which defaults to the actual size."""
-    announced = len(data) if size is None else size
-    metadata = pb.FileMetadata(filename=name, file_size=announced, parent_folder_id=folder, **more)
+def small_file(name: str, data: bytes, *, size: int | None = None, folder: str = "", **fields: Any) -> pb.SmallFile:
+    """Return a file for `GrpcUser.upload_small`. `size`: the declared size, which defaults to the actual size."""
+    declared_size = len(data) if size is None else size
+    metadata = pb.FileMetadata(filename=name, file_size=declared_size, parent_folder_id=folder, **fields)
     return pb.SmallFile(metadata=metadata, content=data)
 
 
 @contextmanager
-def refused(status: str, code: str = "") -> Iterator[list[CloudError]]:
+def rejected(status: str, code: str = "") -> Iterator[list[CloudError]]:
     """Expect a call to fail with this gRPC status and, if given, with this error code.
 
     After the block, the yielded list contains the error as a client sees it.
     """
-    found: list[CloudError] = []
+    errors: list[CloudError] = []
     try:
-        yield found
+        yield errors
     except grpc.RpcError as failure:
         call = cast("grpc.Call", failure)
-        found.append(rpc.error_of(call, "the gateway"))
+        errors.append(rpc.error_of(call, "the gateway"))
         assert call.code().name == status, f"{call.code().name} instead of {status}: {call.details()}"
-        assert not code or found[0].code == code, f"{found[0].code} instead of {code}: {call.details()}"
+        assert not code or errors[0].code == code, f"{errors[0].code} instead of {code}: {call.details()}"
     else:
         raise AssertionError(f"the call succeeded; {status} was expected")
 
 
-def _cut(data: bytes) -> Iterator[bytes]:
+def _split_into_pieces(data: bytes) -> Iterator[bytes]:
     return (data[start : start + rpc.PIECE_BYTES] for start in range(0, len(data), rpc.PIECE_BYTES))

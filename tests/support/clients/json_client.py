@@ -9,7 +9,7 @@ import requests
 from support.program import HOST
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 CALL_S = 60.0
 
@@ -17,7 +17,7 @@ CALL_S = 60.0
 class WebClient:
     """A browser with its own cookie jar, initially signed out. The cluster needs the `web_port` setting."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: LocalCluster) -> None:
         self.cluster = cluster
         self.address = f"http://{HOST}:{cluster.settings['web_port']}"
         self.session = requests.Session()
@@ -33,8 +33,8 @@ class WebClient:
         """Call an RPC and return its response. Raise AssertionError if it fails."""
         response = self.post(method, json=fields)
         assert response.ok, response.text
-        answer: dict[str, Any] = response.json()
-        return answer
+        body: dict[str, Any] = response.json()
+        return body
 
     def error(self, method: str, **fields: Any) -> tuple[int, dict[str, Any]]:
         """Call an RPC that must fail, and return the HTTP status and the error."""
@@ -44,8 +44,8 @@ class WebClient:
 
     def sign_in(self, email: str, **fields: Any) -> dict[str, Any]:
         """Sign in, creating the account if it doesn't exist yet."""
-        proof = self.cluster.prove(email)
-        request = {"email": email, "verificationToken": proof, **fields}
+        token = self.cluster.verify_email(email)
+        request = {"email": email, "verificationToken": token, **fields}
         response = self.post("AuthService/Login", json=request)
         if response.status_code == 404:
             return self.call("AuthService/Enroll", fullName="Test Person", **request)

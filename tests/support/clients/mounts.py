@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed import installed, search_path
+from support.installed_programs import installed, search_path
 from support.waiting import wait_until
 
 if TYPE_CHECKING:
@@ -21,9 +21,9 @@ if TYPE_CHECKING:
 def run(home: Path, program: str, *words: object, typed: str = "", **settings: str) -> str:
     """Run a client without the developer's own settings and proxies, and return its output."""
     command, environment = [program, *map(str, words)], _environment(home, program) | settings
-    ran = subprocess.run(command, input=typed.encode(), capture_output=True, cwd=home, env=environment, check=False)
-    output = (ran.stdout + ran.stderr).decode(errors="replace")
-    assert ran.returncode == 0, output
+    result = subprocess.run(command, input=typed.encode(), capture_output=True, cwd=home, env=environment, check=False)
+    output = (result.stdout + result.stderr).decode(errors="replace")
+    assert result.returncode == 0, output
     return output
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 import requests
 
-from support.installed import installed
+from support.installed_programs import installed
 from support.program import HOST, PATIENCE_S, free_port
 from support.waiting import wait_until
 
@@ -23,10 +23,10 @@ if TYPE_CHECKING:
 
     Send = Callable[[str, dict[str, Any]], Any]
 
-STEP_S = 5 * PATIENCE_S  # long enough for a browser's first launch on a busy machine
-ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+STEP_TIMEOUT_S = 5 * PATIENCE_S  # long enough for a browser's first launch on a busy machine
+ELEMENT_KEY = "element-6066-11e4-a52e-4f735466cecf"
 # WebDriver URL paths, keyed by the command's name in Marionette (Firefox's protocol).
-PATHS = {
+COMMAND_PATHS = {
     "Navigate": "url",
     "ExecuteScript": "execute/sync",
     "ElementClick": "element/{id}/click",
@@ -42,7 +42,7 @@ FIREFOX_PREFERENCES = {
     "dom.ipc.processPrelaunch.enabled": False,
     "ui.prefersReducedMotion": 1,
 }
-FIND = """
+FIND_SCRIPT = """
 const [selector, text] = arguments;
 const nameOf = (one) => one.getAttribute("aria-label") ?? one.textContent;
 const isMeant = (one) => one.getClientRects().length && nameOf(one).includes(text);
@@ -55,10 +55,10 @@ class DriverError(Exception):
 
 
 def wait(predicate: Callable[[], object], what: str, describe: Callable[[], str] = str) -> None:
-    wait_until(predicate, what, STEP_S, describe)
+    wait_until(predicate, what, STEP_TIMEOUT_S, describe)
 
 
-class Window:
+class WebDriverWindow:
     """A browser window. Each step waits for its element to appear."""
 
     def __init__(self, send: Send) -> None:
@@ -72,24 +72,26 @@ class Window:
 
     def until(self, script: str, *arguments: object) -> Any:
         """Run a script repeatedly until its result is truthy, and return that result."""
-        return self._patiently(lambda: self.run(script, *arguments), f"{arguments or script}")
+        return self._retry(lambda: self.run(script, *arguments), f"{arguments or script}")
 
     def sees(self, selector: str, text: str = "") -> None:
-        self.until(FIND, selector, text)
+        self.until(FIND_SCRIPT, selector, text)
 
     def press(self, selector: str, text: str = "") -> None:
-        self._on(selector, text, lambda found: self._send("ElementClick", {"id": found[ELEMENT]}))
+        self._with_element(selector, text, lambda found: self._send("ElementClick", {"id": found[ELEMENT_KEY]}))
 
     def type(self, selector: str, keys: str) -> None:
-        self._on(selector, "", lambda found: self._send("ElementSendKeys", {"id": found[ELEMENT], "text": keys}))
+        self._with_element(
+            selector, "", lambda found: self._send("ElementSendKeys", {"id": found[ELEMENT_KEY], "text": keys})
+        )
 
     def screenshot(self) -> bytes:
         return base64.b64decode(self._send("TakeScreenshot", {"full": False}))
 
-    def _on(self, selector: str, text: str, use: Callable[[dict[str, str]], object]) -> None:
-        self._patiently(lambda: (found := self.run(FIND, selector, text)) and [use(found)], f"{selector} {text}")
+    def _with_element(self, selector: str, text: str, use: Callable[[dict[str, str]], object]) -> None:
+        self._retry(lambda: (element := self.run(FIND_SCRIPT, selector, text)) and [use(element)], f"{selector} {text}")
 
-    def _patiently(self, step: Callable[[], Any], what: str) -> Any:
+    def _retry(self, step: Callable[[], Any], what: str) -> Any:
         """Retry a step until it succeeds. The browser rejects it while its element is being replaced or covered."""
         results, errors = [], []
 
@@ -106,24 +108,27 @@ class Window:
 
 
 @contextmanager
-def firefox(folder: Path) -> Iterator[Window]:
+def firefox(folder: Path) -> Iterator[WebDriverWindow]:
     program = installed("firefox-esr", "firefox")
     lines = [f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in FIREFOX_PREFERENCES.items()]
     (folder / "user.js").write_text("".join(lines))
     port_file = folder / "MarionetteActivePort"
-    with _running([program, "--headless", "--marionette", "--no-remote", "--profile", str(folder)], folder):
+    with _run_process([program, "--headless", "--marionette", "--no-remote", "--profile", str(folder)], folder):
         wait(lambda: port_file.exists() and port_file.read_text(), "Firefox")
-        with socket.create_connection((HOST, int(port_file.read_text())), STEP_S) as line, line.makefile("rb") as said:
+        with (
+            socket.create_connection((HOST, int(port_file.read_text())), STEP_TIMEOUT_S) as sock,
+            sock.makefile("rb") as reader,
+        ):
 
             def receive() -> Any:
                 digits = b""
-                while (digit := said.read(1)).isdigit():
+                while (digit := reader.read(1)).isdigit():
                     digits += digit
-                return json.loads(said.read(int(digits)))
+                return json.loads(reader.read(int(digits)))
 
             def send(command: str, parameters: dict[str, Any]) -> Any:
                 message = json.dumps([0, 1, f"WebDriver:{command}", parameters]).encode()
-                line.sendall(b"%d:%b" % (len(message), message))
+                sock.sendall(b"%d:%b" % (len(message), message))
                 _, _, error, result = receive()
                 if error:
                     raise DriverError(error["error"], error["message"])
@@ -131,14 +136,16 @@ def firefox(folder: Path) -> Iterator[Window]:
 
             receive()  # the greeting
             send("NewSession", {})
-            yield Window(send)
+            yield WebDriverWindow(send)
 
 
 @contextmanager
-def webkit(folder: Path) -> Iterator[Window]:
+def webkit(folder: Path) -> Iterator[WebDriverWindow]:
     driver, xvfb, port = installed("WebKitWebDriver"), installed("Xvfb"), free_port()
     with ExitStack() as stack:
-        screen = stack.enter_context(_running([xvfb, "-displayfd", "1", "-screen", "0", "1366x900x24"], folder, True))
+        screen = stack.enter_context(
+            _run_process([xvfb, "-displayfd", "1", "-screen", "0", "1366x900x24"], folder, True)
+        )
         assert screen.stdout
         variables = {
             "DISPLAY": f":{int(screen.stdout.readline())}",
@@ -149,15 +156,15 @@ def webkit(folder: Path) -> Iterator[Window]:
             "LC_ALL": "C.UTF-8",
             "LANGUAGE": "en",
         }
-        stack.enter_context(_running([driver, f"--host={HOST}", f"--port={port}"], folder, **variables))
+        stack.enter_context(_run_process([driver, f"--host={HOST}", f"--port={port}"], folder, **variables))
         http = stack.enter_context(requests.Session())
         http.trust_env = False
 
         def request(method: str, path: str, parameters: dict[str, Any] | None = None) -> Any:
-            answer = http.request(method, f"http://{HOST}:{port}/{path}", json=parameters, timeout=STEP_S)
-            if not answer.ok:
-                raise DriverError(answer.text)
-            return answer.json()["value"]
+            response = http.request(method, f"http://{HOST}:{port}/{path}", json=parameters, timeout=STEP_TIMEOUT_S)
+            if not response.ok:
+                raise DriverError(response.text)
+            return response.json()["value"]
 
         def is_ready() -> bool:
             with suppress(requests.ConnectionError):
@@ -168,14 +175,14 @@ def webkit(folder: Path) -> Iterator[Window]:
         session = request("POST", "session", {"capabilities": {}})["sessionId"]
 
         def send(command: str, parameters: dict[str, Any]) -> Any:
-            path = f"session/{session}/{PATHS[command].format(**parameters)}"
+            path = f"session/{session}/{COMMAND_PATHS[command].format(**parameters)}"
             return request("GET", path) if command == "TakeScreenshot" else request("POST", path, parameters)
 
-        yield Window(send)
+        yield WebDriverWindow(send)
 
 
 @contextmanager
-def _running(
+def _run_process(
     command: list[str], home: Path, is_read: bool = False, **variables: str
 ) -> Iterator[subprocess.Popen[bytes]]:
     """Run a program with its own home folder. Afterwards, kill it and its child processes."""

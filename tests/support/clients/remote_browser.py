@@ -21,18 +21,18 @@ class RemoteBrowser:
         command = f"{self._curl} --json @- https://{DOMAIN}/api/{method}"
         return json.loads(self._world.customer.sh(command, json.dumps(fields)))
 
-    def sha256_of(self, path):
+    def download_sha256(self, path):
         """Download this path from the site, and return the SHA-256 digest of the response body."""
         return self._world.customer.sh(f"{self._curl} -o got 'https://{DOMAIN}{path}'; sha256sum got").split()[0]
 
     def sign_in(self, email):
         """Sign in with a code sent by email."""
-        earlier_count = len(self._mails_with_codes(email))
+        earlier_count = len(self._code_emails(email))
         self.call("AuthService/SendOTP", email=email)
-        mails = wait_until(lambda: self._mails_with_codes(email)[earlier_count:], seconds=PATIENCE_S)
-        proof = self.call("AuthService/VerifyOTP", email=email, otp=mails[0].code)["verificationToken"]
-        self.call("AuthService/Login", email=email, verificationToken=proof)
+        emails = wait_until(lambda: self._code_emails(email)[earlier_count:], seconds=PATIENCE_S)
+        token = self.call("AuthService/VerifyOTP", email=email, otp=emails[0].code)["verificationToken"]
+        self.call("AuthService/Login", email=email, verificationToken=token)
 
-    def _mails_with_codes(self, email):
-        mails = [mail for mail in self._world.mail.received if mail.recipients == [email]]
-        return [mail for mail in mails if str(mail.message["Subject"])[:6].isdigit()]
+    def _code_emails(self, email):
+        emails = [mail for mail in self._world.mail.received if mail.recipients == [email]]
+        return [mail for mail in emails if str(mail.message["Subject"])[:6].isdigit()]

@@ -21,7 +21,7 @@ JANE = "JANE WANJIKU 0712345111"
 HEADINGS = "Receipt No.,Completion Time,Details,Transaction Status,Paid In,Withdrawn,Balance"
 
 
-class Mpesa:
+class FakeMpesaAccount:
     """An M-Pesa account. Each transaction returns its SMS and adds a row to the statement."""
 
     def __init__(self, balance: int = 7312, now_s: Callable[[], float] = time.time) -> None:
@@ -34,35 +34,39 @@ class Mpesa:
         return "\n".join(self._rows)
 
     def receive(self, transaction_id: str, amount: float, payer: str = JANE) -> str:
-        when = self._book(transaction_id, f"Funds received from - {_masked(payer)}", amount)
+        when = self._record_transaction(transaction_id, f"Funds received from - {_mask_payer(payer)}", amount)
         return f"{transaction_id} Confirmed.You have received Ksh{amount:,.2f} from {payer} {when} {self._balance()}"
 
     def send(self, transaction_id: str, amount: int, fee: int) -> str:
-        when = self._book(transaction_id, "Customer Transfer to - 254722***999 LANDLORD", -amount - fee)
+        when = self._record_transaction(transaction_id, "Customer Transfer to - 254722***999 LANDLORD", -amount - fee)
         sent = f"Ksh{amount:,.2f} sent to LANDLORD 0722000999 {when}"
         return f"{transaction_id} Confirmed. {sent}. {self._balance()} Transaction cost, Ksh{fee:.2f}."
 
     def reverse(self, transaction_id: str, original_id: str, amount: int, payer: str = JANE) -> str:
         """Reverse a payment. Only the SMS names the original transaction; the statement names its payer."""
-        when = self._book(transaction_id, f"Send Money Reversal via API to - {_masked(payer)}", -amount)
+        when = self._record_transaction(
+            transaction_id, f"Send Money Reversal via API to - {_mask_payer(payer)}", -amount
+        )
         return (
             f"{transaction_id} confirmed. Reversal of transaction {original_id} has been successfully reversed {when}"
             f" and Ksh{amount:,.2f} is debited from your M-PESA account. {self._balance()}"
         )
 
-    def _book(self, transaction_id: str, details: str, change: float) -> str:
+    def _record_transaction(self, transaction_id: str, details: str, change: float) -> str:
         """Record a transaction, update the balance, and return the time as formatted in an SMS."""
         self.balance += change
-        moment = datetime.fromtimestamp(self.now_s(), UTC)
+        timestamp = datetime.fromtimestamp(self.now_s(), UTC)
         cells = f"{change:.2f}," if change > 0 else f",{change:.2f}"
-        self._rows.append(f"{transaction_id},{moment:%Y-%m-%d %H:%M:%S},{details},Completed,{cells},{self.balance:.2f}")
-        return f"on {moment:%d/%m/%y at %I:%M %p}"
+        self._rows.append(
+            f"{transaction_id},{timestamp:%Y-%m-%d %H:%M:%S},{details},Completed,{cells},{self.balance:.2f}"
+        )
+        return f"on {timestamp:%d/%m/%y at %I:%M %p}"
 
     def _balance(self) -> str:
         return f"New M-PESA balance is Ksh{self.balance:,.2f}."
 
 
-def _masked(payer: str) -> str:
+def _mask_payer(payer: str) -> str:
     name, _, number = payer.rpartition(" ")
     return f"254{number[1:4]}***{number[-3:]} {name}"
 
@@ -72,8 +76,14 @@ def forward(url: str, text: str, sender: str = SENDER, sent_at_s: float = 0, por
 
     The request uses the app's default template, its headers and a chunked body.
     """
-    stamp = int((sent_at_s or time.time()) * 1000)
-    fields = {"from": sender, "text": text, "sentStamp": stamp, "receivedStamp": stamp, "sim": "undetected"}
+    timestamp_ms = int((sent_at_s or time.time()) * 1000)
+    fields = {
+        "from": sender,
+        "text": text,
+        "sentStamp": timestamp_ms,
+        "receivedStamp": timestamp_ms,
+        "sim": "undetected",
+    }
     headers = {"Content-Type": "application/json; charset=utf-8", "User-agent": "SMS Forwarder App"}
     address = urlsplit(url)
     with closing(HTTPConnection(HOST, port or address.port, timeout=CALL_S)) as connection:

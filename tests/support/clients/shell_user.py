@@ -23,18 +23,18 @@ from support.program import PATIENCE_S
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
-    from support.cluster import Cluster
+    from support.clients.grpc_user import GrpcUser
+    from support.cluster import LocalCluster
 
     Spawn = fdspawn[str]  # fdspawn is generic only for the type checker
 else:
     Spawn = fdspawn
 
 
-class Person:
+class ShellUser:
     """A user with their own working folder and home folder."""
 
-    def __init__(self, cluster: Cluster, folder: Path, gateway: str = "") -> None:
+    def __init__(self, cluster: LocalCluster, folder: Path, gateway: str = "") -> None:
         """Set up the user. `gateway`: an address for commands to use instead of the cluster's address."""
         self._gateway = gateway
         self.cluster = cluster
@@ -55,7 +55,7 @@ class Person:
 
     def start(self, *words: str) -> forked.Process:
         return forked.start(
-            self._words(*words),
+            self._shell_args(*words),
             cwd=self.folder,
             env=self.environment,
             stdin=subprocess.PIPE,
@@ -72,31 +72,31 @@ class Person:
         assert process.returncode == exit_code, f"{process.returncode} instead of {exit_code}:\n{out}{err}"
         return out + err
 
-    def here(self, *words: str, said: str = "", exit_code: int | None = Exit.OK) -> str:
+    def run_in_process(self, *words: str, said: str = "", exit_code: int | None = Exit.OK) -> str:
         """Do the same as `shell`, but in the current process.
 
         This is faster for many small commands, because it doesn't start a new process. If `exit_code` is None, any exit
         code is accepted.
         """
-        told = io.StringIO()
-        with Gateway(self.cluster.address) as gateway, redirect_stdout(told), redirect_stderr(told):
+        output = io.StringIO()
+        with Gateway(self.cluster.address) as gateway, redirect_stdout(output), redirect_stderr(output):
             shell = Shell(gateway, self.store, self.environment.get("CLOUDGRPC_KEY", ""))
             if words:
                 shell.run(list(words))
             else:
                 shell.run_script(said.splitlines())
-        assert exit_code in {None, shell.exit_code}, f"{shell.exit_code} instead of {exit_code}:\n{told.getvalue()}"
-        return told.getvalue()
+        assert exit_code in {None, shell.exit_code}, f"{shell.exit_code} instead of {exit_code}:\n{output.getvalue()}"
+        return output.getvalue()
 
-    def script_here(self, *lines: str) -> str:
+    def script_in_process(self, *lines: str) -> str:
         """Run a script in the current process, and return its output. Every command must succeed."""
-        return self.here(said="\n".join(lines))
+        return self.run_in_process(said="\n".join(lines))
 
     def output(self, *words: str) -> bytes:
         """Run one command, which must succeed, and return its stdout."""
-        ran = forked.run(self._words(*words), cwd=self.folder, env=self.environment)
-        ran.check_returncode()
-        return ran.stdout
+        result = forked.run(self._shell_args(*words), cwd=self.folder, env=self.environment)
+        result.check_returncode()
+        return result.stdout
 
     def script(self, *lines: str) -> str:
         """Run a script in a single subprocess, and return its output. Every command must succeed."""
@@ -110,17 +110,17 @@ class Person:
         self.cluster.wait(lambda: self.codes()[len(seen) :], what="a code")
         code = self.codes()[-1]
         out, err = process.communicate(
-            "12\n" + f"{other_than(code)}\n" * attempts + f"{code[:3]} {code[3:]}\n", timeout=60
+            "12\n" + f"{wrong_code(code)}\n" * attempts + f"{code[:3]} {code[3:]}\n", timeout=60
         )
         assert process.returncode == Exit.OK, out + err
         return out + err
 
-    def is_signed_in_as(self, user: User) -> None:
+    def use_session(self, user: GrpcUser) -> None:
         """Store the session of `user`, as if the shell had signed in."""
         self.store.remember(self.cluster.address, SignIn(user.email, user.token))
 
-    def terminal(self, *words: str) -> Terminal:
-        return Terminal(self._command(*words), self.folder, self.environment)
+    def terminal(self, *words: str) -> ShellTerminal:
+        return ShellTerminal(self._command(*words), self.folder, self.environment)
 
     def write(self, name: str, data: bytes) -> Path:
         path = self.folder / name
@@ -133,13 +133,13 @@ class Person:
         return re.findall(rf"OTP code for {email}: (\d{{6}}) ", self.cluster.gateway.out.read_text())
 
     def _command(self, *words: str) -> list[str]:
-        return [sys.executable, "-m", "cloudgrpc", *self._words(*words)]
+        return [sys.executable, "-m", "cloudgrpc", *self._shell_args(*words)]
 
-    def _words(self, *words: str) -> list[str]:
+    def _shell_args(self, *words: str) -> list[str]:
         return ["shell", "--gateway", self._gateway or self.cluster.address, *words]
 
 
-class Terminal(Spawn):
+class ShellTerminal(Spawn):
     """A terminal that runs one command.
 
     This avoids pexpect's own spawn class, which forks. The test process uses gRPC, so a forked child may abort before
@@ -160,17 +160,17 @@ class Terminal(Spawn):
         self.expect_exact("/>")
         self.sendline(command)
 
-    def leave(self) -> int:
+    def send_eof_and_wait(self) -> int:
         """Press Ctrl-D, wait for the command to exit, and return its exit code."""
         self.send("\x04")
-        return self.left()
+        return self.wait_for_exit()
 
-    def left(self) -> int:
+    def wait_for_exit(self) -> int:
         """Wait for the command to exit, and return its exit code."""
         self.expect(pexpect.EOF)
         self.close()
         return self._process.wait(PATIENCE_S)
 
 
-def other_than(code: str) -> str:
+def wrong_code(code: str) -> str:
     return f"{(int(code) + 1) % 1_000_000:06}"

@@ -18,10 +18,10 @@ from support.media_files import jpeg
 if TYPE_CHECKING:
     from datetime import date
 
-    from support.clients.browser_tab import Tab
+    from support.clients.browser_tab import BrowserTab
 
-ANDROID = "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Mobile"
-DIALOGS = """
+ANDROID_USER_AGENT = "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0.0.0 Mobile"
+DIALOGS_SCRIPT = """
 window.folderAt = async (names) => {
     let folder = await navigator.storage.getDirectory();
     for (const name of names) folder = await folder.getDirectoryHandle(name, {create: true});
@@ -32,36 +32,36 @@ FileSystemHandle.prototype.queryPermission = FileSystemHandle.prototype.requestP
     return localStorage["locked " + this.name] ? "prompt" : "granted";
 };
 """
-WRITE = """(files) => Promise.all(Object.entries(files).map(async ([path, content]) => {
+WRITE_SCRIPT = """(files) => Promise.all(Object.entries(files).map(async ([path, content]) => {
     const names = path.split("/"), name = names.pop();
     const file = await (await (await folderAt(names)).getFileHandle(name, {create: true})).createWritable();
     await file.write(Uint8Array.from(atob(content), (letter) => letter.charCodeAt(0)));
     await file.close();
 })).then(() => {})"""
-DELETE = """async (path) => {
+DELETE_SCRIPT = """async (path) => {
     const names = path.split("/"), name = names.pop();
     await (await folderAt(names)).removeEntry(name);
 }"""
 
 
 @dataclass(frozen=True)
-class Photo:
+class GalleryPhoto:
     content: bytes
     # The date under which the gallery shows the photo.
     day: date
 
 
-class Phone:
+class SimulatedPhone:
     """A simulated phone.
 
     `photos` maps paths to the gallery's photos. Each file's modification time is the time when the test wrote it.
     """
 
-    def __init__(self, tab: Tab) -> None:
+    def __init__(self, tab: BrowserTab) -> None:
         self.tab = tab
-        self.photos: dict[str, Photo] = {}
+        self.photos: dict[str, GalleryPhoto] = {}
         self._numbers = count(1)
-        tab.context.add_init_script(DIALOGS)
+        tab.context.add_init_script(DIALOGS_SCRIPT)
         tab.page.goto("/")
 
     def take(self, folder: str, day: date) -> str:
@@ -72,23 +72,25 @@ class Phone:
         """Add a photo as WhatsApp would, with the date only in its name. Return its path."""
         return self._add(f"{folder}/IMG-{day:%Y%m%d}-WA{next(self._numbers)}.jpg", day, is_tagged=False)
 
-    def copy_old(self, folder: str, day: date) -> str:
+    def copy_old_photo(self, folder: str, day: date) -> str:
         """Add a photo from another device, with the date only in its EXIF tags. Return its path."""
         return self._add(f"{folder}/DSC_{next(self._numbers)}.jpg", day, is_tagged=True)
 
     def edit(self, path: str) -> None:
         """Change a photo's content, keeping its name, size and date."""
         photo = self.photos[path]
-        self.photos[path] = Photo(photo.content[:-4] + next(self._numbers).to_bytes(4), photo.day)
+        self.photos[path] = GalleryPhoto(photo.content[:-4] + next(self._numbers).to_bytes(4), photo.day)
         self.write({path: self.photos[path].content})
 
     def delete(self, path: str) -> None:
         del self.photos[path]
-        self.tab.page.evaluate(DELETE, path)
+        self.tab.page.evaluate(DELETE_SCRIPT, path)
 
     def write(self, files: dict[str, bytes]) -> None:
         """Write files, given as a map from path to content, without adding them to `photos`."""
-        self.tab.page.evaluate(WRITE, {path: base64.b64encode(content).decode() for path, content in files.items()})
+        self.tab.page.evaluate(
+            WRITE_SCRIPT, {path: base64.b64encode(content).decode() for path, content in files.items()}
+        )
 
     def set_locked(self, folder: str, *, is_locked: bool) -> None:
         """Make the browser deny or grant read access to a top-level folder."""
@@ -100,7 +102,7 @@ class Phone:
         """Set the top-level folder that the user will choose in the next dialog."""
         self.tab.page.evaluate("(name) => localStorage.picked = name", folder)
 
-    def send_offered(self) -> None:
+    def finish_backup(self) -> None:
         """Start the backup if it offers any files, and wait for it to finish."""
         page = self.tab.page
         button = page.get_by_role("main").get_by_role("button", name=self.tab.say("Back up"), exact=True)
@@ -114,6 +116,6 @@ class Phone:
         # The last four bytes make each photo's content unique, even among photos of the same size.
         taken = f"{day:%Y:%m:%d} 18:30:00" if is_tagged else None
         number = next(self._numbers)
-        self.photos[path] = Photo(jpeg(taken, size=(64, 48), seed=number) + number.to_bytes(4), day)
+        self.photos[path] = GalleryPhoto(jpeg(taken, size=(64, 48), seed=number) + number.to_bytes(4), day)
         self.write({path: self.photos[path].content})
         return path

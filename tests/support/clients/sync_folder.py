@@ -11,17 +11,17 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from support.installed import installed
+from support.installed_programs import installed
 from support.program import HOST
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
-SYNC_S = 120
-OWN_FILES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # prefixes of the app's journal and log
+SYNC_TIMEOUT_S = 120
+APP_FILE_PREFIXES = (".sync_", "._sync_", ".nextcloudsync", ".owncloudsync")  # prefixes of the app's journal and log
 
 
 def each_app(test: Callable[..., None]) -> Callable[..., None]:
@@ -40,7 +40,7 @@ class SyncFolder:
 
     _clock_s = 1_700_000_000
 
-    def __init__(self, user: User, home: Path, app: str = "nextcloudcmd") -> None:
+    def __init__(self, user: GrpcUser, home: Path, app: str = "nextcloudcmd") -> None:
         self.user, self.path, self.log = user, home / "drive", ""
         self.port = int(str(user.cluster.settings["web_port"]))
         self._program, self._home = installed(app), home
@@ -56,16 +56,16 @@ class SyncFolder:
         for journal in self.path.glob(".sync_*.db"):  # otherwise a failed file isn't retried for 25 s
             with closing(sqlite3.connect(journal)) as database, database:
                 database.execute("DELETE FROM blacklist")
-        words = ["--non-interactive", "-h", "-u", self.user.email, "-p", self.key]
+        args = ["--non-interactive", "-h", "-u", self.user.email, "-p", self.key]
         with subprocess.Popen(
-            [self._program, *words, str(self.path), f"http://{HOST}:{self.port}"],
+            [self._program, *args, str(self.path), f"http://{HOST}:{self.port}"],
             env={"HOME": str(self._home), "LC_ALL": "C.UTF-8"},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
         ) as self._running:
             try:
-                self.log = self._running.communicate(timeout=SYNC_S)[0].decode(errors="replace")
+                self.log = self._running.communicate(timeout=SYNC_TIMEOUT_S)[0].decode(errors="replace")
             finally:
                 self.kill()
         return self._running.returncode == 0
@@ -87,5 +87,7 @@ class SyncFolder:
 
     def files(self) -> dict[str, bytes]:
         """Return each file's content by path, excluding the app's own files."""
-        found = (one for one in self.path.rglob("*") if one.is_file() and not one.name.startswith(OWN_FILES))
-        return {one.relative_to(self.path).as_posix(): one.read_bytes() for one in found}
+        paths = (
+            path for path in self.path.rglob("*") if path.is_file() and not path.name.startswith(APP_FILE_PREFIXES)
+        )
+        return {path.relative_to(self.path).as_posix(): path.read_bytes() for path in paths}

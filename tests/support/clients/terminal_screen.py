@@ -14,13 +14,13 @@ from support.waiting import wait_until
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from support.clients.shell_user import Terminal
+    from support.clients.shell_user import ShellTerminal
 
 LINES, COLUMNS = 40, 100  # size of a Terminal
 
 
-class Screen:
-    def __init__(self, terminal: Terminal) -> None:
+class TerminalScreen:
+    def __init__(self, terminal: ShellTerminal) -> None:
         self.terminal = terminal
         self._screen = pyte.Screen(COLUMNS, LINES)
         self._stream = pyte.Stream(self._screen)
@@ -51,22 +51,22 @@ class Screen:
     def wait(self, until: str) -> None:
         self._wait(lambda: until in self.text, until)
 
-    def wait_for_end(self, patterns: list[str]) -> None:
+    def wait_for_last_lines(self, patterns: list[str]) -> None:
         """Wait until the last lines of the screen match these regular expressions."""
 
-        def is_there() -> bool:
-            told = self.text.split("\n")[-len(patterns) :]
-            return len(told) == len(patterns) and all(map(re.fullmatch, patterns, told))
+        def is_shown() -> bool:
+            lines = self.text.split("\n")[-len(patterns) :]
+            return len(lines) == len(patterns) and all(map(re.fullmatch, patterns, lines))
 
-        self._wait(is_there, "\n".join(patterns))
+        self._wait(is_shown, "\n".join(patterns))
 
-    def _wait(self, is_there: Callable[[], bool], what: str) -> None:
-        def has_come() -> bool:
+    def _wait(self, is_shown: Callable[[], bool], what: str) -> None:
+        def has_appeared() -> bool:
             with suppress(pexpect.TIMEOUT):
                 for _ in range(100):  # bounded, so constant redrawing can't bypass the timeout
-                    if is_there():
+                    if is_shown():
                         return True
                     self._stream.feed(self.terminal.read_nonblocking(65536, timeout=0.2))
             return False
 
-        wait_until(has_come, repr(what), describe=lambda: self.text)
+        wait_until(has_appeared, repr(what), describe=lambda: self.text)

@@ -11,14 +11,14 @@ import pytest
 
 from cloudgrpc.client.session import SessionStore, SignIn
 from cloudgrpc.errors import Exit
-from support.installed import installed
+from support.installed_programs import installed
 from support.processes.environment import clean_environment
 from support.program import ROOT
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from support.clients.grpc_user import User
+    from support.clients.grpc_user import GrpcUser
 
 PYTHON = ROOT / "build" / "windows" / "python.exe"
 PACKAGES = PYTHON.with_name("packages")
@@ -51,15 +51,15 @@ class Wine:
             "WINEPATH": windows_path(PYTHON.parent),
             "WINEPREFIX": str(self.prefix),
         }
-        self._quietly(self._server, "--persistent")
-        self._quietly(self.program, "wineboot", "--init")
-        self._quietly(self.program, "winecfg", "-v", "win10")
+        self._run_quietly(self._server, "--persistent")
+        self._run_quietly(self.program, "wineboot", "--init")
+        self._run_quietly(self.program, "winecfg", "-v", "win10")
 
     def close(self) -> None:
-        self._quietly(self._server, "--kill")
-        self._quietly(self._server, "--wait")
+        self._run_quietly(self._server, "--kill")
+        self._run_quietly(self._server, "--wait")
 
-    def _quietly(self, *command: str) -> None:
+    def _run_quietly(self, *command: str) -> None:
         # Don't use pipes, because the services that Wine starts would keep them open.
         quiet = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.DEVNULL)
         subprocess.run(command, env=self.environment, timeout=TIMEOUT_S, check=False, **quiet)
@@ -68,7 +68,7 @@ class Wine:
 class WindowsUser:
     """A signed-in user with a working folder. Creating one signs out the users of other tests."""
 
-    def __init__(self, wine: Wine, user: User, folder: Path) -> None:
+    def __init__(self, wine: Wine, user: GrpcUser, folder: Path) -> None:
         self.user = user
         self.folder = folder
         (self.settings,) = (path / "cloudgrpc" for path in wine.prefix.glob("drive_c/users/*/AppData/Local"))
@@ -90,9 +90,11 @@ class WindowsUser:
                 out, err = process.communicate(said, TIMEOUT_S)
             finally:
                 process.kill()
-        told = err.decode(errors="replace")
-        assert process.returncode == exit_code, f"{process.returncode} instead of {exit_code}:\n{out[:2000]!r}\n{told}"
-        return out, told
+        errors = err.decode(errors="replace")
+        assert process.returncode == exit_code, (
+            f"{process.returncode} instead of {exit_code}:\n{out[:2000]!r}\n{errors}"
+        )
+        return out, errors
 
     def run(self, *words: str, said: str = "", exit_code: int = Exit.OK) -> str:
         """Run `cloudgrpc` and return all of its output, which must be UTF-8."""

@@ -26,53 +26,53 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc import cli
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.integrations.campay.client import Campay
+from cloudgrpc.integrations.campay.client import CampayClient
 from cloudgrpc.meta.database import node_backups, restoring
 from cloudgrpc.meta.db import Database
-from cloudgrpc.meta.transfers import committing
+from cloudgrpc.meta.transfers import upload_commit
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-ORDERS = Path(os.environ["CRASH_ORDERS"])
+ORDERS_FILE = Path(os.environ["CRASH_ORDERS"])
 
-_counted: dict[str, int] = {}
+_hit_counts: dict[str, int] = {}
 
 
-def reach(moment: str) -> None:
-    """Kill this process if the `ORDERS` file names this crash point, for example "after put"."""
+def crash_if_requested(moment: str) -> None:
+    """Kill this process if the `ORDERS_FILE` file names this crash point, for example "after put"."""
     try:
-        orders = ORDERS.read_text()
+        orders = ORDERS_FILE.read_text()
     except FileNotFoundError:
         return
     where, _, number = orders.rpartition(" ")
     if where == moment:
-        _counted[orders] = _counted.get(orders, 0) + 1
-        if _counted[orders] == int(number):
+        _hit_counts[orders] = _hit_counts.get(orders, 0) + 1
+        if _hit_counts[orders] == int(number):
             os.kill(os.getpid(), signal.SIGKILL)
 
 
-def around(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+def with_crash_points(name: str, function: Callable[..., Any]) -> Callable[..., Any]:
     @functools.wraps(function)
-    def reached(*args: Any, **kwargs: Any) -> Any:
-        reach(f"before {name}")
+    def wrapper(*args: Any, **kwargs: Any) -> Any:
+        crash_if_requested(f"before {name}")
         result = function(*args, **kwargs)
-        reach(f"after {name}")
+        crash_if_requested(f"after {name}")
         return result
 
-    return reached
+    return wrapper
 
 
-def around_async(function: Callable[..., Any], name_of: Callable[..., str]) -> Callable[..., Any]:
+def with_async_crash_points(function: Callable[..., Any], get_name: Callable[..., str]) -> Callable[..., Any]:
     @functools.wraps(function)
-    async def reached(*args: Any, **kwargs: Any) -> Any:
-        name = name_of(*args)
-        reach(f"before {name}")
+    async def wrapper(*args: Any, **kwargs: Any) -> Any:
+        name = get_name(*args)
+        crash_if_requested(f"before {name}")
         result = await function(*args, **kwargs)
-        reach(f"after {name}")
+        crash_if_requested(f"after {name}")
         return result
 
-    return reached
+    return wrapper
 
 
 def transaction_name(_database: Database, function: Callable[..., Any], *_: object) -> str:
@@ -84,14 +84,14 @@ def transaction_name(_database: Database, function: Callable[..., Any], *_: obje
 
 # Patch each function where its callers look it up. A transaction isn't committed until `Database.run` returns, so wrap
 # that method rather than the transaction function.
-Database.run = around_async(Database.run, transaction_name)  # type: ignore[method-assign]
-ReplicatedStore.put = around_async(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
-RemoteStore.put = around_async(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
-Campay.collect = around_async(Campay.collect, lambda *args: "collect")  # type: ignore[method-assign]
-committing._add_version = around("_add_version", committing._add_version)
-committing._write = around("_write", committing._write)
-restoring._put = around("_put", restoring._put)
-restoring._begin_anew = around("_begin_anew", restoring._begin_anew)
+Database.run = with_async_crash_points(Database.run, transaction_name)  # type: ignore[method-assign]
+ReplicatedStore.put = with_async_crash_points(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
+RemoteStore.put = with_async_crash_points(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
+CampayClient.collect = with_async_crash_points(CampayClient.collect, lambda *args: "collect")  # type: ignore[method-assign]
+upload_commit._add_version = with_crash_points("_add_version", upload_commit._add_version)
+upload_commit._write_versions = with_crash_points("_write", upload_commit._write_versions)
+restoring._insert_part = with_crash_points("_put", restoring._insert_part)
+restoring._reset_stale_state = with_crash_points("_begin_anew", restoring._reset_stale_state)
 
 if __name__ == "__main__":
     cli.main()

@@ -12,31 +12,31 @@ from cloudgrpc.network import rpc
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 MIB = 1 << 20
 CHUNK = 4 * MIB
 SMALL = 50_000
 # Settings that prevent repair and rebalancing during a test.
-NOTHING_MOVES: dict[str, Any] = {"upkeep_repair_delay_s": 600, "upkeep_rebalance_percent": 100}
+NO_REPAIR_OR_REBALANCE: dict[str, Any] = {"upkeep_repair_delay_s": 600, "upkeep_rebalance_percent": 100}
 
 
-def cut(data: bytes) -> Iterator[bytes]:
+def split_into_pieces(data: bytes) -> Iterator[bytes]:
     return (data[start : start + MIB] for start in range(0, len(data), MIB))
 
 
-def copies_made_at(cluster: Cluster) -> list[int]:
+def repair_copy_times(cluster: LocalCluster) -> list[int]:
     """Return a timestamp for each copy made by repair: the time when its batch was recorded."""
     batches = cluster.rows("SELECT at, details FROM event WHERE kind = 'copy.made'")
     return [at for at, details in batches for _ in range(json.loads(details)["copies"])]
 
 
-def failures_of(cluster: Cluster, node: str) -> int:
+def count_node_failures(cluster: LocalCluster, node: str) -> int:
     """Return the number of failed chunk requests to this node, according to the gateway's log."""
     return cluster.gateway.err.read_text().count(f"{node} failed on chunk")
 
 
-def told(call: Callable[[], object]) -> object:
+def result_or_error_code(call: Callable[[], object]) -> object:
     """Return the result of a call, or its error code."""
     try:
         return call()

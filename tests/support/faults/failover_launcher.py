@@ -9,7 +9,7 @@ from cloudgrpc.actions.replication import audit as pace
 from cloudgrpc.meta.replication import audit
 
 audit.RANGE_ROWS = 2
-pace.OVERDUE_AT_ONCE = 200
+pace.MAX_OVERDUE_RANGES = 200
 
 if __name__ == "__main__":
     runpy.run_path(str(Path(__file__).with_name("sandbox_launcher.py")), run_name="__main__")

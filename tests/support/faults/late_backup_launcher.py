@@ -5,17 +5,17 @@ from __future__ import annotations
 from cloudgrpc import cli
 from cloudgrpc.servers.gateway import tasks
 
-tasks_of_database = tasks._of_database
+original_database_tasks = tasks._database_tasks
 
 
-def without_pause(built):
-    found = tasks_of_database(built)
-    found["backups"].is_pausable = False
-    found["backup copies"].is_pausable = False
-    return found
+def make_backups_unpausable(built):
+    by_name = original_database_tasks(built)
+    by_name["backups"].is_pausable = False
+    by_name["backup copies"].is_pausable = False
+    return by_name
 
 
-tasks._of_database = without_pause
+tasks._database_tasks = make_backups_unpausable
 
 if __name__ == "__main__":
     cli.main()

@@ -33,9 +33,9 @@ from typing import TYPE_CHECKING, NamedTuple, Self, TypeVar
 
 import pytest
 
-from support.installed import installed, search_path
+from support.installed_programs import installed, search_path
 from support.program import HOST
-from support.servers.tcp_proxy import Line
+from support.servers.tcp_proxy import TcpProxy
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,14 +47,14 @@ TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x1, 0x1000
 HOME_ADDRESS, HOME_ROUTER = "192.168.1.2", "192.168.1.1"  # the same on every home network, as in real life
 PHONE_ADDRESS = "192.168.1.3"
 
-NAT = """
+NAT_RULES = """
 table ip nat {
     chain inbound { type nat hook prerouting priority -100; }
     chain outbound { type nat hook postrouting priority 100; oifname "wan" masquerade; }
     chain closed { type filter hook input priority 0; iifname "wan" drop; }
 }
 """
-FAULTS = """
+FAULT_RULES = """
 table ip faults {
     set cut { type ifname; }
     set closed { type ifname; }
@@ -86,9 +86,9 @@ class Namespace:
     def sh(self, script: str, text: str = "") -> str:
         """Run shell commands in this namespace, with `text` as stdin, and return their output."""
         command, environment = [*self.prefix, "sh", "-ec", script], {**os.environ, "PATH": search_path()}
-        done = subprocess.run(command, input=text, env=environment, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, f"{script}: {done.stderr}"
-        return done.stdout
+        result = subprocess.run(command, input=text, env=environment, capture_output=True, text=True, check=False)
+        assert result.returncode == 0, f"{script}: {result.stderr}"
+        return result.stdout
 
     def call(self, function: Callable[[], T]) -> T:
         """Call a function in a thread inside this namespace, so that any sockets it creates belong to it."""
@@ -106,12 +106,12 @@ class Namespace:
         self._holder.communicate()
 
 
-class Traffic(NamedTuple):
+class NetworkTraffic(NamedTuple):
     size_bytes: int
     packets: int
 
 
-class Host:
+class NetworkHost:
     """A machine and its internet connection.
 
     `inside` is the namespace that runs its programs, and `address` is its public address. `edge` is the namespace that
@@ -123,37 +123,37 @@ class Host:
         self._backbone, self._number, self.edge = backbone, number, edge
         self._device, self._last_byte = f"line{number}", 2
         backbone.sh(f"ip address add 10.0.{number}.1/24 dev {self._device}; ip link set {self._device} up")
-        self._take_address()
+        self._assign_address()
 
     @property
     def address(self) -> str:
         return f"10.0.{self._number}.{self._last_byte}"
 
-    def limit(self, mbit_s: float) -> None:
+    def limit_bandwidth(self, mbit_s: float) -> None:
         """Limit the bandwidth in each direction. Up to 300 ms of traffic is queued, as on a home router."""
         bucket = f"root tbf rate {mbit_s}mbit burst 32k latency 300ms"
         self.edge.sh(f"tc qdisc replace dev wan {bucket}")
         self._backbone.sh(f"tc qdisc replace dev {self._device} {bucket}")
 
-    def traffic(self) -> Traffic:
+    def traffic(self) -> NetworkTraffic:
         """Return the connection's total traffic so far, adding up both directions."""
         counters = [int(word) for word in self.edge.sh("grep wan: /proc/net/dev").partition(":")[2].split()]
         received, sent = counters[:8], counters[8:]
-        return Traffic(size_bytes=received[0] + sent[0], packets=received[1] + sent[1])
+        return NetworkTraffic(size_bytes=received[0] + sent[0], packets=received[1] + sent[1])
 
     def cut(self) -> None:
         """Silently drop all packets in both directions."""
-        self._mark("add", "cut")
+        self._update_fault_set("add", "cut")
 
-    def mend(self) -> None:
-        self._mark("delete", "cut")
+    def reconnect(self) -> None:
+        self._update_fault_set("delete", "cut")
 
     def close_inbound(self) -> None:
         """Drop new inbound connections. Existing connections and new outbound ones keep working."""
-        self._mark("add", "closed")
+        self._update_fault_set("add", "closed")
 
     def open_inbound(self) -> None:
-        self._mark("delete", "closed")
+        self._update_fault_set("delete", "closed")
 
     def forward_port(self, public_port: int, port: int) -> None:
         """Set up port forwarding on the router of a host behind NAT."""
@@ -162,7 +162,7 @@ class Host:
     def change_address(self) -> None:
         """Switch to a new public address. Open connections silently stop working."""
         self._last_byte = self._last_byte + 1 if self._last_byte < 254 else 2
-        self._take_address()
+        self._assign_address()
 
     def change_home_address(self, address: str) -> None:
         """Give a host behind NAT a new address on its home network, as its router might."""
@@ -170,13 +170,13 @@ class Host:
             f"ip -4 address flush dev lan; ip address add {address}/24 dev lan; ip route add default via {HOME_ROUTER}"
         )
 
-    def _take_address(self) -> None:
+    def _assign_address(self) -> None:
         self.edge.sh(
             f"ip -4 address flush dev wan; ip address add {self.address}/24 dev wan; ip link set wan up;"
             f" ip route replace default via 10.0.{self._number}.1"
         )
 
-    def _mark(self, verb: str, fault: str) -> None:
+    def _update_fault_set(self, verb: str, fault: str) -> None:
         element = f"element ip faults {fault} {{ {self._device} }}"
         self._backbone.sh("nft -f -", f"add {element}\n{verb} {element}\n")  # add first, so that deletes are idempotent
 
@@ -189,8 +189,8 @@ class Internet:
             installed(program)
         self._closing = ExitStack()
         self._hosts = 0
-        self._backbone = self._router()
-        self._backbone.sh("nft -f -", FAULTS)
+        self._backbone = self._add_router()
+        self._backbone.sh("nft -f -", FAULT_RULES)
 
     def __enter__(self) -> Self:
         return self
@@ -198,58 +198,59 @@ class Internet:
     def __exit__(self, *_: object) -> None:
         self._closing.close()
 
-    def host(self, *, nat: bool = False, mbit_s: float = 0, round_trip_ms: float = 0, loss: float = 0) -> Host:
+    def host(self, *, nat: bool = False, mbit_s: float = 0, round_trip_ms: float = 0, loss: float = 0) -> NetworkHost:
         """Add a host.
 
         `nat`: put the host behind a router that doesn't forward any ports. `mbit_s`: the bandwidth, or 0 for no limit.
         `loss`: the fraction of packets lost in each direction, which only applies if `round_trip_ms` is set.
         """
         self._hosts += 1
-        device, edge = f"line{self._hosts}", self._router() if nat else self._namespace()
+        device, edge = f"line{self._hosts}", self._add_router() if nat else self._add_namespace()
         if round_trip_ms:
-            ends = self._backbone.call(lambda: _tun(device)), edge.call(lambda: _tun("wan"))
+            ends = self._backbone.call(lambda: _open_tun(device)), edge.call(lambda: _open_tun("wan"))
             self._closing.callback(_Delay(*ends, round_trip_ms / 2000, loss).close)
         else:
             self._backbone.sh(f"ip link add {device} type veth peer name wan netns {edge.pid}")
-        host = Host(self._backbone, self._hosts, edge, self._home(edge) if nat else edge)
+        host = NetworkHost(self._backbone, self._hosts, edge, self._add_home_network(edge) if nat else edge)
         if mbit_s:
-            host.limit(mbit_s)
+            host.limit_bandwidth(mbit_s)
         return host
 
-    def phone_beside(self, host: Host) -> Namespace:
+    def add_phone(self, host: NetworkHost) -> Namespace:
         """Add a second device to the home network of a host behind NAT."""
-        return self._device_at_home(host.edge, PHONE_ADDRESS)
+        return self._add_home_device(host.edge, PHONE_ADDRESS)
 
-    def forward(self, port: int, host: Host) -> Line:
+    def forward(self, port: int, host: NetworkHost) -> TcpProxy:
         """Expose a port on a host's loopback address to the test process, at the same address and port."""
-        line = Line(port, port, connect=lambda: host.inside.call(lambda: socket.create_connection((HOST, port))))
-        return self._closing.enter_context(line)
+        proxy = TcpProxy(port, port, connect=lambda: host.inside.call(lambda: socket.create_connection((HOST, port))))
+        return self._closing.enter_context(proxy)
 
-    def _namespace(self) -> Namespace:
+    def _add_namespace(self) -> Namespace:
         namespace = Namespace()
         self._closing.callback(namespace.close)
         return namespace
 
-    def _router(self) -> Namespace:
-        router = self._namespace()
+    def _add_router(self) -> Namespace:
+        router = self._add_namespace()
         router.sh("echo 1 > /proc/sys/net/ipv4/ip_forward")
         return router
 
-    def _home(self, router: Namespace) -> Namespace:
+    def _add_home_network(self, router: Namespace) -> Namespace:
         router.sh(
-            f"ip link add lan type bridge; ip address add {HOME_ROUTER}/24 dev lan; ip link set lan up; nft -f -", NAT
+            f"ip link add lan type bridge; ip address add {HOME_ROUTER}/24 dev lan; ip link set lan up; nft -f -",
+            NAT_RULES,
         )
-        return self._device_at_home(router, HOME_ADDRESS)
+        return self._add_home_device(router, HOME_ADDRESS)
 
-    def _device_at_home(self, router: Namespace, address: str) -> Namespace:
-        device = self._namespace()
+    def _add_home_device(self, router: Namespace, address: str) -> Namespace:
+        device = self._add_namespace()
         port = f"port{address.rpartition('.')[2]}"
         router.sh(f"ip link add {port} type veth peer name lan netns {device.pid}; ip link set {port} master lan up")
         device.sh(f"ip address add {address}/24 dev lan; ip link set lan up; ip route add default via {HOME_ROUTER}")
         return device
 
 
-def _tun(name: str) -> int:
+def _open_tun(name: str) -> int:
     """Create a TUN device whose packets this process reads and writes, and return its file descriptor."""
     descriptor = os.open("/dev/net/tun", os.O_RDWR | os.O_CLOEXEC)
     fcntl.ioctl(descriptor, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TUN | IFF_NO_PI))
@@ -259,8 +260,8 @@ def _tun(name: str) -> int:
 class _Delay:
     """Relay packets between two devices after `delay_s`, or drop them, like netem on kernels that have it."""
 
-    def __init__(self, one: int, other: int, delay_s: float, loss: float) -> None:
-        self._peers, self._delay_s, self._loss = {one: other, other: one}, delay_s, loss
+    def __init__(self, first: int, other: int, delay_s: float, loss: float) -> None:
+        self._peers, self._delay_s, self._loss = {first: other, other: first}, delay_s, loss
         self._dice = random.Random(1)
         self._is_closed = False
         self._thread = threading.Thread(target=self._run, daemon=True)

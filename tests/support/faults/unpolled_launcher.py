@@ -5,7 +5,7 @@ from __future__ import annotations
 from cloudgrpc import cli
 from cloudgrpc.actions.events import event_feed
 
-event_feed.LONGEST_GAP_S = 3600
+event_feed.MAX_READ_INTERVAL_S = 3600
 
 if __name__ == "__main__":
     cli.main()

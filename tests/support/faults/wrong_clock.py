@@ -6,12 +6,12 @@ from datetime import timedelta
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 AHEAD = timedelta(days=35)
 
 
-def wait_rounds(cluster: Cluster, count: int) -> None:
+def wait_for_clock_checks(cluster: LocalCluster, count: int) -> None:
     seen: set[tuple[int]] = set()
 
     def count_clock_checks() -> int:

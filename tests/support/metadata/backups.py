@@ -7,15 +7,15 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import config
-from cloudgrpc.core.database.backup_format import Seal
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.database.backup_format import BackupDigestCheck
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.database import backup, journal, restoring
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import DATABASE, new_id
 from cloudgrpc.meta.payments.models import Payment, StorageGrant
 from cloudgrpc.meta.replication import consistency
-from support.metadata.meta_database import Meta, opened, settings_of
+from support.metadata.meta_database import Meta, database_settings, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -25,10 +25,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.accounts.accounts import Caller
 
-LOOKS = (consistency.accounts, consistency.entries, consistency.versions, consistency.chunks)
+CONSISTENCY_CHECKS = (
+    consistency.check_accounts,
+    consistency.check_entries,
+    consistency.check_versions,
+    consistency.check_chunks,
+)
 
 
-def pay(meta: Meta, person: Caller, state: State, **more: Any) -> str:
+def add_payment(meta: Meta, person: Caller, state: PaymentState, **overrides: Any) -> str:
     payment_id = new_id()
     values: dict[str, Any] = {
         "tier_id": payment_id,
@@ -41,11 +46,11 @@ def pay(meta: Meta, person: Caller, state: State, **more: Any) -> str:
         "phone": "23767*****12",
         "state": state,
         "created_at": meta.run(now),
-        **more,
+        **overrides,
     }
     account = {"account_id": person.account_id, "email": person.email}
     meta.run(lambda: Payment.create(payment_id=payment_id, **account, **values))
-    if state == State.COMPLETED:
+    if state == PaymentState.COMPLETED:
         grant = {"storage_bytes": 5, "granted_at": 1}
         meta.run(lambda: StorageGrant.create(payment=payment_id, account_id=person.account_id, **grant))
     return payment_id
@@ -53,40 +58,42 @@ def pay(meta: Meta, person: Caller, state: State, **more: Any) -> str:
 
 def back_up(meta: Meta) -> bytes:
     file = io.BytesIO()
-    made = meta.read(backup.write, file, "test")
-    assert made.size_bytes == len(file.getvalue())
+    result = meta.read(backup.write, file, "test")
+    assert result.size_bytes == len(file.getvalue())
     return file.getvalue()
 
 
-def journal_of(database: Meta) -> journal.Records:
+def journal_records(database: Meta) -> journal.JournalRecords:
     """Return the records that a journal would contain if it were written now."""
     file = io.BytesIO()
     database.read(journal.write, file, "test", since_at=0)
-    return records_in(file)
+    return read_records(file)
 
 
-def records_in(file: io.BytesIO) -> journal.Records:
-    records = journal.Records()
+def read_records(file: io.BytesIO) -> journal.JournalRecords:
+    records = journal.JournalRecords()
     records.add(file)
     return records
 
 
-def restore(meta: Meta, data: bytes) -> restoring.Restored:
+def restore(meta: Meta, data: bytes) -> restoring.BackupRestoreResult:
     """Verify the backup's checksum and then restore it, as the gateway does."""
-    seal = Seal()
+    seal = BackupDigestCheck()
     seal.update(data)
     seal.check()
     return meta.run(restoring.restore, io.BytesIO(data), "boss")
 
 
 @contextmanager
-def another(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterator[Meta]:
+def another_database(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterator[Meta]:
     """Open a new database on this engine, and make it the current database.
 
     The previous database becomes current again afterwards.
     """
     before = DATABASE.obj
-    settings = config.Database() if engine == "sqlite" else settings_of(request.getfixturevalue("postgres_database"))
+    settings = (
+        config.Database() if engine == "sqlite" else database_settings(request.getfixturevalue("postgres_database"))
+    )
     try:
         with opened(settings, folder / "another") as meta:
             meta.run(schema.migrate)
@@ -96,15 +103,15 @@ def another(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterat
         DATABASE.initialize(before)
 
 
-def faults_of(meta: Meta, limit: int = consistency.PAGE) -> list[str]:
+def find_faults(meta: Meta, limit: int = consistency.PAGE) -> list[str]:
     """Run the metadata consistency checks in pages of `limit` rows, and return every fault they find."""
-    found = []
-    for look in LOOKS:
+    faults = []
+    for check in CONSISTENCY_CHECKS:
         after = ""
         while True:
-            page = meta.read(look, after, limit)
-            found += [f"{fault.subject}: {fault.message}" for fault in page.faults]
+            page = meta.read(check, after, limit)
+            faults += [f"{fault.subject}: {fault.message}" for fault in page.faults]
             if not page.last:
                 break
             after = page.last
-    return found
+    return faults

@@ -35,13 +35,13 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from cloudgrpc.meta.files.tree import Limits
+    from cloudgrpc.meta.files.tree import DriveLimits
 
 RANK = {"": 0, "read": 1, "write": 2, "own": 3}
 
 
 @dataclass
-class Thing:
+class ReferenceEntry:
     """A file or a folder."""
 
     entry_id: str
@@ -65,21 +65,21 @@ class Thing:
 
 
 @dataclass(frozen=True)
-class View:
+class ReferenceEntryView:
     """An entry as one user sees it, with that user's permission."""
 
-    thing: Thing
+    thing: ReferenceEntry
     permission: str
     is_top: bool
 
 
 @dataclass
-class Model:
-    limits: Limits
+class ReferenceDriveModel:
+    limits: DriveLimits
     keep: int
     roots: dict[str, str] = field(default_factory=dict)  # root folder ID by user
     quotas: dict[str, int] = field(default_factory=dict)
-    things: dict[str, Thing] = field(default_factory=dict)
+    things: dict[str, ReferenceEntry] = field(default_factory=dict)
     shares: dict[tuple[str, str], str] = field(default_factory=dict)  # permission by (entry ID, grantee)
     # Each share gets a unique number, which stays the same when its permission changes.
     share_numbers: dict[tuple[str, str], int] = field(default_factory=dict)
@@ -90,32 +90,32 @@ class Model:
 
     def join(self, person: str, root_id: str, quota: int) -> None:
         self.roots[person], self.quotas[person] = root_id, quota
-        self.things[root_id] = Thing(root_id, person, "", None)
+        self.things[root_id] = ReferenceEntry(root_id, person, "", None)
 
     # Queries
 
-    def chain(self, entry_id: str) -> Iterator[Thing]:
+    def chain(self, entry_id: str) -> Iterator[ReferenceEntry]:
         """Yield the entry, followed by each of its ancestors."""
-        following: str | None = entry_id
-        while following is not None:
-            thing = self.things[following]
+        current_id: str | None = entry_id
+        while current_id is not None:
+            thing = self.things[current_id]
             yield thing
-            following = thing.parent
+            current_id = thing.parent
 
-    def held_by(self, folder_id: str) -> dict[str, Thing]:
+    def children(self, folder_id: str) -> dict[str, ReferenceEntry]:
         return {thing.name: thing for thing in self.things.values() if thing.parent == folder_id}
 
-    def below(self, entry_id: str) -> list[Thing]:
+    def subtree(self, entry_id: str) -> list[ReferenceEntry]:
         """Return the entry and all its descendants, with each folder before its contents."""
         return [self.things[entry_id]] + [
-            inner for held in self.held_by(entry_id).values() for inner in self.below(held.entry_id)
+            descendant for child in self.children(entry_id).values() for descendant in self.subtree(child.entry_id)
         ]
 
     def path(self, entry_id: str) -> str:
         names = [thing.name for thing in self.chain(entry_id)]
         return "/".join(reversed(names)) or "/"
 
-    def view(self, person: str, entry_id: str) -> View | None:
+    def view(self, person: str, entry_id: str) -> ReferenceEntryView | None:
         entry_id = entry_id or self.roots[person]
         if entry_id not in self.things:
             return None
@@ -124,11 +124,11 @@ class Model:
         if chain[-1].entry_id != self.roots[owner]:
             return None
         if owner == person:
-            return View(chain[0], "own", entry_id == self.roots[person])
-        rights = [(RANK[self.shares.get((one.entry_id, person), "")], step) for step, one in enumerate(chain)]
+            return ReferenceEntryView(chain[0], "own", entry_id == self.roots[person])
+        rights = [(RANK[self.shares.get((ancestor.entry_id, person), "")], step) for step, ancestor in enumerate(chain)]
         rank, step = max(rights)
-        permission = next(word for word, its_rank in RANK.items() if its_rank == rank)
-        return View(chain[0], permission, step == 0) if permission else None
+        permission = next(name for name, level in RANK.items() if level == rank)
+        return ReferenceEntryView(chain[0], permission, step == 0) if permission else None
 
     def used(self, person: str) -> int:
         return sum(
@@ -138,14 +138,16 @@ class Model:
             for _, size in thing.versions.values()
         )
 
-    def trash_of(self, person: str) -> list[Thing]:
+    def trash_of(self, person: str) -> list[ReferenceEntry]:
         return [thing for thing in self.things.values() if thing.owner == person and self._is_trashed(thing)]
 
-    def restorable(self, person: str) -> list[Thing]:
+    def restorable(self, person: str) -> list[ReferenceEntry]:
         """Return the user's trash, plus entries they deleted from shared folders and can still restore."""
-        return self.trash_of(person) + [one for one in self.things.values() if self._way_back(person, one)]
+        return self.trash_of(person) + [
+            entry for entry in self.things.values() if self._find_restore_folder(person, entry)
+        ]
 
-    def _way_back(self, person: str, thing: Thing) -> View | None:
+    def _find_restore_folder(self, person: str, thing: ReferenceEntry) -> ReferenceEntryView | None:
         """Return the nearest live ancestor of an entry that a member deleted, if they can edit that folder."""
         if thing.owner == person or thing.deleted_by != person or not self._is_trashed(thing):
             return None
@@ -153,9 +155,9 @@ class Model:
             return None
         if view := self.view(person, thing.trashed_from):
             return view if view.permission == "write" else None
-        return self._way_back(person, list(self.chain(thing.trashed_from))[-1])
+        return self._find_restore_folder(person, list(self.chain(thing.trashed_from))[-1])
 
-    def _is_trashed(self, thing: Thing) -> bool:
+    def _is_trashed(self, thing: ReferenceEntry) -> bool:
         return thing.parent is None and thing.entry_id != self.roots[thing.owner]
 
     def is_in_trash_of(self, person: str, entry_id: str) -> bool:
@@ -170,30 +172,30 @@ class Model:
 
         The other operations that create entries work the same way.
         """
-        parent = self._writable(self._reach(person, parent_id))
-        _refuse(not parent.is_folder, Missing)
-        _refuse(name in self.held_by(parent.entry_id), NameTaken)
-        self._check_place(parent, name)
+        parent = self._require_writable(self._get_view(person, parent_id))
+        _raise_if(not parent.is_folder, Missing)
+        _raise_if(name in self.children(parent.entry_id), NameTaken)
+        self._check_path_limits(parent, name)
 
         def made(entry_id: str) -> None:
-            self.things[entry_id] = Thing(entry_id, parent.owner, name, parent.entry_id)
+            self.things[entry_id] = ReferenceEntry(entry_id, parent.owner, name, parent.entry_id)
 
         return made
 
     def upload(
         self, person: str, parent_id: str, name: str, content: tuple[str, int], expected: int | None
     ) -> Callable[[str], None]:
-        parent = self._writable(self._reach(person, parent_id))
-        existing = self.held_by(parent.entry_id).get(name) if parent.is_folder else parent
-        _refuse(existing is not None and existing.is_folder, NameTaken)
+        parent = self._require_writable(self._get_view(person, parent_id))
+        existing = self.children(parent.entry_id).get(name) if parent.is_folder else parent
+        _raise_if(existing is not None and existing.is_folder, NameTaken)
         if existing is None:
-            self._check_place(parent, name)
+            self._check_path_limits(parent, name)
         self._check_version(existing, expected)
         self._check_quota(parent.owner, content[1], person, existing)
 
         def made(entry_id: str) -> None:
             if existing is None:
-                self.things[entry_id] = Thing(
+                self.things[entry_id] = ReferenceEntry(
                     entry_id, parent.owner, name, parent.entry_id, {1: content}, made_by={1: person}
                 )
             else:
@@ -203,33 +205,33 @@ class Model:
         return made
 
     def move(self, person: str, entry_id: str, folder_id: str | None, name: str, expected: int | None) -> None:
-        moved = self._movable(person, entry_id)
+        moved = self._require_movable(person, entry_id)
         if folder_id is None:
             target = self.things[moved.parent or ""]
         else:
-            target = self._writable(self._reach_folder(person, folder_id))
-        _refuse(target.owner != moved.owner, OtherDrive)
+            target = self._require_writable(self._get_folder_view(person, folder_id))
+        _raise_if(target.owner != moved.owner, OtherDrive)
         self._check_version(moved, expected)
         name = name or moved.name
-        _refuse(moved in self.chain(target.entry_id), FolderCycle)
-        _refuse(self.held_by(target.entry_id).get(name, moved) is not moved, NameTaken)
-        self._check_place(target, name, moved)
+        _raise_if(moved in self.chain(target.entry_id), FolderCycle)
+        _raise_if(self.children(target.entry_id).get(name, moved) is not moved, NameTaken)
+        self._check_path_limits(target, name, moved)
         moved.parent, moved.name = target.entry_id, name
         self.displaced.pop(moved.entry_id, None)
 
     def trash(self, person: str, entry_id: str, expected: int | None, *, only_empty: bool) -> None:
-        thing = self._movable(person, entry_id)
+        thing = self._require_movable(person, entry_id)
         self._check_version(thing, expected)
-        _refuse(only_empty and bool(self.held_by(entry_id)), FolderNotEmpty)
-        thing.shown_to = self._shares_over(thing.parent or "")
+        _raise_if(only_empty and bool(self.children(entry_id)), FolderNotEmpty)
+        thing.shown_to = self._covering_shares(thing.parent or "")
         self.displaced.pop(entry_id, None)
         thing.parent, thing.trashed_from, thing.deleted_by = None, thing.parent, person
 
     def purge(self, person: str, entry_id: str) -> None:
         if not self.is_in_trash_of(person, entry_id):
-            view = self._reach(person, entry_id)
-            _refuse(view.permission != "own", OwnerOnly)
-            _refuse(view.is_top, InvalidField)
+            view = self._get_view(person, entry_id)
+            _raise_if(view.permission != "own", OwnerOnly)
+            _raise_if(view.is_top, InvalidField)
         self._remove(entry_id)
 
     def empty_trash(self, person: str) -> None:
@@ -239,40 +241,40 @@ class Model:
     def restore(
         self, person: str, entry_id: str, folder_id: str | None, name: str, *, resolves_conflicts: bool
     ) -> None:
-        way_back = self._way_back(person, self.things[entry_id]) if entry_id in self.things else None
-        _refuse(not way_back and not self.is_in_trash_of(person, entry_id), NotInTrash)
+        fallback = self._find_restore_folder(person, self.things[entry_id]) if entry_id in self.things else None
+        _raise_if(not fallback and not self.is_in_trash_of(person, entry_id), NotInTrash)
         thing = self.things[entry_id]
         former_id = thing.trashed_from or thing.parent or ""
         shown_to = thing.shown_to
         if thing.parent:
-            shown_to = list(self.chain(entry_id))[-1].shown_to | self._shares_over(thing.parent)
+            shown_to = list(self.chain(entry_id))[-1].shown_to | self._covering_shares(thing.parent)
         if folder_id is not None:
-            target = self._reach_folder(person, folder_id)
-            _refuse(target.thing.owner != thing.owner, OtherDrive)
-            self._writable(target)
+            target = self._get_folder_view(person, folder_id)
+            _raise_if(target.thing.owner != thing.owner, OtherDrive)
+            self._require_writable(target)
         else:
-            place = self.view(person, former_id)
-            _refuse(place is None and not resolves_conflicts, PlaceGone)
-            if place and self._is_published_since(person, former_id, shown_to):
-                _refuse(not resolves_conflicts, PlacePublished)
-                place = None
-            target = place or way_back or self._reach(person, "")
+            former_folder = self.view(person, former_id)
+            _raise_if(former_folder is None and not resolves_conflicts, PlaceGone)
+            if former_folder and self._is_published_since(person, former_id, shown_to):
+                _raise_if(not resolves_conflicts, PlacePublished)
+                former_folder = None
+            target = former_folder or fallback or self._get_view(person, "")
         wanted_name = name = name or thing.name
-        taken = self.held_by(target.thing.entry_id)
-        _refuse(name in taken and not resolves_conflicts, NameTaken)
+        taken = self.children(target.thing.entry_id)
+        _raise_if(name in taken and not resolves_conflicts, NameTaken)
         if name in taken:
-            name = paths.free_name(name, taken.__contains__)
-        self._check_place(target.thing, name, thing)
+            name = paths.find_free_name(name, taken.__contains__)
+        self._check_path_limits(target.thing, name, thing)
         thing.parent, thing.trashed_from, thing.name = target.thing.entry_id, None, name
         thing.shown_to = shown_to
         self.displaced.pop(entry_id, None)
         if folder_id is None:
             if thing.parent != former_id:
                 self.displaced[entry_id] = (person, former_id, wanted_name)
-            self._bring_followers(person, thing)
+            self._move_displaced_back(person, thing)
 
-    def _bring_followers(self, person: str, folder: Thing) -> None:
-        restored_ids = {thing.entry_id for thing in self.below(folder.entry_id)}
+    def _move_displaced_back(self, person: str, folder: ReferenceEntry) -> None:
+        restored_ids = {thing.entry_id for thing in self.subtree(folder.entry_id)}
         for entry_id, (restorer, folder_id, name) in list(self.displaced.items()):
             if restorer != person or folder_id not in restored_ids or entry_id not in self.things:
                 continue
@@ -281,12 +283,12 @@ class Model:
                 with suppress(CloudError):
                     self.move(person, entry_id, folder_id, name, None)
 
-    def _shares_over(self, folder_id: str) -> frozenset[int]:
-        way = {thing.entry_id for thing in self.chain(folder_id)}
-        return frozenset(self.share_numbers[share] for share in self.shares if share[0] in way)
+    def _covering_shares(self, folder_id: str) -> frozenset[int]:
+        ancestor_ids = {thing.entry_id for thing in self.chain(folder_id)}
+        return frozenset(self.share_numbers[share] for share in self.shares if share[0] in ancestor_ids)
 
     def _is_published_since(self, person: str, folder_id: str, shown_to: frozenset[int]) -> bool:
-        return self.things[folder_id].owner == person and not self._shares_over(folder_id) <= shown_to
+        return self.things[folder_id].owner == person and not self._covering_shares(folder_id) <= shown_to
 
     def copy(
         self, person: str, entry_id: str, folder_id: str, name: str, *, replace: bool, expected: int | None
@@ -295,43 +297,51 @@ class Model:
 
         The callback takes a function that looks up an entry's real ID from its folder ID and name.
         """
-        source, target = self._reach(person, entry_id).thing, self._writable(self._reach_folder(person, folder_id))
+        source, target = (
+            self._get_view(person, entry_id).thing,
+            self._require_writable(self._get_folder_view(person, folder_id)),
+        )
         name = name or source.name
-        _refuse(source.is_folder and source in self.chain(target.entry_id), FolderCycle)
-        _refuse(not name, InvalidField)
-        existing = self.held_by(target.entry_id).get(name)
-        _refuse(
+        _raise_if(source.is_folder and source in self.chain(target.entry_id), FolderCycle)
+        _raise_if(not name, InvalidField)
+        existing = self.children(target.entry_id).get(name)
+        _raise_if(
             existing is not None and (not replace or existing.is_folder or source.is_folder or existing is source),
             NameTaken,
         )
-        _refuse(expected is not None and (existing.newest if existing else 0) != expected, VersionMoved)
+        _raise_if(expected is not None and (existing.newest if existing else 0) != expected, VersionMoved)
         if existing is None:
-            self._check_place(target, name, source)
-        held = self.below(entry_id)
+            self._check_path_limits(target, name, source)
+        originals = self.subtree(entry_id)
         self._check_quota(
-            target.owner, sum(one.versions[one.newest][1] for one in held if one.versions), person, existing
+            target.owner,
+            sum(entry.versions[entry.newest][1] for entry in originals if entry.versions),
+            person,
+            existing,
         )
 
         def made(id_of: Callable[[str, str], str]) -> None:
             if existing is not None and source.versions:
                 self._add_version(existing, source.versions[source.newest], person)
                 return
-            twins = {source.parent: target.entry_id}
-            for one in held:
-                parent_id = twins[one.parent]
-                its_name = name if one is source else one.name
-                twins[one.entry_id] = twin_id = id_of(parent_id, its_name)
-                versions = {1: one.versions[one.newest]} if one.versions else None
-                self.things[twin_id] = Thing(twin_id, target.owner, its_name, parent_id, versions, made_by={1: person})
+            copy_ids = {source.parent: target.entry_id}
+            for entry in originals:
+                parent_id = copy_ids[entry.parent]
+                copy_name = name if entry is source else entry.name
+                copy_ids[entry.entry_id] = copy_id = id_of(parent_id, copy_name)
+                versions = {1: entry.versions[entry.newest]} if entry.versions else None
+                self.things[copy_id] = ReferenceEntry(
+                    copy_id, target.owner, copy_name, parent_id, versions, made_by={1: person}
+                )
 
         return made
 
     def restore_version(self, person: str, file_id: str, number: int, expected: int | None, first: int) -> int:
         """Restore a previous version. `first` is the lowest version number that the user may see."""
-        file = self._writable(self._reach_file(person, file_id))
+        file = self._require_writable(self._get_file_view(person, file_id))
         assert file.versions is not None
         self._check_version(file, expected)
-        _refuse(number not in file.versions or number < first, VersionUnknown)
+        _raise_if(number not in file.versions or number < first, VersionUnknown)
         content = file.versions[number]
         if content[0] != file.versions[file.newest][0]:
             self._check_quota(file.owner, content[1], person, file)
@@ -339,17 +349,17 @@ class Model:
         return file.newest
 
     def delete_version(self, person: str, file_id: str, number: int) -> None:
-        view = self._reach_file(person, file_id)
-        _refuse(view.permission != "own", OwnerOnly)
+        view = self._get_file_view(person, file_id)
+        _raise_if(view.permission != "own", OwnerOnly)
         assert view.thing.versions is not None
-        _refuse(number not in view.thing.versions, VersionUnknown)
-        _refuse(number == view.thing.newest, VersionNewest)
+        _raise_if(number not in view.thing.versions, VersionUnknown)
+        _raise_if(number == view.thing.newest, VersionNewest)
         del view.thing.versions[number], view.thing.made_by[number]
 
     def share(self, person: str, entry_id: str, grantee: str, permission: str) -> None:
-        view = self._reach(person, entry_id)
-        _refuse(view.permission != "own", OwnerOnly)
-        _refuse(view.is_top, InvalidField)
+        view = self._get_view(person, entry_id)
+        _raise_if(view.permission != "own", OwnerOnly)
+        _raise_if(view.is_top, InvalidField)
         if (entry_id, grantee) not in self.shares:
             self.share_count += 1
             self.share_numbers[entry_id, grantee] = self.share_count
@@ -357,82 +367,101 @@ class Model:
 
     def unshare(self, person: str, entry_id: str, grantee: str) -> None:
         is_mine = entry_id in self.things and self.things[entry_id].owner == person
-        _refuse(not is_mine or (entry_id, grantee) not in self.shares, ShareUnknown)
+        _raise_if(not is_mine or (entry_id, grantee) not in self.shares, ShareUnknown)
         del self.shares[entry_id, grantee]
 
     # Checks
 
-    def _reach(self, person: str, entry_id: str) -> View:
+    def _get_view(self, person: str, entry_id: str) -> ReferenceEntryView:
         view = self.view(person, entry_id)
         if view is None:
             raise Missing(what=entry_id)
         return view
 
-    def _reach_folder(self, person: str, folder_id: str) -> View:
-        view = self._reach(person, folder_id)
-        _refuse(not view.thing.is_folder, Missing)
+    def _get_folder_view(self, person: str, folder_id: str) -> ReferenceEntryView:
+        view = self._get_view(person, folder_id)
+        _raise_if(not view.thing.is_folder, Missing)
         return view
 
-    def _reach_file(self, person: str, file_id: str) -> View:
-        view = self._reach(person, file_id)
-        _refuse(view.thing.is_folder, Missing)
+    def _get_file_view(self, person: str, file_id: str) -> ReferenceEntryView:
+        view = self._get_view(person, file_id)
+        _raise_if(view.thing.is_folder, Missing)
         return view
 
-    def _writable(self, view: View) -> Thing:
-        _refuse(view.permission == "read", ReadOnlyShare)
+    def _require_writable(self, view: ReferenceEntryView) -> ReferenceEntry:
+        _raise_if(view.permission == "read", ReadOnlyShare)
         return view.thing
 
-    def _movable(self, person: str, entry_id: str) -> Thing:
-        view = self._reach(person, entry_id)
-        _refuse(view.is_top and view.permission == "own", InvalidField)
-        thing = self._writable(view)
-        _refuse(view.is_top, OwnerOnly)
+    def _require_movable(self, person: str, entry_id: str) -> ReferenceEntry:
+        view = self._get_view(person, entry_id)
+        _raise_if(view.is_top and view.permission == "own", InvalidField)
+        thing = self._require_writable(view)
+        _raise_if(view.is_top, OwnerOnly)
         return thing
 
-    def _check_version(self, thing: Thing | None, expected: int | None) -> None:
+    def _check_version(self, thing: ReferenceEntry | None, expected: int | None) -> None:
         if expected is not None and not (thing and thing.is_folder):
-            _refuse((thing.newest if thing else 0) != expected, VersionMoved)
+            _raise_if((thing.newest if thing else 0) != expected, VersionMoved)
 
-    def _check_quota(self, owner: str, size: int, person: str, replaced: Thing | None) -> None:
-        yielding = replaced.versions.values() if replaced and replaced.versions and person == owner else ()
-        _refuse(size > self.quotas[owner] - self.used(owner) + sum(its for _, its in yielding), QuotaExceeded)
+    def _check_quota(self, owner: str, size: int, person: str, replaced: ReferenceEntry | None) -> None:
+        reclaimable = replaced.versions.values() if replaced and replaced.versions and person == owner else ()
+        _raise_if(size > self.quotas[owner] - self.used(owner) + sum(freed for _, freed in reclaimable), QuotaExceeded)
 
-    def _check_place(self, folder: Thing, name: str, thing: Thing | None = None) -> None:
+    def _check_path_limits(self, folder: ReferenceEntry, name: str, thing: ReferenceEntry | None = None) -> None:
         """Check the depth and length of the new path.
 
         If `thing` is being moved or copied there, check the new paths of its descendants too.
         """
         stem = "" if folder.parent is None else self.path(folder.entry_id)
-        places = [f"{stem}/{name}"]
+        new_paths = [f"{stem}/{name}"]
         if thing is not None:
             cut = len(self.path(thing.entry_id)) if thing.parent else len(thing.name)
-            places += [f"{stem}/{name}{self.path(one.entry_id)[cut:]}" for one in self.below(thing.entry_id)[1:]]
-        _refuse(any(path.count("/") - 1 > self.limits.max_depth for path in places), TooDeep)
-        _refuse(any(len(path.encode()) > self.limits.max_path_bytes for path in places), PathTooLong)
+            new_paths += [
+                f"{stem}/{name}{self.path(entry.entry_id)[cut:]}" for entry in self.subtree(thing.entry_id)[1:]
+            ]
+        _raise_if(any(path.count("/") - 1 > self.limits.max_depth for path in new_paths), TooDeep)
+        _raise_if(any(len(path.encode()) > self.limits.max_path_bytes for path in new_paths), PathTooLong)
 
-    def _add_version(self, file: Thing, content: tuple[str, int], person: str) -> None:
+    def _add_version(self, file: ReferenceEntry, content: tuple[str, int], person: str) -> None:
         assert file.versions is not None
         self.displaced.pop(file.entry_id, None)
         number = file.newest + 1
         file.versions[number], file.made_by[number] = content, person
-        by_owner = [one for one, its_maker in file.made_by.items() if its_maker == file.owner]
-        spared = {*sorted(file.versions)[-self.keep :], *([max(by_owner)] if by_owner else [])}
-        for one in file.versions.keys() - spared:
-            del file.versions[one], file.made_by[one]
+        by_owner = [version for version, uploader in file.made_by.items() if uploader == file.owner]
+        kept = {*sorted(file.versions)[-self.keep :], *([max(by_owner)] if by_owner else [])}
+        for version in file.versions.keys() - kept:
+            del file.versions[version], file.made_by[version]
         while (excess := self.used(file.owner) - self.quotas[file.owner]) > 0:
             older = sorted(file.versions)
-            one = next(one for one in older if sum(file.versions[its][1] for its in older if its <= one) >= excess)
-            del file.versions[one], file.made_by[one]
+            version = next(
+                version
+                for version in older
+                if sum(file.versions[other][1] for other in older if other <= version) >= excess
+            )
+            del file.versions[version], file.made_by[version]
 
     def _remove(self, entry_id: str) -> None:
-        for thing in self.below(entry_id):
+        for thing in self.subtree(entry_id):
             del self.things[thing.entry_id]
             self.shares = {key: value for key, value in self.shares.items() if key[0] != thing.entry_id}
 
 
-def _refuse(is_wrong: bool, error: type[CloudError]) -> None:
-    if is_wrong:
-        raise error(**dict.fromkeys(FACTS, ""))
+def _raise_if(condition: bool, error: type[CloudError]) -> None:
+    if condition:
+        raise error(**dict.fromkeys(ERROR_FIELDS, ""))
 
 
-FACTS = ["name", "what", "field", "reason", "needed", "left", "quota", "depth", "most", "length", "version", "expected"]
+ERROR_FIELDS = [
+    "name",
+    "what",
+    "field",
+    "reason",
+    "needed",
+    "left",
+    "quota",
+    "depth",
+    "most",
+    "length",
+    "version",
+    "expected",
+]

@@ -13,7 +13,7 @@ from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
-from support.metadata.meta_database import MASTER_KEYS, Meta, fresh_meta, opened, settings_of
+from support.metadata.meta_database import MASTER_KEYS, Meta, database_settings, fresh_meta, opened
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,7 +42,7 @@ def settings(request: pytest.FixtureRequest, keyring: None) -> config.Database:
     """Return the settings of an empty database for this test, once on SQLite and once on PostgreSQL."""
     if request.param == "sqlite":
         return config.Database()
-    return settings_of(request.getfixturevalue("postgres_database"))
+    return database_settings(request.getfixturevalue("postgres_database"))
 
 
 @pytest.fixture(scope="session")

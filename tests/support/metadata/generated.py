@@ -9,7 +9,7 @@ import hashlib
 from typing import Any
 
 from cloudgrpc.meta import bulk
-from cloudgrpc.meta.db import WRITER_CACHE_KIB, is_postgres, lift_timeouts
+from cloudgrpc.meta.db import WRITER_CACHE_KIB, disable_timeouts, is_postgres
 from cloudgrpc.meta.models import DATABASE
 
 FILE_BYTES, CHUNKS, FOLDER_FILES = 9_999_999, 3, 100  # CHUNKS is per file
@@ -45,14 +45,14 @@ def files(account_id: str, first: int, end: int, nodes: int) -> None:
 
     Each chunk gets two copies, spread over node1, node2 and so on. Call this inside a transaction.
     """
-    lift_timeouts()
+    disable_timeouts()
     if is_postgres():
         DATABASE.execute_sql("SET LOCAL session_replication_role = replica")  # skip the slow foreign key checks
     else:
         connection: Any = DATABASE.obj.connection()
         connection.create_function("md5", 1, lambda text: hashlib.md5(text.encode()).hexdigest(), deterministic=True)
         connection.execute("PRAGMA cache_size = -1000000")  # random IDs touch every index page
-    with bulk.keeping_stamps():
+    with bulk.preserve_change_tokens():
         for into, selected in ROWS.items():
             statement = f"INSERT INTO {into} {SERIES} SELECT {selected}"
             DATABASE.execute_sql(statement.format(account_id=account_id, first=first, end=end, nodes=nodes))

@@ -13,7 +13,7 @@ from cloudgrpc.actions.jobs import Jobs
 from cloudgrpc.actions.large_operations import LargeOperations
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.nodes.node_registration import NodeRegistration
-from cloudgrpc.core.nodes.peers import Visitor
+from cloudgrpc.core.nodes.peers import PeerInfo
 from cloudgrpc.meta import db as meta_db
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import accounts
@@ -29,9 +29,9 @@ from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import consistency, copies, orphans, spread
 from cloudgrpc.meta.replication.models import Chunk, Copy
-from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
 from cloudgrpc.meta.transfers.models import Upload
-from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk, UploadRequest
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
@@ -40,10 +40,10 @@ if TYPE_CHECKING:
 
     import pytest
 
-    from cloudgrpc.core.replication.repair import Shortage
+    from cloudgrpc.core.replication.repair import UnderReplicatedChunk
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.folder_copies import Draft
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.uploads import UploadResult
     from support.servers.postgres import Database as PostgresDatabase
     from support.servers.postgres import Postgres
 
@@ -54,9 +54,9 @@ SECOND = 1_000_000
 HOUR = 3600 * SECOND
 GB = 1 << 30
 MIME = "text/plain"
-LIMITS = tree.Limits(max_depth=100, max_path_bytes=4096)
+LIMITS = tree.DriveLimits(max_depth=100, max_path_bytes=4096)
 KEEP = 10  # versions kept of each file
-NOT_IDS = ["f" * 32, "nonsense", "a\0b", "'; --", "é" * 5000]
+INVALID_IDS = ["f" * 32, "nonsense", "a\0b", "'; --", "é" * 5000]
 NUMBERS = itertools.count(1)
 MASTER_KEYS = MasterKeys({"0a0a0a0a": b"\x0a" * 32}, "0a0a0a0a")
 
@@ -85,11 +85,15 @@ class Meta:
         Return their results and exceptions in the order of `works`. On PostgreSQL, all transactions are opened before
         the first function runs, unless there aren't enough connections.
         """
-        line = list(works)
-        start = threading.Barrier(len(line)) if self.is_postgres and len(line) <= meta_db.CONNECTIONS else None
+        functions = list(works)
+        start = (
+            threading.Barrier(len(functions))
+            if self.is_postgres and len(functions) <= meta_db.POSTGRES_CONNECTIONS
+            else None
+        )
 
         async def all_at_once() -> list[Any]:
-            runs = (self.database.run(_once_all_are_there(work, start)) for work in line)
+            runs = (self.database.run(_with_barrier(work, start)) for work in functions)
             return await asyncio.gather(*runs, return_exceptions=True)
 
         return asyncio.run(all_at_once())
@@ -121,18 +125,18 @@ class Meta:
 
     # Accounts
 
-    def prove(self, email: str, peer: str = "peer") -> str:
+    def verify_email(self, email: str, peer: str = "peer") -> str:
         """Verify an email address, and return the digest of the verification proof."""
-        return self.run(_prove, email, peer)
+        return self.run(_verify_email, email, peer)
 
     def enroll(self, quota: int = GB) -> Caller:
         """Create an account with a quota in bytes, and register a node to store its data."""
 
         def work() -> Caller:
-            nodes.register(introduction("pool", capacity=1 << 60))
+            nodes.register(node_registration("pool", capacity=1 << 60))
             address = f"person{next(NUMBERS)}@example.org"
             return accounts.enroll(
-                address, "A Person", _prove(address, "peer"), session(), OvercommitPolicy(quota, 1, 1.0)
+                address, "A Person", _verify_email(address, "peer"), session(), OvercommitPolicy(quota, 1, 1.0)
             )
 
         return self.run(work)
@@ -142,14 +146,14 @@ class Meta:
         account = self.run(Account.get_by_id, account_id)
         return account.used_bytes, account.reserved_bytes
 
-    def counted(self, account_id: str) -> tuple[int, int]:
+    def recount_usage(self, account_id: str) -> tuple[int, int]:
         """Recalculate the used and reserved bytes from the account's files and uploads."""
-        return self.run(_count, account_id)
+        return self.run(_count_usage, account_id)
 
     # Nodes
 
     def add_node(self, node_id: str, *, instance_id: str = "", capacity: int = GB) -> int:
-        return self.run(nodes.register, introduction(node_id, instance_id, capacity))
+        return self.run(nodes.register, node_registration(node_id, instance_id, capacity))
 
     def set_offline(self, node_id: str, for_us: int = 0) -> None:
         self.sql(
@@ -167,8 +171,8 @@ class Meta:
         """Record a chunk of the upload as stored on the given nodes, and return the chunk's ID."""
         return self.run(_send, upload_id, position, length, tuple(on))
 
-    def commit(self, upload_id: str, quorum: int = 1, keep: int = KEEP) -> Answer:
-        return self.run(committing.commit, upload_id, [], "blake3:00", quorum, keep)
+    def commit(self, upload_id: str, quorum: int = 1, keep: int = KEEP) -> UploadResult:
+        return self.run(upload_commit.commit, upload_id, [], "blake3:00", quorum, keep)
 
     def put(self, person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
         """Upload a file with the given chunk lengths to the given nodes, and return its ID."""
@@ -178,22 +182,22 @@ class Meta:
         """Create a folder, and return its ID."""
         return self.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
 
-    def check_books(self, *people: Caller) -> None:
+    def check_consistency(self, *people: Caller) -> None:
         """Check the accounts' recorded storage usage against a recount.
 
         Then sweep deleted entries, and check that a chunk is marked as unreferenced if and only if no file uses it.
         """
         for person in people:
-            assert self.used(person.account_id) == self.counted(person.account_id)
-        assert not self.run(consistency.accounts, "").faults
-        assert not self.run(consistency.entries, "").faults
+            assert self.used(person.account_id) == self.recount_usage(person.account_id)
+        assert not self.run(consistency.check_accounts, "").faults
+        assert not self.run(consistency.check_entries, "").faults
         assert all(
             key == sort_key(name) for name, key in self.rows("SELECT name, sort_key FROM entry WHERE name <> ''")
         )
         self.check_totals()
         self.sweep()
-        named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
-        assert named == {
+        referenced = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
+        assert referenced == {
             chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM chunk WHERE unreferenced_at IS NULL")
         }
 
@@ -201,9 +205,9 @@ class Meta:
         """Check drive totals and photo modification times against the rows they're derived from."""
         query = """SELECT drive_total.* FROM drive_total JOIN account USING (account_id)
             WHERE root_id <> '' AND item_count <> 0"""
-        kept = sorted(self.rows(query))
+        recorded = sorted(self.rows(query))
         self.run(totals.recount)
-        assert kept == sorted(self.rows(query))
+        assert recorded == sorted(self.rows(query))
         assert not self.rows(
             """SELECT 1 FROM media JOIN version USING (version_id) JOIN entry USING (version_id)
             WHERE purged_at IS NULL AND ABS(changed_at - COALESCE(version.modified_ns / 1000, modified_at)) > 1"""
@@ -229,7 +233,7 @@ class Meta:
         self.sweep()
         return chunk_id
 
-    def lose(self, chunk_id: str, node_id: str) -> None:
+    def mark_copy_bad(self, chunk_id: str, node_id: str) -> None:
         """Mark the chunk's copy on this node as bad."""
         assert self.run(copies.mark_bad, chunk_id, node_id, "test")
 
@@ -241,10 +245,12 @@ class Meta:
         at: int | None = self.run(Chunk.get_by_id, chunk_id).unreferenced_at
         return at
 
-    def compare(self, node_id: str, *listed: str, listed_at: int | None = None, wanted: int = 1) -> orphans.Findings:
+    def compare(
+        self, node_id: str, *listed: str, listed_at: int | None = None, wanted: int = 1
+    ) -> orphans.InventoryFindings:
         """Compare a node's full chunk list with the metadata, as a single page."""
         at = self.run(now) if listed_at is None else listed_at
-        return self.run(orphans.compare_page, node_id, sorted(listed), ("", ""), at, wanted)
+        return self.run(orphans.record_differences, node_id, sorted(listed), ("", ""), at, wanted)
 
 
 @contextmanager
@@ -257,9 +263,9 @@ def sealing_with(keys: MasterKeys | None) -> Iterator[None]:
         sealing.bind(lambda: MASTER_KEYS)
 
 
-def shortages(factor: int, delay_us: int, limit: int) -> list[Shortage]:
+def shortages(factor: int, delay_us: int, limit: int) -> list[UnderReplicatedChunk]:
     """Survey all copies, and return the under-replicated chunks."""
-    return copies.short(spread.look(factor, delay_us), limit)
+    return copies.find_shortages(spread.take_survey(factor, delay_us), limit)
 
 
 def put_file(person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
@@ -267,8 +273,8 @@ def put_file(person: Caller, name: str, *lengths: int, on: Iterable[str] = ("poo
     upload_id = _begin(upload_request(person, name, sum(lengths), parent_id=parent_id))
     # Record all chunks in one call, because PostgreSQL slows down each time a transaction updates the same row.
     stored = [_planned_chunk(upload_id, position, length, tuple(on)) for position, length in enumerate(lengths)]
-    uploads.receive(upload_id, stored, [], HOUR)
-    return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
+    uploads.record_progress(upload_id, stored, [], HOUR)
+    return upload_commit.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
 
 
 def upload_request(
@@ -284,24 +290,24 @@ def upload_request(
     return UploadRequest(person, parent_id, name, size, mime_type, request_id, link_id=link_id)
 
 
-def plan(upload_id: str, planned: Planned) -> None:
-    """Record a chunk's ID before the chunk is sent, as `beginning.begin` and `uploads.receive` do."""
-    uploads.plan(upload_id, [planned])
+def plan(upload_id: str, planned: PlannedChunk) -> None:
+    """Record a chunk's ID before the chunk is sent, as `upload_start.begin` and `uploads.record_progress` do."""
+    uploads.plan_chunks(upload_id, [planned])
 
 
 def session(peer: str = "peer", valid_us: int = HOUR) -> NewSession:
     return NewSession(new_id(), valid_us, visitor(peer))
 
 
-def visitor(peer: str = "peer") -> Visitor:
-    return Visitor(peer, "192.0.2.7", "a test")
+def visitor(peer: str = "peer") -> PeerInfo:
+    return PeerInfo(peer, "192.0.2.7", "a test")
 
 
-def introduction(node_id: str, instance_id: str = "", capacity: int = GB) -> NodeRegistration:
+def node_registration(node_id: str, instance_id: str = "", capacity: int = GB) -> NodeRegistration:
     return NodeRegistration(node_id, instance_id or f"folder of {node_id}", "127.0.0.1", 9001, capacity, 0, 0, 1)
 
 
-def settings_of(database: PostgresDatabase) -> config.Database:
+def database_settings(database: PostgresDatabase) -> config.Database:
     return config.Database(
         host=database.host, port=database.port, name=database.name, user=database.user, password=database.password
     )
@@ -317,33 +323,33 @@ def opened(settings: config.Database, folder: Path) -> Iterator[Meta]:
         meta.close()
 
 
-def _prove(email: str, peer: str) -> str:
+def _verify_email(email: str, peer: str) -> str:
     proof = new_id()
-    accounts.remember_code(email, "code", [], visitor(peer))
-    accounts.judge_code(email, "code", proof, [], visitor(peer))
+    accounts.issue_code(email, "code", [], visitor(peer))
+    accounts.verify_code(email, "code", proof, [], visitor(peer))
     return proof
 
 
 def _begin(request: UploadRequest) -> str:
     upload_id = new_id()
-    assert isinstance(beginning.begin(upload_id, request, [], HOUR, LIMITS), beginning.Opened)
+    assert isinstance(upload_start.begin(upload_id, request, [], HOUR, LIMITS), upload_start.StartedUpload)
     return upload_id
 
 
 def _send(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> str:
     stored = _planned_chunk(upload_id, position, length, on)
-    uploads.receive(upload_id, [stored], [], HOUR)
+    uploads.record_progress(upload_id, [stored], [], HOUR)
     return stored.chunk_id
 
 
-def _planned_chunk(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> Stored:
+def _planned_chunk(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> StoredChunk:
     """Plan a new chunk, and return an acknowledgement that the given nodes have stored it."""
     chunk_id = new_id()
-    plan(upload_id, Planned(position, chunk_id))
-    return Stored(chunk_id, length, f"sum-{chunk_id}", on)
+    plan(upload_id, PlannedChunk(position, chunk_id))
+    return StoredChunk(chunk_id, length, f"sum-{chunk_id}", on)
 
 
-def _once_all_are_there(work: Callable[[], Any], start: threading.Barrier | None) -> Callable[[], Any]:
+def _with_barrier(work: Callable[[], Any], start: threading.Barrier | None) -> Callable[[], Any]:
     waits = [start] if start else []  # a retried transaction must not wait again
 
     def run() -> Any:
@@ -354,18 +360,18 @@ def _once_all_are_there(work: Callable[[], Any], start: threading.Barrier | None
     return run
 
 
-def _count(account_id: str) -> tuple[int, int]:
+def _count_usage(account_id: str) -> tuple[int, int]:
     """Count an account's bytes, ignoring permanently deleted entries even if their rows still exist."""
     kept = (Entry.account == account_id) & Entry.parent.is_null() & Entry.purged_at.is_null()
     open_uploads = Upload.select().where((Upload.account == account_id) & (Upload.state == "open"))
-    return sum(tree.bytes_below(kept).values()), sum(one.size_bytes for one in open_uploads)
+    return sum(tree.sum_subtree_bytes(kept).values()), sum(upload.size_bytes for upload in open_uploads)
 
 
 @contextmanager
 def fresh_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
     """Open a new PostgreSQL database with the schema and no data, and drop it afterwards."""
     database = postgres.fresh_database()
-    with opened(settings_of(database), tmp_path_factory.mktemp("unused")) as meta:
+    with opened(database_settings(database), tmp_path_factory.mktemp("unused")) as meta:
         meta.run(schema.migrate)
         yield meta
     postgres.drop(database)

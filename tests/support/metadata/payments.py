@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-from cloudgrpc.actions.payments.payments import Payments
+from cloudgrpc.actions.payments.payments import CustomerPayments
 from cloudgrpc.actions.payments.shop import Shop as ShopActions
 from cloudgrpc.config import Config, Limits, Tier
 from cloudgrpc.config import Payments as PaymentSettings
-from cloudgrpc.core.accounts.operators import Operator, Role
-from cloudgrpc.core.accounts.site import configured
-from cloudgrpc.core.nodes.peers import VISITOR, Visitor
-from cloudgrpc.integrations.campay.client import Campay
+from cloudgrpc.core.accounts.admin_roles import AdminIdentity, AdminRole
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.nodes.peers import VISITOR, PeerInfo
+from cloudgrpc.integrations.campay.client import CampayClient
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
 if TYPE_CHECKING:
@@ -35,17 +35,17 @@ TIMED = (
     Tier("year", "Year", 10, 5000, days=365),
     Tier("week", "Week", 30, 400, days=7),
 )
-NOBODY = Visitor()
-BOSS = Operator("boss", Role.OPERATE)
-PLENTY = OvercommitPolicy(1 << 30, 1, 1e6)
+ANONYMOUS_VISITOR = PeerInfo()
+ADMIN = AdminIdentity("boss", AdminRole.OPERATE)
+GENEROUS_POLICY = OvercommitPolicy(1 << 30, 1, 1e6)
 
 
-class Crash(BaseException):
+class SimulatedCrash(BaseException):
     """Simulates a process crash. It derives from BaseException so that error handlers don't catch it."""
 
 
-class Fuse:
-    """Raises `Crash` before or after a chosen side effect, as if the process had died there.
+class CrashInjector:
+    """Raises `SimulatedCrash` before or after a chosen side effect, as if the process had died there.
 
     Side effects are numbered from 0. Set `left` to 2n to crash before effect n, to 2n + 1 to crash after it, or to None
     for no crash.
@@ -55,25 +55,25 @@ class Fuse:
         self.left: int | None = None
 
     async def around(self, effect: Coroutine[Any, Any, Any]) -> Any:
-        if self._burns():
+        if self._should_crash():
             effect.close()
-            raise Crash
+            raise SimulatedCrash
         result = await effect
-        if self._burns():
-            raise Crash
+        if self._should_crash():
+            raise SimulatedCrash
         return result
 
-    def _burns(self) -> bool:
+    def _should_crash(self) -> bool:
         if self.left is None:
             return False
         self.left -= 1
         return self.left < 0
 
 
-class Fused:
-    """Wraps an object so that the fuse can raise `Crash` around the async methods named in `effects`."""
+class CrashingWrapper:
+    """Wraps an object so that the fuse can raise `SimulatedCrash` around the async methods named in `effects`."""
 
-    def __init__(self, real: Any, fuse: Fuse, *effects: str) -> None:
+    def __init__(self, real: Any, fuse: CrashInjector, *effects: str) -> None:
         self._real, self._fuse, self._effects = real, fuse, effects
 
     def __getattr__(self, name: str) -> Any:
@@ -83,55 +83,57 @@ class Fused:
         return lambda *args, **kwargs: self._fuse.around(value(*args, **kwargs))
 
 
-class Shop:
+class PaymentHarness:
     """The payment actions of one gateway. After a crash, `run` recreates them, as a restart would."""
 
     def __init__(
         self,
         database: Database,
         campay: CampaySettings,
-        promise: OvercommitPolicy = PLENTY,
+        promise: OvercommitPolicy = GENEROUS_POLICY,
         per_hour: int = PER_HOUR,
         more_tiers: tuple[Tier, ...] = (),
     ) -> None:
         self._database, self._promise = database, promise
         selling = PaymentSettings(tiers=(*PaymentSettings().tiers, *more_tiers))
         self._config = Config(campay=campay, payments=selling, limits=Limits(payments_per_hour=per_hour))
-        self.fuse = Fuse()
+        self.fuse = CrashInjector()
         self._runner = asyncio.Runner()
         self.open()
 
     def open(self) -> None:
-        self.client = Campay(self._config.campay)
-        database: Any = Fused(self._database, self.fuse, "run")
-        client: Any = Fused(self.client, self.fuse, "collect")
-        self.settling = PaymentReconciler(database, client, site=configured(self._config))
-        self.payments = Payments(database, client, self.settling, self._config, self._promise, digest_key="a key")
+        self.client = CampayClient(self._config.campay)
+        database: Any = CrashingWrapper(self._database, self.fuse, "run")
+        client: Any = CrashingWrapper(self.client, self.fuse, "collect")
+        self.settling = PaymentReconciler(database, client, site=from_config(self._config))
+        self.payments = CustomerPayments(
+            database, client, self.settling, self._config, self._promise, digest_key="a key"
+        )
         self.actions = ShopActions(database, self.payments, self._config, self._promise, save=partial(asyncio.sleep, 0))
         self.desk = PaymentAdmin(database, client, self.settling)
 
-    def run(self, work: Coroutine[Any, Any, Any], visitor: Visitor = NOBODY) -> Any:
-        """Run a coroutine as `visitor`, and return its result, or the `Crash` class if the fuse raised it."""
+    def run(self, work: Coroutine[Any, Any, Any], visitor: PeerInfo = ANONYMOUS_VISITOR) -> Any:
+        """Run a coroutine as `visitor`, and return its result, or the `SimulatedCrash` class if the fuse raised it."""
         try:
-            return self._runner.run(self._to_the_end(work, visitor))
-        except Crash:
+            return self._runner.run(self._run_to_completion(work, visitor))
+        except SimulatedCrash:
             self.fuse.left = None
             self.restart()
-            return Crash
+            return SimulatedCrash
 
     def restart(self) -> None:
         self.close()
         self._runner = asyncio.Runner()
         self.open()
 
-    async def _to_the_end(self, work: Coroutine[Any, Any, Any], visitor: Visitor) -> Any:
+    async def _run_to_completion(self, work: Coroutine[Any, Any, Any], visitor: PeerInfo) -> Any:
         """Await the coroutine, and then any background tasks it started."""
         VISITOR.set(visitor)
         result = await work
         others = asyncio.all_tasks() - {asyncio.current_task()}
-        for ended in await asyncio.gather(*others, return_exceptions=True):
-            if isinstance(ended, Crash):
-                raise ended
+        for outcome in await asyncio.gather(*others, return_exceptions=True):
+            if isinstance(outcome, SimulatedCrash):
+                raise outcome
         return result
 
     def close(self) -> None:

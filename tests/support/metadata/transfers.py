@@ -12,22 +12,22 @@ from blake3 import blake3
 
 from cloudgrpc import config
 from cloudgrpc.actions.files.trash import Trash
-from cloudgrpc.actions.nodes.node_watch import NodeWatch
-from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.nodes.node_stats import NodeStats
+from cloudgrpc.actions.nodes.nodes import NodeRegistry
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
-from cloudgrpc.actions.replication.reclaiming import Reclaiming
-from cloudgrpc.actions.strangers.gate import Gate
-from cloudgrpc.actions.strangers.meter import Meter
-from cloudgrpc.actions.transfers.budget import MEMORY_PER_BYTE, Budget
+from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
+from cloudgrpc.actions.transfers.budget import MEMORY_PER_BYTE, MemoryBudget
+from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
 from cloudgrpc.actions.transfers.downloads import Downloads
-from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
-from cloudgrpc.actions.transfers.storing import Storing
+from cloudgrpc.actions.transfers.upload_receiver import TransferContext
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
+from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
+from cloudgrpc.actions.visitors.meter import PublicDownloadMeter
 from cloudgrpc.chunks.cache import ChunkCache
-from cloudgrpc.chunks.line import Line
-from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
+from cloudgrpc.chunks.connection_monitor import ConnectionMonitor
+from cloudgrpc.core.nodes.maintenance_limits import MaintenanceLimits
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
     ChunkMissing,
@@ -35,22 +35,22 @@ from cloudgrpc.errors import (
     NodeUnavailable,
 )
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.system.meters import Meters
-from support.metadata.meta_database import Meta, introduction, upload_request
+from cloudgrpc.system.meters import ProcessMetrics
+from support.metadata.meta_database import Meta, node_registration, upload_request
 from support.servers.memory_store import MemoryStore
-from support.waiting import until
+from support.waiting import async_wait_until
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 
-    from cloudgrpc.chunks.base import Chunk
-    from cloudgrpc.core.replication.scrub import Claim, Verified
+    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.core.replication.scrub import ExpectedChunk, VerificationResult
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.uploads import UploadResult
 
-PIECE = 1 << 20
+PIECE_BYTES = 1 << 20
 FILM = random.Random(1).randbytes(3 * CHUNK_BYTES + 5)  # four chunks
 DIGEST = f"blake3:{blake3(FILM).hexdigest()}"
 
@@ -60,34 +60,34 @@ class FakeNode(MemoryStore):
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
-        self.line = Line("", 0, lambda: asyncio.sleep(0, result=True))
+        self.line = ConnectionMonitor("", 0, lambda: asyncio.sleep(0, result=True))
         self.reads: list[str] = []
         self.is_away = False
-        self.limits = UpkeepLimits()
+        self.limits = MaintenanceLimits()
         self.puts_begun = 0
         self.held_puts: asyncio.Event | None = None  # if set, puts block on this event
         self.held_reads: dict[str, asyncio.Event] = {}
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         self.puts_begun += 1
         if self.held_puts is not None:
             await self.held_puts.wait()
         return await super().put(chunk)
 
-    async def get(self, chunk_id: str) -> Chunk:
-        await self._reach(chunk_id)
+    async def get(self, chunk_id: str) -> ChunkData:
+        await self._begin_read(chunk_id)
         return await super().get(chunk_id)
 
-    async def fetch(self, chunk_id: str) -> Chunk:
-        await self._reach(chunk_id)
+    async def fetch(self, chunk_id: str) -> ChunkData:
+        await self._begin_read(chunk_id)
         if chunk_id not in self.chunks:
             raise ChunkMissing(chunk_id=chunk_id)
         return self.chunks[chunk_id]
 
-    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[ChunkData | CloudError]:
         return [await self.fetch(chunk_id) for chunk_id in chunk_ids]
 
-    async def _reach(self, chunk_id: str) -> None:
+    async def _begin_read(self, chunk_id: str) -> None:
         if self.is_away:
             raise NodeUnavailable(node_id=self.name, reason="away")
         if chunk_id in self.held_reads:
@@ -97,10 +97,10 @@ class FakeNode(MemoryStore):
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None:
         raise AssertionError("nobody repairs here")
 
-    async def verify(self, claims: Sequence[Claim]) -> Verified:
+    async def verify(self, claims: Sequence[ExpectedChunk]) -> VerificationResult:
         raise AssertionError("nobody scrubs here")
 
-    async def upkeep_limits(self) -> UpkeepLimits:
+    async def upkeep_limits(self) -> MaintenanceLimits:
         return self.limits
 
     async def close(self) -> None:
@@ -120,31 +120,31 @@ class Gateway:
     ) -> None:
         """Create the components. If `reached` is given, they use it instead of the real database."""
         self.stores = stores
-        self.nodes = Nodes(
+        self.nodes = NodeRegistry(
             database.database,
             config.Cluster(offline_after_s=3600),  # fake nodes don't send heartbeats
             database.run(cluster_id),
-            NodeWatch(),
+            NodeStats(),
             lambda node: stores[node.node_id],
         )
-        self.budget = Budget(MEMORY_PER_BYTE * (128 << 20))
+        self.budget = MemoryBudget(MEMORY_PER_BYTE * (128 << 20))
         used = reached or database.database
         collector = GarbageCollector(used, self.nodes, config.Upkeep())
-        storing = Storing(
-            used, self.nodes, Reclaiming(used, self.nodes, collector, Trash(used, config.Drive()), config.Config())
+        storing = ChunkWriter(
+            used, self.nodes, SpaceReclaimer(used, self.nodes, collector, Trash(used, config.Drive()), config.Config())
         )
         self.cache = cache or ChunkCache(Path(gettempdir()), 0, 0)
-        parts = Parts(
+        parts = TransferContext(
             used,
             self.nodes,
             storing,
             self.budget,
             self.cache,
             20,
-            Meters(),
+            ProcessMetrics(),
             spool_folder or Path(gettempdir()),
             0.05,
-            gate=Gate(used, Meter(used, config.Links())),
+            gate=DownloadAccessCheck(used, PublicDownloadMeter(used, config.Links())),
         )
         self.downloads = Downloads(parts)
         self.uploads = Uploads(parts, config.Drive())
@@ -159,36 +159,36 @@ class Gateway:
         """Send `count` chunks, starting at position `first`. The data comes from `FILM` unless `sent` is given."""
         if sent is None:
             sent = FILM[first * CHUNK_BYTES : (first + count) * CHUNK_BYTES]
-        return await self.sessions.put(person, session.upload_id, first, count, reader(cut(sent)))
+        return await self.sessions.put(person, session.upload_id, first, count, reader(split_into_pieces(sent)))
 
-    async def whole_budget(self) -> None:
+    async def wait_for_free_budget(self) -> None:
         """Wait until the whole memory budget has been released."""
-        await until(lambda: not any(pool.taken for pool in self.budget.pools.values()))
+        await async_wait_until(lambda: not any(pool.taken for pool in self.budget.pools.values()))
 
 
 def cluster_id() -> str:
     return "0" * 32
 
 
-def cut(sent: bytes) -> Iterator[memoryview]:
-    return (memoryview(sent)[start : start + PIECE] for start in range(0, len(sent), PIECE))
+def split_into_pieces(sent: bytes) -> Iterator[memoryview]:
+    return (memoryview(sent)[start : start + PIECE_BYTES] for start in range(0, len(sent), PIECE_BYTES))
 
 
 def reader(pieces: Iterable[memoryview]) -> Callable[[], Awaitable[memoryview]]:
-    coming = iter(pieces)
+    remaining = iter(pieces)
 
     async def read() -> memoryview:
-        return next(coming, memoryview(b""))
+        return next(remaining, memoryview(b""))
 
     return read
 
 
-def hanging_up(pieces: Iterable[memoryview], hung_up: asyncio.Event) -> Callable[[], Awaitable[memoryview]]:
+def stalling_reader(pieces: Iterable[memoryview], hung_up: asyncio.Event) -> Callable[[], Awaitable[memoryview]]:
     """Return a reader that yields the pieces, sets `hung_up`, and then blocks forever."""
-    coming = iter(pieces)
+    remaining = iter(pieces)
 
     async def read() -> memoryview:
-        for piece in coming:
+        for piece in remaining:
             return piece
         hung_up.set()
         await asyncio.Event().wait()
@@ -200,10 +200,10 @@ def hanging_up(pieces: Iterable[memoryview], hung_up: asyncio.Event) -> Callable
 def three_nodes(database: Meta) -> dict[str, FakeNode]:
     """Replace the registered node with three in-memory nodes, and return them by name."""
     database.sql("DELETE FROM node")
-    made = {name: FakeNode(name) for name in ("node1", "node2", "node3")}
-    for name in made:
-        database.run(nodes.register, introduction(name))
-    return made
+    stores = {name: FakeNode(name) for name in ("node1", "node2", "node3")}
+    for name in stores:
+        database.run(nodes.register, node_registration(name))
+    return stores
 
 
 async def begin(gateway: Gateway, person: Caller, size: int = len(FILM), **options: Any) -> Session:
@@ -211,20 +211,20 @@ async def begin(gateway: Gateway, person: Caller, size: int = len(FILM), **optio
 
 
 async def downloaded(gateway: Gateway, person: Caller, file_id: str) -> bytes:
-    got: list[bytes] = []
+    pieces: list[bytes] = []
 
     async def write(piece: memoryview) -> None:
-        got.append(bytes(piece))
+        pieces.append(bytes(piece))
 
     await gateway.downloads.send(await gateway.downloads.open(person, file_id), write)
-    return b"".join(got)
+    return b"".join(pieces)
 
 
-async def stored_film(gateway: Gateway, person: Caller) -> Answer:
-    return await gateway.uploads.upload(upload_request(person, "film", len(FILM)), reader(cut(FILM)))
+async def stored_film(gateway: Gateway, person: Caller) -> UploadResult:
+    return await gateway.uploads.upload(upload_request(person, "film", len(FILM)), reader(split_into_pieces(FILM)))
 
 
-def hold_reading(stores: dict[str, FakeNode], chunk_id: str) -> asyncio.Event:
+def block_reads(stores: dict[str, FakeNode], chunk_id: str) -> asyncio.Event:
     """Block all reads of this chunk until the returned event is set."""
     held = asyncio.Event()
     for store in stores.values():

@@ -28,7 +28,7 @@ from cloudgrpc import cli
 from cloudgrpc.system import late_imports
 
 # Each request passes stdin, stdout, stderr and a control socket for the new process.
-FILES_OF_A_REQUEST = 4
+FDS_PER_REQUEST = 4
 
 
 def import_role(role: str) -> None:
@@ -42,7 +42,7 @@ def import_role(role: str) -> None:
     importlib.import_module(cli.MODULES[role])
     if role == "node":
         # Every node loads the translation catalogues at start-up to write the note for heirs.
-        importlib.import_module("cloudgrpc.servers.node.heirs_note").content()
+        importlib.import_module("cloudgrpc.servers.node.disk_readme").content()
     gc.freeze()
 
 
@@ -52,14 +52,14 @@ def serve() -> dict[str, Any]:
     # Let the kernel reap waiters that have exited.
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
     while True:
-        message, files, _, _ = socket.recv_fds(requests, 1, FILES_OF_A_REQUEST)
+        message, files, _, _ = socket.recv_fds(requests, 1, FDS_PER_REQUEST)
         if not message:
             os._exit(0)
         if os.fork() == 0:
             requests.close()
             # If a waiter kept the socket open, requests to a dead server would hang instead of failing.
-            with Path(os.devnull).open("rb") as nothing:
-                os.dup2(nothing.fileno(), 0)
+            with Path(os.devnull).open("rb") as devnull:
+                os.dup2(devnull.fileno(), 0)
             return fork_and_wait(files)
         for file in files:
             os.close(file)
@@ -68,9 +68,9 @@ def serve() -> dict[str, Any]:
 def fork_and_wait(files: list[int]) -> dict[str, Any]:
     """Fork the program's process, and return the request there. The parent, or waiter, never returns."""
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    *streams, conversation_file = files
-    with socket.socket(fileno=conversation_file) as conversation:
-        with conversation.makefile("rb") as reader:
+    *streams, control_fd = files
+    with socket.socket(fileno=control_fd) as control:
+        with control.makefile("rb") as reader:
             request = json.loads(reader.readline())
         pid = os.fork()
         if pid == 0:
@@ -78,13 +78,13 @@ def fork_and_wait(files: list[int]) -> dict[str, Any]:
             for number, stream in enumerate(streams):
                 os.dup2(stream, number)
                 os.close(stream)
-            conversation.sendall(f"{os.getpid()}\n".encode())
+            control.sendall(f"{os.getpid()}\n".encode())
             return request
         try:
             for stream in streams:
                 os.close(stream)
             _, status = os.waitpid(pid, 0)
-            conversation.sendall(f"{os.waitstatus_to_exitcode(status)}\n".encode())
+            control.sendall(f"{os.waitstatus_to_exitcode(status)}\n".encode())
         finally:
             os._exit(0)
 

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
 SERVER = Path(__file__).with_name("fork_server.py")
-SERVER_OF_ROLE = {"gateway": "gateway", "node": "node", "shell": "shell", "pay": "shell", "admin": "admin"}
+SERVER_BY_ROLE = {"gateway": "gateway", "node": "node", "shell": "shell", "pay": "shell", "admin": "admin"}
 
 # Python, the dynamic loader and gRPC read these variables before or during import, so a forked process can't pick up
 # new values.
@@ -64,7 +64,7 @@ def start(
     entry = [str(launcher)] if launcher else ["-m", "cloudgrpc"]
     arguments = [*entry, *words]
     if may_fork and not prefix and _can_fork(words, env):
-        return ForkedProcess(SERVER_OF_ROLE[words[0]], arguments, env=env, **options)
+        return ForkedProcess(SERVER_BY_ROLE[words[0]], arguments, env=env, **options)
     return subprocess.Popen([*prefix, sys.executable, *arguments], env=env, start_new_session=True, **options)
 
 
@@ -80,11 +80,11 @@ def run(words: Sequence[str], timeout_s: float = 120, **options: Any) -> subproc
 
 def _can_fork(words: Sequence[str], environment: Mapping[str, str]) -> bool:
     # On macOS, system libraries that are already loaded may crash after a fork.
-    if sys.platform != "linux" or not words or words[0] not in SERVER_OF_ROLE:
+    if sys.platform != "linux" or not words or words[0] not in SERVER_BY_ROLE:
         return False
     if words[0] in {"gateway", "node"} and _has_certificates(words):
         return False
-    return _read_at_start(environment) == _read_at_start(_SERVER_ENVIRONMENT)
+    return _startup_variables(environment) == _startup_variables(_SERVER_ENVIRONMENT)
 
 
 def _has_certificates(words: Sequence[str]) -> bool:
@@ -98,7 +98,7 @@ def _has_certificates(words: Sequence[str]) -> bool:
     return (data_folder / "certs").is_dir()
 
 
-def _read_at_start(environment: Mapping[str, str]) -> dict[str, str]:
+def _startup_variables(environment: Mapping[str, str]) -> dict[str, str]:
     return {
         name: value
         for name, value in environment.items()
@@ -170,7 +170,7 @@ class ForkedProcess:
 
     def poll(self) -> int | None:
         """Return the exit code, or None if the process is still running."""
-        if self.returncode is None and self._has_ended():
+        if self.returncode is None and self._has_exited():
             return self.wait()
         return self.returncode
 
@@ -184,10 +184,10 @@ class ForkedProcess:
                 self._conversation.close()
             return self.returncode
 
-    def communicate(self, said: Any = None, timeout: float | None = None) -> tuple[Any, Any]:
+    def communicate(self, data: Any = None, timeout: float | None = None) -> tuple[Any, Any]:
         """Send the input, wait for the process to exit, and return (stdout, stderr). Kill it on timeout."""
         with ThreadPoolExecutor() as threads:
-            threads.submit(_write_all, self.stdin, said)
+            threads.submit(_write_all, self.stdin, data)
             out = threads.submit(_read_all, self.stdout)
             err = threads.submit(_read_all, self.stderr)
             try:
@@ -213,7 +213,7 @@ class ForkedProcess:
         report.register(self._conversation, select.POLLIN)
         return bool(report.poll(None if timeout_s is None else timeout_s * 1000))
 
-    def _has_ended(self) -> bool:
+    def _has_exited(self) -> bool:
         # Once the waiter has reported the exit code, the PID may have been reused by another process. A ValueError
         # means that another thread has just read the report and closed the socket.
         try:
@@ -232,9 +232,9 @@ class ForkedProcess:
         if not isinstance(stream, int):
             return None, stream.fileno()
         if stream == subprocess.DEVNULL:
-            nothing = os.open(os.devnull, os.O_RDWR)
-            their_ends.callback(os.close, nothing)
-            return None, nothing
+            devnull = os.open(os.devnull, os.O_RDWR)
+            their_ends.callback(os.close, devnull)
+            return None, devnull
         if stream != subprocess.PIPE:
             return None, stream
         reading, writing = os.pipe()

@@ -28,9 +28,9 @@ def main() -> None:
 
         moved_clock.install(Path(os.environ[CLOCK_FOLDER]))
     if ROUNDS_SOCKET in os.environ:
-        from support.processes import rounds
+        from support.processes import maintenance_runs
 
-        rounds.install(Path(os.environ[ROUNDS_SOCKET]))
+        maintenance_runs.install(Path(os.environ[ROUNDS_SOCKET]))
     if ROW_LIMIT_LOG in os.environ:
         from support import row_limit
 

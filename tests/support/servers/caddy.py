@@ -9,18 +9,18 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config
-from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH
-from cloudgrpc.setup import drive
+from cloudgrpc.servers.gateway.proxy_readiness import IN_SERVICE_PATH
+from cloudgrpc.setup import server_setup
 from cloudgrpc.setup.proxy import with_options
-from support.installed import installed, search_path
+from support.installed_programs import installed, search_path
 from support.program import HOST, free_port
-from support.servers.smtp import Certificate
+from support.servers.smtp import SelfSignedCertificate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from support.cluster import LocalCluster
 
 
 @dataclass(frozen=True)
@@ -44,7 +44,7 @@ def proxied(host: str = HOST, port: int = 0) -> dict[str, object]:
 
 @contextmanager
 def in_front_of(
-    cluster: Cluster,
+    cluster: LocalCluster,
     certificate: tuple[Path, Path] | None = None,
     prefix: Sequence[str] = (),
     check: str = IN_SERVICE_PATH,
@@ -57,14 +57,14 @@ def in_front_of(
     folder = cluster.folder / "caddy"
     folder.mkdir(exist_ok=True)
     if certificate is None:
-        made = Certificate.make(folder)
-        certificate = made.file, made.key
+        self_signed = SelfSignedCertificate.make(folder)
+        certificate = self_signed.file, self_signed.key
     settings = config.load(None, cluster.environment(alerts_emails='["operator@example.org"]'), None, folder)
     url, log = settings.web.public_url, cluster.logs / "caddy.err"
     site, count = re.subn(
         r'(?m)^\S+ \{\n\ttls ".*\n.*\n\t\}',
         f'{url} {{\n\tbind {url.split("/")[2].rpartition(":")[0]}\n\ttls "{certificate[0]}" "{certificate[1]}"',
-        drive.site_text(settings, "unused").replace(IN_SERVICE_PATH, check),
+        server_setup.render_site(settings, "unused").replace(IN_SERVICE_PATH, check),
     )
     assert count == 1
     (folder / "Caddyfile").write_text(

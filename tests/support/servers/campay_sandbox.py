@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.config import Campay
-from cloudgrpc.integrations.campay.sandbox import TOKEN_S, Sandbox
+from cloudgrpc.integrations.campay.sandbox import TOKEN_LIFETIME_S, CampaySandbox
 from cloudgrpc.servers.http_listener import HttpListener
 from support.program import HOST, PATIENCE_S
 
@@ -49,8 +49,8 @@ def serving(
     thread.start()
     try:
         assert is_up.wait(PATIENCE_S), "no server came up"
-        loop, stop, given = ready[0]
-        yield given
+        loop, stop, bound_port = ready[0]
+        yield bound_port
     finally:
         if is_up.is_set():
             loop.call_soon_threadsafe(stop.set)
@@ -62,40 +62,40 @@ class SandboxServer:
 
     def __init__(self, webhook_url: str = "", pace: float = 0.02, journal: Path | None = None, port: int = 0) -> None:
         self.told: list[str] = []
-        self.sandbox = Sandbox(
+        self.sandbox = CampaySandbox(
             USERNAME, PASSWORD, WEBHOOK_KEY, webhook_url, pace=pace, journal=journal, tell=self.told.append
         )
         self.port = port
 
     def __enter__(self) -> SandboxServer:
-        box = self.sandbox
-        self._serving = serving(box.app, self.port, begin=box.resume, end=box.close)
+        sandbox = self.sandbox
+        self._serving = serving(sandbox.app, self.port, begin=sandbox.resume, end=sandbox.close)
         self.port = self._serving.__enter__()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._serving.__exit__(None, None, None)
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Reset the sandbox, so that several tests can share it."""
-        box = self.sandbox
-        for transaction in list(box.transactions.values()):
+        sandbox = self.sandbox
+        for transaction in list(sandbox.transactions.values()):
             transaction.steps_done = 1000  # cancel the payment's remaining steps
-        box.forget_tokens()
-        for kept in (box.transactions, box.requests, self.told):
-            kept.clear()
-        box.webhook_method, box.token_s = "GET", TOKEN_S
+        sandbox.revoke_tokens()
+        for records in (sandbox.transactions, sandbox.requests, self.told):
+            records.clear()
+        sandbox.webhook_method, sandbox.token_s = "GET", TOKEN_LIFETIME_S
 
     def settings(self, **changes: Any) -> Campay:
         """Return the client settings for this sandbox."""
-        told: dict[str, Any] = {
+        defaults: dict[str, Any] = {
             "base_url": f"http://{HOST}:{self.port}/api",
             "username": USERNAME,
             "password": PASSWORD,
             "webhook_key": WEBHOOK_KEY,
             "timeout_s": 10.0,
         }
-        return Campay(**{**told, **changes})
+        return Campay(**{**defaults, **changes})
 
     def variables(self, **changes: Any) -> dict[str, object]:
         """Return the same settings as arguments for a cluster: `make_cluster(**campay.variables())`."""

@@ -12,18 +12,18 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
-from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses
+from cloudgrpc.api.grpc.interceptors import ClusterSecretInterceptor, ErrorInterceptor
 from cloudgrpc.api.grpc.services.node import NodeService
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
-from cloudgrpc.chunks.base import Chunk, checksum_of
+from cloudgrpc.chunks.base import ChunkData, compute_checksum
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_server
-from cloudgrpc.servers.node.dialing import Dialer
-from cloudgrpc.system.meters import Meters
-from cloudgrpc.trust.secrets import Secret
+from cloudgrpc.servers.node.tunnel_dialer import TunnelDialer
+from cloudgrpc.system.meters import ProcessMetrics
+from cloudgrpc.trust.secrets import SharedSecret
 from support.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
@@ -31,16 +31,16 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SECRET = "the secret of the test cluster"
-KNOWN = Secret.of(SECRET)
+CLUSTER_SECRET = SharedSecret.from_values(SECRET)
 GIB = 1 << 30
 
 
-def chunk_of(data: bytes, chunk_id: str = "") -> Chunk:
-    return Chunk(chunk_id or secrets.token_hex(16), data, checksum_of(data))
+def make_chunk(data: bytes, chunk_id: str = "") -> ChunkData:
+    return ChunkData(chunk_id or secrets.token_hex(16), data, compute_checksum(data))
 
 
-def random_chunk(size: int = 1000, chunk_id: str = "") -> Chunk:
-    return chunk_of(os.urandom(size), chunk_id)
+def random_chunk(size: int = 1000, chunk_id: str = "") -> ChunkData:
+    return make_chunk(os.urandom(size), chunk_id)
 
 
 def open_disk(folder: Path, node_id: str = "node1", **settings: Any) -> DiskStore:
@@ -64,12 +64,13 @@ async def serving(
     if joined:
         readiness.open()
     server = grpc.aio.server(
-        interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), readiness], options=rpc.cluster_options(connection_s)
+        interceptors=[ErrorInterceptor(), ClusterSecretInterceptor(CLUSTER_SECRET), readiness],
+        options=rpc.cluster_options(connection_s),
     )
     add_node_disk(
-        NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, KNOWN, PATIENCE_S)),
+        NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, CLUSTER_SECRET, PATIENCE_S)),
         server,
-        Meters(),
+        ProcessMetrics(),
     )
     port = server.add_insecure_port("127.0.0.1:0")
     await server.start()
@@ -86,7 +87,9 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
     `route` maps the gateway's port to the port that the node dials.
     """
     tunnels, folder, unused = Tunnels(), (node_id, "0" * 32), cast("Any", None)
-    server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN)], options=rpc.SERVER_OPTIONS)
+    server = grpc.aio.server(
+        interceptors=[ErrorInterceptor(), ClusterSecretInterceptor(CLUSTER_SECRET)], options=rpc.SERVER_OPTIONS
+    )
     service = NodeService(
         unused,
         unused,
@@ -103,9 +106,9 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
     add_NodeServiceServicer_to_server(service, server)
     gateway = rpc.address(HOST, route(server.add_insecure_port(f"{HOST}:0")))
     await server.start()
-    dialing = asyncio.create_task(Dialer(folder, (HOST, port), gateway, KNOWN, None).run())
+    dialing = asyncio.create_task(TunnelDialer(folder, (HOST, port), gateway, CLUSTER_SECRET, None).run())
     try:
-        yield tunnels.place(folder)[1]
+        yield tunnels.local_address(folder)[1]
     finally:
         dialing.cancel()
         await asyncio.gather(dialing, return_exceptions=True)
@@ -113,7 +116,7 @@ async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], in
         await tunnels.close()
 
 
-class Driven:
+class BlockingWrapper:
     """Wraps an object, such as a store, so that its async methods can be called without `await`."""
 
     def __init__(self, runner: asyncio.Runner, inner: Any) -> None:
@@ -121,10 +124,10 @@ class Driven:
         self.inner = inner
 
     def __getattr__(self, name: str) -> Any:
-        found = getattr(self.inner, name)
-        if not inspect.iscoroutinefunction(found):
-            return found
-        return lambda *args, **named: self._runner.run(found(*args, **named))
+        attribute = getattr(self.inner, name)
+        if not inspect.iscoroutinefunction(attribute):
+            return attribute
+        return lambda *args, **kwargs: self._runner.run(attribute(*args, **kwargs))
 
 
 @contextlib.contextmanager

@@ -19,16 +19,16 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
-from support.installed import installed, search_path
+from support.installed_programs import installed, search_path
 
 
-class Release(NamedTuple):
+class DebianRelease(NamedTuple):
     name: str
     python_version: str
 
 
-DEBIAN_12 = Release("bookworm", "3.11")
-DEBIAN_13 = Release("trixie", "3.13")
+DEBIAN_12 = DebianRelease("bookworm", "3.11")
+DEBIAN_13 = DebianRelease("trixie", "3.13")
 
 CACHE = Path("/var/tmp/cloudgrpc-debian")
 LOCK = Path(__file__).resolve().parents[3] / "scripts/locks/build.txt"
@@ -61,7 +61,7 @@ rm etc/systemd/system/timers.target.wants/*
 """
 
 
-def system(release: Release) -> Path:
+def system(release: DebianRelease) -> Path:
     """Return the image's root folder, building it first if necessary, which takes a few minutes."""
     digest = hashlib.sha256(BUILD.encode() + LOCK.read_bytes()).hexdigest()
     root = CACHE / f"{release.name}-{digest[:16]}"
@@ -73,7 +73,7 @@ def system(release: Release) -> Path:
     return root
 
 
-def _build(release: Release, root: Path) -> None:
+def _build(release: DebianRelease, root: Path) -> None:
     installed("debootstrap")
     unfinished = CACHE / f"{release.name}-unfinished"
     shutil.rmtree(unfinished, ignore_errors=True)

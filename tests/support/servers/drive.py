@@ -15,12 +15,12 @@ from support.waiting import wait_until
 RELEASED, EMAIL = "67a93f1", "alice@example.org"
 PATIENCE_S = 600
 HALFWAY = "/var/lib/cloudgrpc/halfway"
-ENDS_AFTER_MIGRATING = """
+CRASHES_AFTER_MIGRATING = """
 if sys.argv[1:] == ["gateway"]:
     from cloudgrpc.servers.gateway import role
     role.build_services = None
 """
-HANGS_WHILE_CHECKED = f"""
+HANGS_DURING_CHECK = f"""
 if sys.argv[1:4] == ["admin", "user", "add"]:
     with open("{HALFWAY}", "w") as file:
         print(os.getppid(), os.getpid(), file=file)
@@ -38,7 +38,7 @@ class Drive:
         self.world, self.server, self.customer = world, world.machine(world.rented), world.customer
         self.domain, self.key, self.stored = DOMAIN, "", []
 
-    def box(self):
+    def add_remote_machine(self):
         return self.world.machine(self.world.internet.host(nat=True))
 
     def invite(self, node_id, flag=""):
@@ -105,12 +105,12 @@ class Drive:
         self.wait(self.put)
         names = list(self.stored)
         urls = "".join(f"url = {self.url(name)}\n" for name in names)
-        found = self.customer.sh(f"{self.curl()} --retry 8 --fail-early -K - 2>/run/curl.log", urls)
-        assert found == "".join(names)
+        downloaded = self.customer.sh(f"{self.curl()} --retry 8 --fail-early -K - 2>/run/curl.log", urls)
+        assert downloaded == "".join(names)
 
     def interrupt_upgrade(self):
         """Start an upgrade that hangs after the migration, and return its PIDs once it does."""
-        program = self.server.release("hanging", flaw=HANGS_WHILE_CHECKED)
+        program = self.server.release("hanging", flaw=HANGS_DURING_CHECK)
         self.server.sh(f"rm -f {HALFWAY}; setsid -f {program} upgrade --yes > /run/upgrade.log 2>&1")
         pids = self.wait(lambda: self.server.sh(f"cat {HALFWAY} 2>/dev/null || true"))
         assert not self.put("during-the-trial")

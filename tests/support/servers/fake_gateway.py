@@ -60,7 +60,7 @@ class FakeGateway(stubs.FileServiceServicer):
         self.batches.append([file.metadata.request_id for file in request.files])
         self.while_receiving()
         outcomes = [self._outcome(file) for file in request.files]
-        self._fail(context)
+        self._maybe_fail(context)
         return pb.UploadFilesResponse(success=True, outcomes=outcomes)
 
     def _outcome(self, file: pb.SmallFile) -> pb.UploadOutcome:
@@ -76,7 +76,7 @@ class FakeGateway(stubs.FileServiceServicer):
         metadata = next(request_iterator).metadata
         self.request_ids.append(metadata.request_id)
         self.patience_s[metadata.filename] = context.time_remaining() or math.inf
-        self._fail(context)
+        self._maybe_fail(context)
         self.while_receiving()
         data = b"".join(message.chunk_data for message in request_iterator)
         if len(data) != metadata.file_size:
@@ -96,19 +96,19 @@ class FakeGateway(stubs.FileServiceServicer):
             offset=request.offset,
         )
         yield pb.DownloadFileResponse(file_info=info)
-        wanted = self.sent[request.offset :]
-        yield pb.DownloadFileResponse(chunk_data=wanted[: 1 << 20])
-        self._fail(context)
-        for start in range(1 << 20, max(len(wanted), (1 << 20) + 1), 4 << 20):
-            yield pb.DownloadFileResponse(chunk_data=wanted[start : start + (4 << 20)])
+        remaining = self.sent[request.offset :]
+        yield pb.DownloadFileResponse(chunk_data=remaining[: 1 << 20])
+        self._maybe_fail(context)
+        for start in range(1 << 20, max(len(remaining), (1 << 20) + 1), 4 << 20):
+            yield pb.DownloadFileResponse(chunk_data=remaining[start : start + (4 << 20)])
 
-    def _fail(self, context: grpc.ServicerContext) -> None:
+    def _maybe_fail(self, context: grpc.ServicerContext) -> None:
         if self.lost_connections:
             self.lost_connections -= 1
             context.abort(grpc.StatusCode.UNAVAILABLE, "Socket closed")
         if self.refusal and self.refusals:
             self.refusals -= 1
-            refuse(context, self.refusal)
+            reject(context, self.refusal)
 
     def _not_offered(self, request: object, context: grpc.ServicerContext) -> None:
         context.abort(grpc.StatusCode.UNIMPLEMENTED, "")
@@ -161,12 +161,12 @@ class FakeUploads(stubs.UploadServiceServicer):
     def PutChunks(  # noqa: N802 - gRPC's name
         self, request_iterator: Iterator[pb.PutChunksRequest], context: grpc.ServicerContext
     ) -> pb.PutChunksResponse:
-        self._reach(context)
+        self._check_online(context)
         if self.refusal:
-            refuse(context, self.refusal)
+            reject(context, self.refusal)
         header = next(request_iterator).header
         self.puts.append((header.first, header.count))
-        kept, size = self.chunks[header.upload_id], self.begin_requests[header.upload_id].metadata.file_size
+        chunks, size = self.chunks[header.upload_id], self.begin_requests[header.upload_id].metadata.file_size
         data, number = b"", 0
         for message in request_iterator:
             data += message.chunk_data
@@ -174,22 +174,22 @@ class FakeUploads(stubs.UploadServiceServicer):
             length = min(CHUNK_BYTES, size - position * CHUNK_BYTES)
             assert len(data) <= length, "a message ends where its chunk ends"
             if len(data) == length:
-                kept[position], data, number = data, b"", number + 1
+                chunks[position], data, number = data, b"", number + 1
                 self.while_receiving()
-                self._reach(context)
+                self._check_online(context)
                 if self.lost_connections and number == self.chunks_a_try:
                     self.lost_connections -= 1
                     context.abort(grpc.StatusCode.UNAVAILABLE, "Socket closed")
         if number != header.count:
-            refuse(context, PartSizeWrong(announced=header.count, received=number))
+            reject(context, PartSizeWrong(announced=header.count, received=number))
         return pb.PutChunksResponse(success=True, chunks_stored=number)
 
     def GetUpload(  # noqa: N802 - gRPC's name
         self, request: pb.GetUploadRequest, context: grpc.ServicerContext
     ) -> pb.GetUploadResponse:
-        self._reach(context)
+        self._check_online(context)
         if request.upload_id in self.dropped:
-            refuse(context, UploadEnded())
+            reject(context, UploadEnded())
         return pb.GetUploadResponse(success=True, upload=self.status(request.upload_id))
 
     def ListUploads(  # noqa: N802 - gRPC's name
@@ -201,16 +201,16 @@ class FakeUploads(stubs.UploadServiceServicer):
     def FinishUpload(  # noqa: N802 - gRPC's name
         self, request: pb.FinishUploadRequest, context: grpc.ServicerContext
     ) -> pb.FinishUploadResponse:
-        self._reach(context)
+        self._check_online(context)
         data = self.content(request.upload_id)
         if request.checksum != checksum_of(data):
-            refuse(context, UploadDiffers(name="it"))
-        answer = pb.FinishUploadResponse(success=True, file_id=FILE_ID, checksum=request.checksum, version=1)
-        self.answers[request.upload_id] = answer
+            reject(context, UploadDiffers(name="it"))
+        response = pb.FinishUploadResponse(success=True, file_id=FILE_ID, checksum=request.checksum, version=1)
+        self.answers[request.upload_id] = response
         if self.lost_answers:
             self.lost_answers -= 1
             context.abort(grpc.StatusCode.UNAVAILABLE, "Socket closed")
-        return answer
+        return response
 
     def CancelUpload(  # noqa: N802 - gRPC's name
         self, request: pb.CancelUploadRequest, context: grpc.ServicerContext
@@ -218,7 +218,7 @@ class FakeUploads(stubs.UploadServiceServicer):
         self.dropped.append(request.upload_id)
         return pb.CancelUploadResponse(success=True)
 
-    def _reach(self, context: grpc.ServicerContext) -> None:
+    def _check_online(self, context: grpc.ServicerContext) -> None:
         if self.is_away:
             context.abort(grpc.StatusCode.UNAVAILABLE, "Socket closed")
 
@@ -226,26 +226,26 @@ class FakeUploads(stubs.UploadServiceServicer):
         return b"".join(data for _, data in sorted(self.chunks[upload_id].items()))
 
     def status(self, upload_id: str) -> pb.UploadStatus:
-        begun, kept = self.begin_requests[upload_id], self.chunks[upload_id]
+        request, chunks = self.begin_requests[upload_id], self.chunks[upload_id]
         return pb.UploadStatus(
             upload_id=upload_id,
-            filename=begun.metadata.filename,
-            file_size=begun.metadata.file_size,
-            fingerprint=begun.fingerprint,
+            filename=request.metadata.filename,
+            file_size=request.metadata.file_size,
+            fingerprint=request.fingerprint,
             chunk_bytes=CHUNK_BYTES,
-            stored=[pb.ChunkSpan(first=position, count=1) for position in sorted(kept)],
-            stored_bytes=sum(map(len, kept.values())),
+            stored=[pb.ChunkSpan(first=position, count=1) for position in sorted(chunks)],
+            stored_bytes=sum(map(len, chunks.values())),
             ends_at="2030-01-01T00:00:00.000Z",
             file_id=FILE_ID if upload_id in self.answers else "",
         )
 
 
-def refuse(context: grpc.ServicerContext, error: CloudError) -> None:
+def reject(context: grpc.ServicerContext, error: CloudError) -> None:
     context.set_trailing_metadata(rpc.trailers_of(error))
     context.abort(rpc.status_of(error), str(error))
 
 
-class Progress(Unwatched):
+class RecordingProgressMeter(Unwatched):
     def __init__(self) -> None:
         self.steps: list[int] = []
         self.kept_bytes = 0

@@ -22,12 +22,12 @@ from pathlib import Path
 import pexpect
 from PIL import Image
 
-from support import sheet
-from support.clients.browser_tab import Tab, launched
+from support import recovery_sheet
+from support.clients.browser_tab import BrowserTab, launch_browser
 from support.faults.namespaces import HOME_ADDRESS, Internet
-from support.servers.booted import BootedMachine
+from support.servers.booted_machines import BootedMachine
 from support.servers.machines import LOGIN, LOGIN_HOME, ROOT
-from support.servers.world import OPERATOR
+from support.servers.world import ADMIN_EMAIL
 from support.waiting import wait_until
 
 TREE = f"{LOGIN_HOME}/cloudgrpc-main"
@@ -39,13 +39,13 @@ PATIENCE_S = 600
 BUILD_S = 1800
 MAX_QUESTIONS = 12
 # The parent accepts the defaults that `setup` suggests, except for these questions.
-ANSWERS = {"Your email address": OPERATOR, "Email address for your account": OPERATOR, "Continue?": "y"}
+ANSWERS = {"Your email address": ADMIN_EMAIL, "Email address for your account": ADMIN_EMAIL, "Continue?": "y"}
 # A prompt is a last line that ends with a colon, question mark or bracket and is waiting for input.
 QUESTION = r"(?m)^[A-Z][^\r\n]*[:?\]] \Z"
 SIGN_IN_LINK = r"http://\S+#\S+"
 
 
-def readme_line() -> str:
+def readme_command() -> str:
     return re.search(r"`(sudo python3 [^`]*setup)`", (ROOT / "README.md").read_text())[1]
 
 
@@ -61,23 +61,23 @@ def type_at_terminal(server, line: str, answers: dict[str, str]) -> tuple[list[s
 
     The keys of `answers` are substrings of the prompts they answer. Any other prompt is answered with Enter.
     """
-    program, *words = server.command(line)
+    program, *args = server.command(line)
     questions = []
     transcript = io.StringIO()
-    with closing(pexpect.spawn(program, words, encoding="utf-8", timeout=BUILD_S, dimensions=(50, 400))) as screen:
+    with closing(pexpect.spawn(program, args, encoding="utf-8", timeout=BUILD_S, dimensions=(50, 400))) as screen:
         screen.logfile_read = transcript
-        while screen.expect([pexpect.EOF, sheet.CODE, QUESTION]):
-            if re.fullmatch(sheet.CODE, screen.after):
-                sheet.confirm_code(screen)
+        while screen.expect([pexpect.EOF, recovery_sheet.CODE_PATTERN, QUESTION]):
+            if re.fullmatch(recovery_sheet.CODE_PATTERN, screen.after):
+                recovery_sheet.confirm_code(screen)
                 continue
             question = screen.after
             questions.append(question)
             assert len(questions) <= MAX_QUESTIONS, transcript.getvalue()
             screen.sendline(next((answer for part, answer in answers.items() if part in question), ""))
-    shown = transcript.getvalue()
-    print(shown)
-    assert screen.exitstatus == 0, shown + server.logs()
-    return questions, shown
+    output = transcript.getvalue()
+    print(output)
+    assert screen.exitstatus == 0, output + server.logs()
+    return questions, output
 
 
 class Family:
@@ -92,7 +92,7 @@ class Family:
         self._release = release
         self.internet = stack.enter_context(Internet())
         self.home = self.internet.host(nat=True)
-        self.phone = self.internet.phone_beside(self.home)
+        self.phone = self.internet.add_phone(self.home)
         self.address = HOME_ADDRESS
         self.photos: list[Path] = []
         self.key = ""
@@ -131,14 +131,14 @@ class Family:
 
         return wait_until(lambda: condition() or time.sleep(2), seconds=PATIENCE_S, describe=describe)
 
-    def wait_until_well(self, node_count: int) -> None:
+    def wait_until_healthy(self, node_count: int) -> None:
         """Wait until every node has sent a new heartbeat, no copies are missing, and there are no warnings."""
         began_at = self.wait(lambda: self.admin("--status"))["asked_at"]
 
         def is_well() -> bool:
-            heard = [node for node in self.admin("--nodes") if (node["last_heartbeat"] or "") > began_at]
+            reporting = [node for node in self.admin("--nodes") if (node["last_heartbeat"] or "") > began_at]
             status = self.admin("--status")
-            return len(heard) == node_count and status.get("state") == "healthy" and not status["warnings"]
+            return len(reporting) == node_count and status.get("state") == "healthy" and not status["warnings"]
 
         self.wait(is_well)
 
@@ -155,13 +155,13 @@ class Family:
         labels = b"".join(bytes([len(label)]) + label.encode() for label in name.split("."))
         # The header declares one question, which asks for an IPv4 address.
         query = struct.pack("!6H", 1, 0, 1, 0, 0, 0) + labels + struct.pack("!BHH", 0, 1, 1)
-        with self.phone.call(lambda: socket.socket(type=socket.SOCK_DGRAM)) as line, suppress(TimeoutError):
-            line.settimeout(2)
-            line.sendto(query, MULTICAST_DNS)
-            return socket.inet_ntoa(line.recv(1500)[-4:])
+        with self.phone.call(lambda: socket.socket(type=socket.SOCK_DGRAM)) as sock, suppress(TimeoutError):
+            sock.settimeout(2)
+            sock.sendto(query, MULTICAST_DNS)
+            return socket.inet_ntoa(sock.recv(1500)[-4:])
         return ""
 
-    def renumber(self, address: str) -> None:
+    def change_address(self, address: str) -> None:
         self.home.change_home_address(address)
         self.address = address
 
@@ -172,8 +172,10 @@ class Family:
         named_address = self.wait(lambda: self.resolve(LOCAL_NAME)) if by_name else "~NOTFOUND"
 
         def run():
-            with launched(f"--host-resolver-rules=MAP {LOCAL_NAME} {named_address}", "--no-proxy-server") as browser:
-                tab = Tab(browser, None, "phone", base_url=page, storage_state=self.browsers.get(device))
+            with launch_browser(
+                f"--host-resolver-rules=MAP {LOCAL_NAME} {named_address}", "--no-proxy-server"
+            ) as browser:
+                tab = BrowserTab(browser, None, "phone", base_url=page, storage_state=self.browsers.get(device))
                 result = visit(tab)
                 assert not tab.faults
                 self.browsers[device] = tab.context.storage_state()
@@ -186,13 +188,13 @@ class Family:
 
     def app(self, path: str, options: str = "") -> str:
         """Send a request as the phone app would, retrying while the server starts."""
-        patience = f"--retry {PATIENCE_S // 5} --retry-delay 5 --retry-connrefused"
-        curl = f"curl -fsS --noproxy '*' {patience} -u {OPERATOR}:{self.key}"
+        retry_flags = f"--retry {PATIENCE_S // 5} --retry-delay 5 --retry-connrefused"
+        curl = f"curl -fsS --noproxy '*' {retry_flags} -u {ADMIN_EMAIL}:{self.key}"
         return self.phone.sh(f"{curl} {options} '{self.page}{path}'")
 
     def notices(self) -> list[str]:
         """Return the alerts in the parent's notifications, newest first."""
-        cookies = "; ".join(f"{one['name']}={one['value']}" for one in self.browsers["phone"]["cookies"])
+        cookies = "; ".join(f"{cookie['name']}={cookie['value']}" for cookie in self.browsers["phone"]["cookies"])
         curl = f"curl -fsS --noproxy '*' --cookie '{cookies}' -H 'Origin: {self.page}' --json {{}}"
         reply = self.phone.sh(f"{curl} {self.page}/api/HistoryService/ListNotices")
         return [notice["line"] for notice in json.loads(reply).get("notices", ()) if notice["kind"] == "alerted"]
@@ -210,7 +212,7 @@ class Family:
             assert is_equal, photo.name
 
 
-def store_by_page(tab: Tab, link: str, photo: Path) -> str:
+def upload_via_web_app(tab: BrowserTab, link: str, photo: Path) -> str:
     """Sign in with the link, upload the photo, and return a new access key for the account."""
     tab.page.goto(link)
     assert not tab.page.evaluate("isSecureContext")
@@ -219,7 +221,7 @@ def store_by_page(tab: Tab, link: str, photo: Path) -> str:
     tab.lists(photo.name)
 
     tab.page.goto("/account")
-    tab.unfold("Access keys")
+    tab.expand("Access keys")
     tab.press("New key")
     tab.field("What's this key for?").fill("app")
     tab.press("Create key")

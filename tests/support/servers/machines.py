@@ -26,10 +26,10 @@ import sysconfig
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from support.installed import installed
+from support.installed_programs import installed
 
 if TYPE_CHECKING:
-    from support.faults.namespaces import Host
+    from support.faults.namespaces import NetworkHost
 
 ROOT = Path(__file__).resolve().parents[3]
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -78,7 +78,7 @@ echo made; cat; exit
 """
 # In earlier releases, `setup` installs packages if these programs are missing, but a machine can't download them. No
 # test uses these programs, so a machine gets stubs that always fail.
-FORMERLY_NEEDED = ("heif-convert",)
+LEGACY_DEPENDENCIES = ("heif-convert",)
 LAUNCHER = f"""#!{PYTHON}
 import os, sys
 sys.path[:0] = ["/opt/source", "/opt/packages"]
@@ -88,17 +88,17 @@ main()
 """
 
 
-class Machine:
-    def __init__(self, host: Host) -> None:
+class DebianMachine:
+    def __init__(self, host: NetworkHost) -> None:
         installed("sudo")
         self.host = host
         unshare = [installed("unshare"), "--mount", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc"]
         command = [*host.inside.prefix, *unshare, "sh", "-ec", SYSTEM]
         self._holder = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
         assert self._holder.stdout.readline(), "the machine's file systems could not be mounted"
-        spaces = f"/proc/{self._holder.pid}/ns"
-        self.prefix = [*host.inside.prefix, f"--mount={spaces}/mnt", f"--ipc={spaces}/ipc"]
-        self.prefix += [f"--pid={spaces}/pid_for_children", *AS_ROOT]
+        namespaces = f"/proc/{self._holder.pid}/ns"
+        self.prefix = [*host.inside.prefix, f"--mount={namespaces}/mnt", f"--ipc={namespaces}/ipc"]
+        self.prefix += [f"--pid={namespaces}/pid_for_children", *AS_ROOT]
         systemctl = f"#!{PYTHON} -IS\n{Path(__file__).with_name('systemctl.py').read_text()}"
         self.sh("cat > /usr/local/sbin/systemctl; chmod 755 /usr/local/sbin/systemctl", systemctl)
         for optional in ("avahi-daemon", "systemd-timesyncd"):
@@ -124,13 +124,13 @@ class Machine:
     def sh(self, script: str, text: str = "", exit_code: int = 0) -> str:
         """Run shell commands as root in /srv, and return their combined output."""
         command = self.command(script)
-        done = subprocess.run(
+        result = subprocess.run(
             command, input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
         )
-        assert done.returncode == exit_code, (
-            f"{script}\n{done.stdout}\n{self.logs() if 'tail -n' not in script else ''}"
+        assert result.returncode == exit_code, (
+            f"{script}\n{result.stdout}\n{self.logs() if 'tail -n' not in script else ''}"
         )
-        return done.stdout
+        return result.stdout
 
     def put(self, path: str, content: bytes) -> None:
         subprocess.run([*self.prefix, "dd", f"of={path}", "bs=1M", "status=none"], input=content, check=True)
@@ -146,7 +146,7 @@ class Machine:
             archive = subprocess.check_output(["git", "archive", commit, "--", ":!tests", ":!docs"], cwd=ROOT)
             subprocess.run([*self.prefix, "tar", "-xC", source], input=archive, check=True)
             self.sh(f"{PYTHON} -m compileall -q {source}")
-            for program in FORMERLY_NEEDED:
+            for program in LEGACY_DEPENDENCIES:
                 self.sh(f"ln -sf /bin/false /usr/local/bin/{program}")
         launcher = LAUNCHER.replace("/opt/source", source).replace("from cloudgrpc.cli", f"{flaw}\nfrom cloudgrpc.cli")
         self.sh(f"cat > /opt/{name}/cloudgrpc; chmod 755 /opt/{name}/cloudgrpc", launcher)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import ChunkData, check_chunk, check_id, check_page_token, compute_checksum
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused
 
 if TYPE_CHECKING:
@@ -19,20 +19,20 @@ class MemoryStore:
 
     def __init__(self, name: str = "memory") -> None:
         self.name = name
-        self.chunks: dict[str, Chunk] = {}
+        self.chunks: dict[str, ChunkData] = {}
 
-    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+    async def put(self, chunk: ChunkData) -> tuple[str, ...]:
         check_chunk(chunk)
-        if checksum_of(chunk.data) != chunk.checksum:
+        if compute_checksum(chunk.data) != chunk.checksum:
             raise ChunkRefused(chunk_id=chunk.chunk_id)
-        self.chunks[chunk.chunk_id] = Chunk(chunk.chunk_id, bytes(chunk.data), chunk.checksum)
+        self.chunks[chunk.chunk_id] = ChunkData(chunk.chunk_id, bytes(chunk.data), chunk.checksum)
         return (self.name,)
 
-    async def get(self, chunk_id: str) -> Chunk:
+    async def get(self, chunk_id: str) -> ChunkData:
         chunk = self.chunks.get(check_id(chunk_id))
         if chunk is None:
             raise ChunkMissing(chunk_id=chunk_id)
-        if checksum_of(chunk.data) != chunk.checksum:
+        if compute_checksum(chunk.data) != chunk.checksum:
             raise ChunkCorrupt(chunk_id=chunk_id)
         return chunk
 
@@ -42,5 +42,5 @@ class MemoryStore:
         return []
 
     async def page(self, after: str, limit: int) -> list[str]:
-        check_after(after)
+        check_page_token(after)
         return sorted(chunk_id for chunk_id in self.chunks if chunk_id > after)[:limit]

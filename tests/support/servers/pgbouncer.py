@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from support.installed import installed
-from support.program import _is_heard, free_port
+from support.installed_programs import installed
+from support.program import _is_listening, free_port
 from support.servers.postgres import OS_USER
 from support.waiting import wait_until
 
@@ -48,7 +48,7 @@ def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Dat
     user = ["-u", OS_USER] if os.geteuid() == 0 else []
     with log.open("wb") as output, subprocess.Popen([program, *user, settings], stderr=output) as process:
         try:
-            wait_until(lambda: _is_heard(port), "PgBouncer listening", describe=log.read_text)
+            wait_until(lambda: _is_listening(port), "PgBouncer listening", describe=log.read_text)
             yield replace(database, port=port)
         finally:
             process.kill()

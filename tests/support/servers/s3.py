@@ -41,7 +41,7 @@ make_server("127.0.0.1", 0, create_backend_app("s3"), fd=int(sys.argv[1])).serve
 
 
 @dataclass
-class Fault:
+class S3Fault:
     """A fault to inject into requests whose request line matches `pattern`."""
 
     pattern: str
@@ -60,13 +60,13 @@ class S3Server(ThreadingHTTPServer):
 
     def __init__(self) -> None:
         super().__init__((HOST, 0), _Forwarder)
-        self._faults: list[Fault] = []
+        self._faults: list[S3Fault] = []
         self._counting = threading.Lock()
         with socket.create_server((HOST, 0), backlog=256) as listener:
             self._moto_port = listener.getsockname()[1]
             # Use small listing pages, so that even a few chunks need pagination.
-            words = ["env", "MOTO_S3_DEFAULT_MAX_KEYS=20", sys.executable, "-c", SERVE, str(listener.fileno())]
-            self._moto = subprocess.Popen(words, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
+            command = ["env", "MOTO_S3_DEFAULT_MAX_KEYS=20", sys.executable, "-c", SERVE, str(listener.fileno())]
+            self._moto = subprocess.Popen(command, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
         assert self.forward("PUT", f"/{BUCKET}")[0] == 200
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
@@ -79,16 +79,16 @@ class S3Server(ThreadingHTTPServer):
     def new_url(self) -> str:
         return f"s3://{BUCKET}/{secrets.token_hex(6)}"
 
-    def settings(self, **changed: Any) -> dict[str, Any]:
+    def settings(self, **overrides: Any) -> dict[str, Any]:
         """Return the [store] settings. Without an endpoint and credentials, the client would contact Amazon."""
-        return {"endpoint": f"http://{HOST}:{self.server_port}", "key_id": "test", "secret": SECRET, **changed}
+        return {"endpoint": f"http://{HOST}:{self.server_port}", "key_id": "test", "secret": SECRET, **overrides}
 
-    def bucket(self, url: str, **changed: Any) -> Bucket:
-        return Bucket(url, Store(**self.settings(**changed)))
+    def bucket(self, url: str, **overrides: Any) -> Bucket:
+        return Bucket(url, Store(**self.settings(**overrides)))
 
-    def node_arguments(self, url: str, **changed: Any) -> dict[str, Any]:
-        """Return the `Cluster.start_node` arguments for a node that uses this server."""
-        settings = {f"store_{key}": value for key, value in self.settings(**changed).items()}
+    def node_arguments(self, url: str, **overrides: Any) -> dict[str, Any]:
+        """Return the `LocalCluster.start_node` arguments for a node that uses this server."""
+        settings = {f"store_{key}": value for key, value in self.settings(**overrides).items()}
         return {"more_words": ["--store", url], **settings}
 
     def objects(self, url: str) -> dict[str, bytes]:
@@ -102,22 +102,22 @@ class S3Server(ThreadingHTTPServer):
         assert self.forward("PUT", f"{url.removeprefix('s3:/')}/{key}", data)[0] == 200
 
     @contextmanager
-    def failing(self, pattern: str = "", status: int = 0, **more: Any) -> Iterator[Fault]:
-        fault = Fault(pattern, status, **more)
+    def failing(self, pattern: str = "", status: int = 0, **more: Any) -> Iterator[S3Fault]:
+        fault = S3Fault(pattern, status, **more)
         self._faults.append(fault)
         try:
             yield fault
         finally:
             self._faults.remove(fault)
 
-    def fault_for(self, request_line: str) -> Fault:
+    def match_fault(self, request_line: str) -> S3Fault:
         with self._counting:
             for fault in self._faults:
                 if re.search(fault.pattern, request_line):
                     fault.seen += 1
                     if fault.seen <= fault.times:
                         return fault
-        return Fault("")
+        return S3Fault("")
 
     def forward(
         self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None
@@ -137,15 +137,15 @@ class _Forwarder(BaseHTTPRequestHandler):
         body = self.rfile.read(length)
         if len(body) < length:  # the client was killed
             return
-        fault = self.server.fault_for(self.requestline)
+        fault = self.server.match_fault(self.requestline)
         time.sleep(fault.delay_s)
         if fault.is_applied or not fault.status:
-            answer = self.server.forward(self.command, re.sub(fault.without, "", self.path), body, dict(self.headers))
+            response = self.server.forward(self.command, re.sub(fault.without, "", self.path), body, dict(self.headers))
         if not fault.status:
-            self._answer(*answer)
+            self._respond(*response)
         elif fault.status != HANG_UP:
             error = f"<Error><Code>{CODES.get(fault.status, 'Error')}</Code></Error>".encode()
-            self._answer(fault.status, {"Content-Length": str(len(error))}, error)
+            self._respond(fault.status, {"Content-Length": str(len(error))}, error)
 
     do_HEAD = do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815
 
@@ -153,7 +153,7 @@ class _Forwarder(BaseHTTPRequestHandler):
         with suppress(ConnectionError):
             super().handle()
 
-    def _answer(self, status: int, headers: dict[str, str], body: bytes) -> None:
+    def _respond(self, status: int, headers: dict[str, str], body: bytes) -> None:
         self.send_response_only(status)
         for name, value in headers.items():
             self.send_header(name, value)

@@ -33,16 +33,16 @@ TRICKLE_S = 0.02  # delay between bytes; each byte resets the client's socket ti
 
 
 @dataclass(frozen=True)
-class Certificate:
+class SelfSignedCertificate:
     """A self-signed certificate, which clients can trust as its own certificate authority."""
 
     file: Path
     key: Path
 
     @classmethod
-    def make(cls, folder: Path, names: str = f"IP:{HOST},DNS:localhost") -> Certificate:
-        made = cls(folder / "mail.pem", folder / "mail.key")
-        words = [
+    def make(cls, folder: Path, names: str = f"IP:{HOST},DNS:localhost") -> SelfSignedCertificate:
+        certificate = cls(folder / "mail.pem", folder / "mail.key")
+        args = [
             "openssl",
             "req",
             "-x509",
@@ -56,9 +56,17 @@ class Certificate:
             "-subj",
             "/CN=mail",
         ]
-        command = [*words, "-addext", f"subjectAltName={names}", "-out", str(made.file), "-keyout", str(made.key)]
+        command = [
+            *args,
+            "-addext",
+            f"subjectAltName={names}",
+            "-out",
+            str(certificate.file),
+            "-keyout",
+            str(certificate.key),
+        ]
         subprocess.run(command, check=True, capture_output=True)
-        return made
+        return certificate
 
     def context(self) -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -67,7 +75,7 @@ class Certificate:
 
 
 @dataclass(frozen=True)
-class Received:
+class ReceivedEmail:
     """A received email, with its envelope sender and recipients."""
 
     sender: str
@@ -76,25 +84,25 @@ class Received:
 
     def part(self, kind: str) -> str:
         """Return the text of the `plain` or the `html` part."""
-        found = self.message.get_body((kind,))
-        assert found is not None
-        return str(cast("EmailMessage", found).get_content())
+        body = self.message.get_body((kind,))
+        assert body is not None
+        return str(cast("EmailMessage", body).get_content())
 
     @property
     def link(self) -> str:
         """The sign-in link."""
-        (found,) = set(re.findall(r"\S+/signin#\S+", self.part("plain")))
-        return str(found)
+        (url,) = set(re.findall(r"\S+/signin#\S+", self.part("plain")))
+        return str(url)
 
     @property
     def code(self) -> str:
         """The sign-in code, which is at the start of the subject."""
-        found = re.match(r"\d{6}\b", str(self.message["Subject"]))
-        assert found, f"no code in {self.message['Subject']!r}"
-        return found.group()
+        match = re.match(r"\d{6}\b", str(self.message["Subject"]))
+        assert match, f"no code in {self.message['Subject']!r}"
+        return match.group()
 
 
-class MailServer(Controller):
+class SmtpServer(Controller):
     """A test mail server.
 
     `security` is "ssl" or "starttls", as in the program's settings, or "plain" for a server without TLS.
@@ -108,7 +116,9 @@ class MailServer(Controller):
         quotes      "password" or "mail": reject every password or email, and echo the received text in the error
     """
 
-    def __init__(self, certificate: Certificate, security: str = "ssl", host: str = HOST, port: int = 0) -> None:
+    def __init__(
+        self, certificate: SelfSignedCertificate, security: str = "ssl", host: str = HOST, port: int = 0
+    ) -> None:
         self.certificate = certificate
         self.security = security
         self.refused: set[str] = set()
@@ -117,7 +127,7 @@ class MailServer(Controller):
         self.quotes = ""
         self.is_relay = False  # accept email without authentication
         self.is_throttling = False  # reject every login, as Gmail does after too many attempts
-        self.received: list[Received] = []
+        self.received: list[ReceivedEmail] = []
         self.passwords: list[str] = []  # all passwords that clients have sent
         self.connections = 0
         self.transports: set[asyncio.Transport] = set()
@@ -136,34 +146,34 @@ class MailServer(Controller):
             ready_timeout=PATIENCE_S,
         )
 
-    def __enter__(self) -> MailServer:
+    def __enter__(self) -> SmtpServer:
         self.start()
         return self
 
     def __exit__(self, *_: object) -> None:
-        asyncio.run_coroutine_threadsafe(self._hang_up(), self.loop).result(PATIENCE_S)
+        asyncio.run_coroutine_threadsafe(self._close_connections(), self.loop).result(PATIENCE_S)
         self.stop()
 
     def settings(self, **changes: Any) -> Mail:
         """Return the settings that the program needs to use this server."""
-        told: dict[str, Any] = {"host": HOST, "port": self.port, "user": USER, "password": PASSWORD}
-        told |= {"ca_file": str(self.certificate.file), "timeout_s": 10.0}
+        defaults: dict[str, Any] = {"host": HOST, "port": self.port, "user": USER, "password": PASSWORD}
+        defaults |= {"ca_file": str(self.certificate.file), "timeout_s": 10.0}
         if self.security != "plain":
-            told["security"] = self.security
-        return Mail(**{**told, **changes})
+            defaults["security"] = self.security
+        return Mail(**{**defaults, **changes})
 
     def variables(self, **changes: Any) -> dict[str, object]:
         """Return the same settings as arguments for a cluster: `make_cluster(**server.variables())`."""
         mail = self.settings(**changes)
         return {f"mail_{key}": value for key in mail.__struct_fields__ if (value := getattr(mail, key)) != ""}
 
-    def mail_to(self, address: str, after: int = 0) -> Received:
+    def mail_to(self, address: str, after: int = 0) -> ReceivedEmail:
         """Wait for a new email to this address, and return it.
 
         `after` is the number of emails that the address had already received.
         """
         return wait_until(
-            lambda: [one for one in self.received if address in one.recipients][after:], f"mail for {address}"
+            lambda: [mail for mail in self.received if address in mail.recipients][after:], f"mail for {address}"
         )[-1]
 
     # Methods that aiosmtpd calls
@@ -171,25 +181,25 @@ class MailServer(Controller):
     def factory(self) -> asyncio.BaseProtocol:
         self.connections += 1
         if self.manner == "polite":
-            return _Polite(self, **self.SMTP_kwargs)
-        return _Rude(self.transports, is_trickling=self.manner == "trickling")
+            return _NormalSmtpProtocol(self, **self.SMTP_kwargs)
+        return _StallingSmtpProtocol(self.transports, is_trickling=self.manner == "trickling")
 
     def _authenticate(
-        self, server: SMTP, session: Session, envelope: Envelope, mechanism: str, told: LoginPassword
+        self, server: SMTP, session: Session, envelope: Envelope, mechanism: str, auth: LoginPassword
     ) -> AuthResult:
-        self.passwords.append(told.password.decode())
+        self.passwords.append(auth.password.decode())
         if self.is_throttling:
             return AuthResult(success=False, handled=False, message="454 4.7.0 Too many login attempts")
         if self.quotes == "password":
-            plain = b64encode(b"\0" + told.login + b"\0" + told.password).decode()
-            words = (
-                f"535 5.7.8 wrong: AUTH PLAIN {plain}, {b64encode(told.password).decode()}, {told.password.decode()}"
+            plain = b64encode(b"\0" + auth.login + b"\0" + auth.password).decode()
+            response = (
+                f"535 5.7.8 wrong: AUTH PLAIN {plain}, {b64encode(auth.password).decode()}, {auth.password.decode()}"
             )
-            return AuthResult(success=False, handled=False, message=words)
-        if (told.login.decode(), told.password.decode()) == (USER, PASSWORD):
+            return AuthResult(success=False, handled=False, message=response)
+        if (auth.login.decode(), auth.password.decode()) == (USER, PASSWORD):
             return AuthResult(success=True)
-        words = "535 5.7.8 Username and Password not accepted"
-        return AuthResult(success=False, handled=False, message=words)
+        response = "535 5.7.8 Username and Password not accepted"
+        return AuthResult(success=False, handled=False, message=response)
 
     async def handle_MAIL(  # noqa: N802
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
@@ -214,10 +224,10 @@ class MailServer(Controller):
         message = email.message_from_bytes(envelope.content, policy=email.policy.SMTP)
         if self.quotes == "mail":
             return f"554 5.7.1 looks like spam: {message['Subject']}"
-        self.received.append(Received(str(envelope.mail_from), list(envelope.rcpt_tos), message))
+        self.received.append(ReceivedEmail(str(envelope.mail_from), list(envelope.rcpt_tos), message))
         return OK
 
-    async def _hang_up(self) -> None:
+    async def _close_connections(self) -> None:
         """Close all connections.
 
         Otherwise, connections that are still being established would stay open when the event loop stops.
@@ -227,14 +237,14 @@ class MailServer(Controller):
         await asyncio.sleep(0)  # accepted connections get their transports in this step
         for transport in self.transports:
             transport.abort()
-        under_way = asyncio.all_tasks() - {asyncio.current_task()}
-        for task in under_way:
+        pending = asyncio.all_tasks() - {asyncio.current_task()}
+        for task in pending:
             task.cancel()
-        await asyncio.gather(*under_way, return_exceptions=True)
+        await asyncio.gather(*pending, return_exceptions=True)
         await asyncio.sleep(0)  # the aborted connections are closed in this step
 
 
-class _Polite(SMTP):
+class _NormalSmtpProtocol(SMTP):
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.event_handler.transports.add(transport)
         super().connection_made(transport)
@@ -244,7 +254,7 @@ class _Polite(SMTP):
         super().connection_lost(error)
 
 
-class _Rude(asyncio.Protocol):
+class _StallingSmtpProtocol(asyncio.Protocol):
     """A protocol that never responds, or sends a greeting that never ends."""
 
     def __init__(self, transports: set[asyncio.Transport], *, is_trickling: bool) -> None:

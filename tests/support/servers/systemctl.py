@@ -18,13 +18,13 @@ from pathlib import Path
 def read_unit(name):
     template, instance = re.sub(r"@.+\.", "@.", name), name.partition("@")[2].rpartition(".")[0]
     file = next(path for top in ("/etc", "/lib") if (path := Path(top, "systemd/system", template)).exists())
-    drop_ins = [path for one in {template, name} for path in Path(f"/etc/systemd/system/{one}.d").glob("*.conf")]
+    drop_ins = [path for unit in {template, name} for path in Path(f"/etc/systemd/system/{unit}.d").glob("*.conf")]
     text = "".join(path.read_text() for path in (file, *drop_ins)).replace("%i", instance)
     lines = re.findall(r"(?m)^(\w+)=(.*)", text)
     return dict(lines) | {"Environment": " ".join(value for key, value in lines if key == "Environment")}
 
 
-def running(name):
+def running_pid(name):
     with suppress(OSError):  # the process may exit at any moment
         pid = Path("/run", f"{name}.pid").read_text()
         status = Path("/proc", pid, "status").read_text()
@@ -34,15 +34,15 @@ def running(name):
 
 
 def stop(name, number=signal.SIGTERM):
-    if pid := running(name):
+    if pid := running_pid(name):
         with suppress(ProcessLookupError):
             os.kill(pid, number)
-    while running(name):
+    while running_pid(name):
         time.sleep(0.05)
 
 
 def start(name):
-    if running(name):
+    if running_pid(name):
         return
     unit = read_unit(name)
     user = pwd.getpwnam(unit["User"])
@@ -82,7 +82,7 @@ if __name__ == "__main__":
         if verb:
             subprocess.run([f"/etc/init.d/{name.removesuffix('.service')}", verb], check=True)
     elif verb == "is-active":
-        sys.exit(0 if running(name) else 3)
+        sys.exit(0 if running_pid(name) else 3)
     elif verb == "kill":
         stop(name, signal.SIGKILL)
     else:

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 BLOCK_BYTES = 64 << 10
 
 
-class Line:
+class TcpProxy:
     """A proxy that listens on a port and forwards every connection to the gateway.
 
     `up` controls traffic from the clients, and `down` controls traffic from the gateway.
@@ -24,8 +24,8 @@ class Line:
 
     def __init__(self, port: int, own_port: int = 0, connect: Callable[[], socket.socket] | None = None) -> None:
         """Start forwarding to the gateway at `port`, or through `connect` if it's given."""
-        self.up = _Way()
-        self.down = _Way()
+        self.up = _ProxyDirection()
+        self.down = _ProxyDirection()
         self.is_down = False  # if True, new connections are closed immediately
         self._connect = connect or (lambda: socket.create_connection((HOST, port)))
         self._sockets: list[socket.socket] = []
@@ -44,8 +44,8 @@ class Line:
         self._listener.close()
         self._accepting.join(PATIENCE_S)
         self.cut()  # otherwise a waiting pump could read from the next socket that reuses the file descriptor
-        for each in self._sockets:
-            each.close()
+        for sock in self._sockets:
+            sock.close()
 
     @property
     def connections(self) -> int:
@@ -54,11 +54,11 @@ class Line:
 
     def cut(self) -> None:
         """Close all connections, discarding any paused data. New connections are still accepted."""
-        for each in list(self._sockets):
+        for sock in list(self._sockets):
             with suppress(OSError):
-                each.shutdown(socket.SHUT_RDWR)
-        for way in (self.up, self.down):
-            way.release()
+                sock.shutdown(socket.SHUT_RDWR)
+        for direction in (self.up, self.down):
+            direction.release()
 
     def drop(self) -> None:
         """Close all connections, and reject new ones until `is_down` is cleared."""
@@ -83,13 +83,13 @@ class Line:
                     client.close()
                     continue
                 self._sockets += [client, gateway]
-                for way, source, target in ((self.up, client, gateway), (self.down, gateway, client)):
-                    pump = threading.Thread(target=way.pump, args=(source, target), daemon=True)
+                for direction, source, target in ((self.up, client, gateway), (self.down, gateway, client)):
+                    pump = threading.Thread(target=direction.pump, args=(source, target), daemon=True)
                     pump.start()
                     self._pumps.append(pump)
 
 
-class _Way:
+class _ProxyDirection:
     def __init__(self) -> None:
         self.count = 0  # forwarded bytes
         self.reads = 0  # forwarded blocks; at least one per round trip

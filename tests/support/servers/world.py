@@ -11,13 +11,13 @@ from contextlib import closing
 from pathlib import Path
 
 from support.faults.namespaces import Internet
-from support.installed import installed
-from support.servers.booted import BootedMachine
+from support.installed_programs import installed
+from support.servers.booted_machines import BootedMachine
 from support.servers.campay_sandbox import SandboxServer
-from support.servers.machines import Machine
-from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
+from support.servers.machines import DebianMachine
+from support.servers.smtp import PASSWORD, USER, SelfSignedCertificate, SmtpServer
 
-DOMAIN, OPERATOR = "drive.example.org", "operator@example.org"
+DOMAIN, ADMIN_EMAIL = "drive.example.org", "operator@example.org"
 CAMPAY = "campay.example.org"
 ACME = "--acme-url https://acme.example.org:14000/dir"
 BUNDLE, KIT = "/etc/ssl/certs/ca-certificates.crt", "/var/lib/cloudgrpc/recovery.kit"
@@ -41,7 +41,7 @@ PEBBLE = {
 }
 
 
-class World:
+class SetupEnvironment:
     """A certificate authority on the customer's machine, a mail server next to the gateway, and their hostnames."""
 
     def __init__(self, stack, folder):
@@ -51,14 +51,14 @@ class World:
         self.internet = stack.enter_context(Internet())
         self.outside, self.rented = self.internet.host(), self.internet.host()
         self.names = {DOMAIN: self.rented}  # hosts by hostname; call `publish_names` after a change
-        self.certificate = certificate = Certificate.make(
+        self.certificate = certificate = SelfSignedCertificate.make(
             folder, f"IP:127.0.0.1,DNS:acme.example.org,DNS:{DOMAIN},DNS:{CAMPAY}"
         )
-        self.mail = MailServer(certificate, "starttls")
+        self.mail = SmtpServer(certificate, "starttls")
         self.rented.inside.call(self.mail.__enter__)
         stack.callback(self.mail.__exit__)
         self._trusted = certificate.file.read_text()
-        self.customer = customer = self._add(Machine(self.outside))
+        self.customer = customer = self._add(DebianMachine(self.outside))
         customer.sh("cat > cert.pem", self._trusted)
         customer.sh("cat > key.pem", certificate.key.read_text())
         customer.sh("cat > pebble.json", json.dumps({"pebble": PEBBLE}))
@@ -70,7 +70,7 @@ class World:
         self._trusted += root
 
     def machine(self, host):
-        return self._add(Machine(host))
+        return self._add(DebianMachine(host))
 
     def _add(self, machine):
         self._stack.enter_context(closing(machine))
@@ -79,9 +79,9 @@ class World:
         self.publish_names()
         return machine
 
-    def rent_another(self):
+    def add_rented_host(self):
         """Add and return a host for another server, with a mail server like the first host's."""
-        host, mail = self.internet.host(), MailServer(self.certificate, "starttls", port=self.mail.port)
+        host, mail = self.internet.host(), SmtpServer(self.certificate, "starttls", port=self.mail.port)
         host.inside.call(mail.__enter__)
         self._stack.callback(mail.__exit__)
         return host
@@ -90,7 +90,7 @@ class World:
         """Return the flags that let `setup` run on this server without prompting."""
         server.sh("cat > /srv/password", PASSWORD)
         mail = f"--mail-server 127.0.0.1:{self.mail.port} --mail-user {USER} --mail-password-file /srv/password"
-        return f"--yes --domain {DOMAIN} --email {OPERATOR} {mail} {ACME}"
+        return f"--yes --domain {DOMAIN} --email {ADMIN_EMAIL} {mail} {ACME}"
 
     def open_campay(self):
         """Serve the Campay sandbox under a hostname in this world, and return the `setup` flags that use it."""
@@ -107,7 +107,7 @@ class World:
         keys = ("base_url", "ca_file", "username", "password", "webhook_key")
         return " ".join(f"--set campay.{key}={getattr(settings, key)}" for key in keys)
 
-    def burn(self, server):
+    def destroy_server(self, server):
         server.close()
         self._machines.remove(server)
         self.rented.change_address()
@@ -121,13 +121,13 @@ class World:
     def logs(self):
         return "\n".join(f"##### {machine.host.address}\n{machine.logs()}" for machine in self._machines)
 
-    def news(self, part):
+    def offline_alerts(self, part):
         """Return the emails that report node2 as offline in the section with this title."""
         texts = [mail.part("plain").replace("\r", "") for mail in self.mail.received]
         return [text for text in texts if re.search(rf"{part}:(\n- .*)*\n- node2 is offline", text)]
 
 
-class BootedWorld(World):
+class BootedSetupEnvironment(SetupEnvironment):
     """A world whose servers and remote nodes boot real systemd."""
 
     def machine(self, host, *, installs_ffmpeg=False):

@@ -1,1 +1,1 @@
-"""Payment providers. Each module implements `base.Provider`."""
+"""Payment providers. Each module implements `base.PaymentProvider`."""

@@ -1,9 +1,9 @@
 """The payment provider interface, which keeps purchases independent of how the money is moved.
 
-`Payments.buy` asks a provider for its terms, records the payment as pending, and has the provider start it. Each
-provider has its own way of finding out that the money has arrived. It then calls `meta.payments.crediting.complete`,
-which adds the storage and the receipt exactly once. Prices, retries, cancellation, history and refunds work the same
-way for all providers.
+`CustomerPayments.buy` asks a provider for its terms, records the payment as pending, and has the provider start it.
+Each provider has its own way of finding out that the money has arrived. It then calls
+`meta.payments.crediting.complete`, which adds the storage and the receipt exactly once. Prices, retries, cancellation,
+history and refunds work the same way for all providers.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.core.payments.places import Place
+    from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.meta.payments.models import Payment
 
 
 @dataclass(frozen=True)
-class Choice:
+class PaymentChoice:
     """How the customer wants to pay, as given in the request. `method` is one of a provider's `methods`."""
 
     account_id: str
@@ -36,12 +36,12 @@ class Terms:
 
     masked_phone: str = ""
     sealed_phone: str = ""
-    place: Place | None = None
+    place: PaymentNumber | None = None
     # Limits that apply in addition to the per-account limit.
     rate_limits: Sequence[RateLimit] = ()
 
 
-class Provider(Protocol):
+class PaymentProvider(Protocol):
     """A payment provider."""
 
     @property
@@ -51,13 +51,13 @@ class Provider(Protocol):
     async def mode(self, settings: SiteSettings, /) -> str:
         """Return the mode for new payments, or "" if this provider can't currently take money on this server."""
 
-    async def terms(self, choice: Choice) -> Terms:
+    async def terms(self, choice: PaymentChoice) -> Terms:
         """Validate the customer's choice, with no side effects.
 
         Raises: an error that tells the customer what to change.
         """
 
-    async def start(self, payment: Payment, choice: Choice) -> None:
+    async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Start a pending payment. Retries call this again, so it must not move money twice."""
 
     async def refresh(self, payment: Payment) -> None:

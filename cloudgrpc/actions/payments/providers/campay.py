@@ -13,34 +13,34 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.payments.providers.base import Terms
 from cloudgrpc.core.accounts.rate_limit import per_hour
-from cloudgrpc.core.accounts.site import configured
-from cloudgrpc.core.encryption.sealing import close_text
+from cloudgrpc.core.accounts.site import from_config
+from cloudgrpc.core.encryption.sealing import encrypt_text
 from cloudgrpc.core.payments import phone as phones
 from cloudgrpc.core.payments import reasons
-from cloudgrpc.core.payments.payment_states import OFTEN_US
+from cloudgrpc.core.payments.payment_states import FAST_POLL_US
 from cloudgrpc.errors import CloudError, PaymentsOff
-from cloudgrpc.integrations.campay.client import Unclear
+from cloudgrpc.integrations.campay.client import CollectOutcomeUnknown
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payments
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-    from cloudgrpc.actions.payments.providers.base import Choice
+    from cloudgrpc.actions.payments.providers.base import PaymentChoice
     from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.site import SiteSettings
-    from cloudgrpc.integrations.campay.client import Campay
+    from cloudgrpc.integrations.campay.client import CampayClient
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.payments.models import Payment
 
 log = logging.getLogger(__name__)
 
 # How long the gateway waits for outstanding Campay responses when it shuts down.
-LAST_ANSWERS_S = 1.0
+SHUTDOWN_TIMEOUT_S = 1.0
 
 # The number of steps in a collection that can each take a full timeout: waiting for its turn, getting a token, being
 # rejected because the token expired, getting a new token, and the collection itself.
-TIMEOUTS_OF_ONE = 5
+TIMEOUTS_PER_COLLECTION = 5
 
 
 class CampayProvider:
@@ -50,48 +50,48 @@ class CampayProvider:
     limits.
     """
 
-    methods = tuple(phones.OPERATORS)
+    methods = tuple(phones.NETWORKS)
 
     def __init__(
-        self, database: Database, campay: Campay | None, reconciler: PaymentReconciler, config: Config, key: bytes
+        self, database: Database, campay: CampayClient | None, reconciler: PaymentReconciler, config: Config, key: bytes
     ) -> None:
         self._db = database
         self._campay = campay
         self._reconciler = reconciler
         self._key = key
-        self._site = configured(config)
+        self._site = from_config(config)
         self._per_hour = config.limits.payments_per_hour
-        self._answer_us = int(config.campay.timeout_s * TIMEOUTS_OF_ONE * 1_000_000)
+        self._answer_us = int(config.campay.timeout_s * TIMEOUTS_PER_COLLECTION * 1_000_000)
         self._collecting: set[asyncio.Task[None]] = set()
         self.prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
 
     async def mode(self, settings: SiteSettings, /) -> str:
         return self._campay.mode if self._campay and settings.is_campay_country else ""
 
-    async def terms(self, choice: Choice) -> Terms:
+    async def terms(self, choice: PaymentChoice) -> Terms:
         """Validate the phone number and rate-limit its payments, so that no one can make a phone ring all day.
 
         Raises: PhoneWrong, OperatorWrong.
         """
-        number = phones.normalised(choice.phone)
-        phones.check_operator(number, choice.method, self.prefixes)
+        number = phones.normalise(choice.phone)
+        phones.check_network(number, choice.method, self.prefixes)
         digest = hmac.new(self._key, f"phone:{number}".encode(), hashlib.sha256).hexdigest()
         return Terms(
-            masked_phone=phones.masked(number),
-            sealed_phone=close_text(self._key, choice.account_id, number),
+            masked_phone=phones.mask(number),
+            sealed_phone=encrypt_text(self._key, choice.account_id, number),
             rate_limits=[per_hour(f"payments from {digest}", self._per_hour)],
         )
 
-    async def start(self, payment: Payment, choice: Choice) -> None:
+    async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Collect the money. Continue if the caller disconnects, because the customer may still be charged.
 
-        Raises: anything that `Campay.collect` raises, except Unclear.
+        Raises: anything that `CampayClient.collect` raises, except Unclear.
         """
         if self._campay is None:
             raise PaymentsOff
-        task = asyncio.create_task(self._collect(self._campay, payment, phones.normalised(choice.phone)))
+        task = asyncio.create_task(self._collect(self._campay, payment, phones.normalise(choice.phone)))
         self._collecting.add(task)
-        task.add_done_callback(self._collection_ended)
+        task.add_done_callback(self._on_collection_done)
         await shielded(task)
 
     async def refresh(self, payment: Payment) -> None:
@@ -106,43 +106,43 @@ class CampayProvider:
         Payments that don't get a response are unclear, and will be checked after the next start.
         """
         if self._collecting:
-            await asyncio.wait(self._collecting, timeout=LAST_ANSWERS_S)
+            await asyncio.wait(self._collecting, timeout=SHUTDOWN_TIMEOUT_S)
         for task in self._collecting:
             task.cancel()
         await asyncio.gather(*self._collecting, return_exceptions=True)
 
-    def _collection_ended(self, task: asyncio.Task[None]) -> None:
+    def _on_collection_done(self, task: asyncio.Task[None]) -> None:
         self._collecting.discard(task)
         if not task.cancelled():
             task.exception()
 
-    async def _collect(self, campay: Campay, payment: Payment, phone: str) -> None:
+    async def _collect(self, campay: CampayClient, payment: Payment, phone: str) -> None:
         """Send a collection request to Campay and record the outcome: a reference, a rejection or unclear.
 
         The payment is marked as requested in the database first, so that only one caller ever sends the request.
         """
         payment_id = payment.payment_id
-        drive = (await self._db.read(site.current, self._site)).title
+        site_title = (await self._db.read(site.get_current, self._site)).title
         if not await self._db.run(payments.mark_requested, payment_id, self._answer_us):
             # The payment has just been cancelled.
             return
         # Campay's history shows the description, but not always our ID.
-        description = f"{drive} {payment.tier_name}, payment {payment_id}"
+        description = f"{site_title} {payment.tier_name}, payment {payment_id}"
         try:
-            answer = await campay.collect(payment_id, payment.amount_xaf, phone, description)
-        except Unclear as error:
+            response = await campay.collect(payment_id, payment.amount_xaf, phone, description)
+        except CollectOutcomeUnknown as error:
             log.warning("outcome of payment %s is unknown: %s", payment_id, error)
-            await self._db.run(payments.unclear, payment_id, str(error))
+            await self._db.run(payments.mark_unclear, payment_id, str(error))
         except CloudError as error:
-            await self._db.run(payments.refused, payment_id, reasons.of_refusal(error))
+            await self._db.run(payments.mark_rejected, payment_id, reasons.from_error(error))
             raise
         else:
-            await self._note_reference(payment_id, answer.reference, answer.ussd_code)
+            await self._record_reference(payment_id, response.reference, response.ussd_code)
 
-    async def _note_reference(self, payment_id: str, reference: str, ussd_code: str) -> None:
-        if await self._db.run(payments.collected, payment_id, reference, ussd_code, OFTEN_US):
+    async def _record_reference(self, payment_id: str, reference: str, ussd_code: str) -> None:
+        if await self._db.run(payments.record_reference, payment_id, reference, ussd_code, FAST_POLL_US):
             return
         # A webhook may already have recorded the same reference. A different reference needs admin review.
-        payment = await self._db.read(payments.known, payment_id)
+        payment = await self._db.read(payments.get_payment, payment_id)
         if payment.reference != reference:
             await self._db.run(payments.flag, payment_id, reasons.ReferenceInUse(reference=reference))

@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.payments.providers.base import Terms
 from cloudgrpc.core.payments.offers import TRANSFER
 from cloudgrpc.errors import PlaceUnknown
-from cloudgrpc.meta.payments import places
+from cloudgrpc.meta.payments import payment_numbers
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.providers.base import Choice
+    from cloudgrpc.actions.payments.providers.base import PaymentChoice
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.payments.models import Payment
@@ -27,16 +27,16 @@ class TransferProvider:
         self._db = database
 
     async def mode(self, _settings: SiteSettings, /) -> str:
-        return TRANSFER if await self._db.read(places.current) else ""
+        return TRANSFER if await self._db.read(payment_numbers.get_current) else ""
 
-    async def terms(self, choice: Choice) -> Terms:
+    async def terms(self, choice: PaymentChoice) -> Terms:
         """Look up the chosen payment number. Raises: PlaceUnknown."""
-        for place in await self._db.read(places.current):
-            if place.place_id == choice.place_id:
-                return Terms(place=place)
+        for payment_number in await self._db.read(payment_numbers.get_current):
+            if payment_number.place_id == choice.place_id:
+                return Terms(place=payment_number)
         raise PlaceUnknown
 
-    async def start(self, payment: Payment, choice: Choice) -> None:
+    async def start(self, payment: Payment, choice: PaymentChoice) -> None:
         """Leave the payment pending, because the customer sends the money themselves."""
 
     async def refresh(self, payment: Payment) -> None:

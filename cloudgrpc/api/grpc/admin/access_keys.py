@@ -5,25 +5,25 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.access_keys import key_info, key_terms
+from cloudgrpc.api.grpc.services.access_keys import key_info, parse_key_options
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.access_keys import AccessKeys
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
 class AdminAccessKeys:
     access_keys: AccessKeys
 
-    async def AddUserKey(self, request: pb.AddUserKeyRequest, operator: Operator) -> pb.AddUserKeyResponse:
-        key, listed = await self.access_keys.add(request.user, key_terms(request.options), operator.name)
+    async def AddUserKey(self, request: pb.AddUserKeyRequest, operator: AdminIdentity) -> pb.AddUserKeyResponse:
+        key, listed = await self.access_keys.add(request.user, parse_key_options(request.options), operator.name)
         return pb.AddUserKeyResponse(success=True, key=key, info=key_info(listed))
 
-    async def ListUserKeys(self, request: pb.ListUserKeysRequest, _operator: Operator) -> pb.ListUserKeysResponse:
+    async def ListUserKeys(self, request: pb.ListUserKeysRequest, _admin: AdminIdentity) -> pb.ListUserKeysResponse:
         return pb.ListUserKeysResponse(success=True, keys=map(key_info, await self.access_keys.list(request.user)))
 
-    async def EndUserKey(self, request: pb.EndUserKeyRequest, operator: Operator) -> pb.EndUserKeyResponse:
+    async def EndUserKey(self, request: pb.EndUserKeyRequest, operator: AdminIdentity) -> pb.EndUserKeyResponse:
         await self.access_keys.end(request.user, request.key_id, operator.name)
         return pb.EndUserKeyResponse(success=True)

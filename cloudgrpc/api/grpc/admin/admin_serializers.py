@@ -12,16 +12,16 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import NodeView, Status
-    from cloudgrpc.actions.monitoring.speeds import Speed, Speeds
-    from cloudgrpc.core.monitoring.concerns import Concern
+    from cloudgrpc.actions.monitoring.overview import ClusterStatus, NodeView
+    from cloudgrpc.actions.monitoring.speeds import SpeedMonitor, TransferSpeed
+    from cloudgrpc.core.monitoring.admin_warnings import AdminWarning
     from cloudgrpc.meta.accounts.sessions import ActiveSession
-    from cloudgrpc.meta.accounts.users import Details, User
+    from cloudgrpc.meta.accounts.users import UserDetails, UserSummary
 
 UNMEASURED = -1.0
 
 
-def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatusResponse:
+def status(overview: ClusterStatus, speeds: SpeedMonitor, started_at: int) -> pb.SystemStatusResponse:
     """Serialise the cluster's status. `started_at` is when this gateway started, in microseconds since 1970.
 
     `promised_bytes` is the sum of all quotas, including payments in progress, and `promisable_bytes` is the limit on
@@ -50,15 +50,15 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         chunks=_chunk_counts(overview),
         up_bytes_s=now.up,
         down_bytes_s=now.down,
-        speeds=map(_speed, speeds.spans),
+        speeds=map(_speed_sample, speeds.spans),
         payments_today=figures.payments_today,
         currency=overview.currency,
         has_no_sales=overview.has_no_sales,
         revenue_today=revenue_today,
         revenue_today_xaf=revenue_today,
         payments_attention=figures.payments_attention,
-        warnings=[concern.message for concern in overview.concerns],
-        concerns=map(_concern, overview.concerns),
+        warnings=[warning.message for warning in overview.concerns],
+        concerns=map(_warning_message, overview.concerns),
         day=[
             pb.TrafficSpan(began_at=rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
             for start_s, (up, down) in speeds.day.items()
@@ -82,17 +82,17 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
     )
 
 
-def _concern(concern: Concern) -> pb.Concern:
-    symptom = concern.symptom
+def _warning_message(warning: AdminWarning) -> pb.Concern:
+    symptom = warning.symptom
     return pb.Concern(
         kind=symptom.kind,
-        message=concern.message,
-        node_id=concern.node_id,
+        message=warning.message,
+        node_id=warning.node_id,
         coded=pb.Coded(**symptom.coded()),
-        diagnosis=None if symptom is concern else pb.Coded(**concern.coded()),
-        gravity=concern.gravity,
-        title=str(concern).rstrip(".:"),
-        advice=concern.full_advice(Locale()),
+        diagnosis=None if symptom is warning else pb.Coded(**warning.coded()),
+        gravity=warning.gravity,
+        title=str(warning).rstrip(".:"),
+        advice=warning.full_advice(Locale()),
     )
 
 
@@ -152,7 +152,7 @@ def node_info(node: NodeView) -> pb.NodeInfo:
     )
 
 
-def user_info(user: User) -> pb.UserInfo:
+def user_info(user: UserSummary) -> pb.UserInfo:
     account = user.account
     return pb.UserInfo(
         user_id=account.account_id,
@@ -172,13 +172,13 @@ def user_info(user: User) -> pb.UserInfo:
     )
 
 
-def user_details(details: Details) -> pb.UserDetailsResponse:
+def user_details(details: UserDetails) -> pb.UserDetailsResponse:
     return pb.UserDetailsResponse(
         success=True,
         user=user_info(details.user),
         files=map(serializers.file_entry, details.files),
-        sessions=map(_session, details.sessions),
-        payments=map(payment_serializers.full_record, details.payments),
+        sessions=map(_session_info, details.sessions),
+        payments=map(payment_serializers.admin_record, details.payments),
         events=map(event_serializers.event, details.events),
         trash_bytes=details.usage.trash_bytes,
         version_bytes=details.usage.version_bytes,
@@ -186,7 +186,7 @@ def user_details(details: Details) -> pb.UserDetailsResponse:
     )
 
 
-def _chunk_counts(overview: Status) -> pb.ChunkCounts:
+def _chunk_counts(overview: ClusterStatus) -> pb.ChunkCounts:
     """Return the number of chunks in each replication state.
 
     `whole` chunks have all their copies, `missing` chunks have too few, and `lost` chunks have no good copy.
@@ -213,11 +213,11 @@ def _chunk_counts(overview: Status) -> pb.ChunkCounts:
     )
 
 
-def _speed(speed: Speed) -> pb.SpeedSample:
+def _speed_sample(speed: TransferSpeed) -> pb.SpeedSample:
     return pb.SpeedSample(up_bytes_s=speed.up, down_bytes_s=speed.down, span_s=speed.span_s)
 
 
-def _session(session: ActiveSession) -> pb.SessionInfo:
+def _session_info(session: ActiveSession) -> pb.SessionInfo:
     return pb.SessionInfo(
         session_id=session.session_id,
         created_at=rfc3339(session.created_at),

@@ -5,39 +5,40 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import minute, rfc3339
+from cloudgrpc.core.units import format_minute, rfc3339
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.joining import Joining
+    from cloudgrpc.actions.nodes.joining import NodeCertificates
     from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.nodes.models import Certificate, Invite
-    from cloudgrpc.trust.authority import Known
+    from cloudgrpc.trust.certificate_authority import TrustedCa
 
-MICROS = 1_000_000
+MICROS_PER_SECOND = 1_000_000
 
 
 @dataclass(kw_only=True)
 class AdminCertificates:
-    joining: Joining
+    joining: NodeCertificates
     upgrades: NodeUpgrades
 
-    async def InviteNode(self, request: pb.InviteNodeRequest, operator: Operator) -> pb.InviteNodeResponse:
+    async def InviteNode(self, request: pb.InviteNodeRequest, operator: AdminIdentity) -> pb.InviteNodeResponse:
         invitation = await self.joining.invite(operator.name, request.node_id, request.address, request.limit_bytes)
         return pb.InviteNodeResponse(
             success=True,
             message=(
-                f"One machine can join as {request.node_id}. The invitation expires at {minute(invitation.expires_at)}."
+                f"One machine can join as {request.node_id}. The invitation expires at "
+                f"{format_minute(invitation.expires_at)}."
             ),
             code=invitation.code,
-            line=(await self.upgrades.offer()).line(invitation.code),
+            line=(await self.upgrades.offer()).install_command(invitation.code),
             address=rpc.address(invitation.host, invitation.port),
             expires_at=rfc3339(invitation.expires_at),
         )
 
-    async def RevokeNode(self, request: pb.RevokeNodeRequest, operator: Operator) -> pb.RevokeNodeResponse:
+    async def RevokeNode(self, request: pb.RevokeNodeRequest, operator: AdminIdentity) -> pb.RevokeNodeResponse:
         serials, invites = await self.joining.revoke(operator.name, request.node_id)
         return pb.RevokeNodeResponse(
             success=True,
@@ -47,20 +48,20 @@ class AdminCertificates:
         )
 
     async def ListCertificates(
-        self, _request: pb.ListCertificatesRequest, _operator: Operator
+        self, _request: pb.ListCertificatesRequest, _admin: AdminIdentity
     ) -> pb.ListCertificatesResponse:
-        overview = await self.joining.look()
-        found = overview.found
+        overview = await self.joining.get_overview()
+        records = overview.found
         return pb.ListCertificatesResponse(
             success=True,
-            certificates=[_certificate(each, is_good=found.is_good(each)) for each in found.certificates],
-            invites=[_invite(each) for each in found.invites],
-            authorities=[_authority(each) for each in overview.authorities],
+            certificates=[_certificate_info(item, is_good=records.is_valid(item)) for item in records.certificates],
+            invites=[_invite_info(item) for item in records.invites],
+            authorities=[_authority_info(item) for item in overview.authorities],
             nodes_behind=overview.behind,
         )
 
 
-def _certificate(certificate: Certificate, *, is_good: bool) -> pb.CertificateInfo:
+def _certificate_info(certificate: Certificate, *, is_good: bool) -> pb.CertificateInfo:
     return pb.CertificateInfo(
         serial=certificate.serial,
         node_id=certificate.node_id,
@@ -72,7 +73,7 @@ def _certificate(certificate: Certificate, *, is_good: bool) -> pb.CertificateIn
     )
 
 
-def _invite(invite: Invite) -> pb.InviteInfo:
+def _invite_info(invite: Invite) -> pb.InviteInfo:
     return pb.InviteInfo(
         node_id=invite.node_id,
         created_at=rfc3339(invite.created_at),
@@ -81,7 +82,9 @@ def _invite(invite: Invite) -> pb.InviteInfo:
     )
 
 
-def _authority(known: Known) -> pb.AuthorityInfo:
+def _authority_info(authority: TrustedCa) -> pb.AuthorityInfo:
     return pb.AuthorityInfo(
-        authority_id=known.authority_id, expires_at=rfc3339(known.expires_at * MICROS), signs=known.signs
+        authority_id=authority.authority_id,
+        expires_at=rfc3339(authority.expires_at * MICROS_PER_SECOND),
+        signs=authority.signs,
     )

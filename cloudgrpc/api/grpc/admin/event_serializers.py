@@ -18,7 +18,7 @@ def event(record: EventRecord) -> pb.SystemEvent:
     return pb.SystemEvent(
         event_id=record.number,
         event_type=record.kind,
-        timestamp=_timestamp(record.at),
+        timestamp=_format_timestamp(record.at),
         message=record.message,
         user_id=record.account_id,
         node_id=record.node_id,
@@ -28,7 +28,7 @@ def event(record: EventRecord) -> pb.SystemEvent:
     )
 
 
-def _timestamp(micros: int) -> str:
+def _format_timestamp(micros: int) -> str:
     """Format a timestamp with microseconds, because several events can happen in the same millisecond."""
-    moment = EPOCH + timedelta(microseconds=micros)
-    return moment.isoformat(timespec="microseconds").replace("+00:00", "Z")
+    timestamp = EPOCH + timedelta(microseconds=micros)
+    return timestamp.isoformat(timespec="microseconds").replace("+00:00", "Z")

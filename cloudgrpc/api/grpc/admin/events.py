@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.events.event_feed import EventFeed
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.accounts.models import AdminKey
 
     Context = grpc.aio.ServicerContext[Any, Any]
@@ -31,7 +31,7 @@ class AdminEvents:
     feed: EventFeed
 
     async def StreamSystemEvents(
-        self, request: pb.StreamEventsRequest, operator: Operator, context: Context
+        self, request: pb.StreamEventsRequest, operator: AdminIdentity, context: Context
     ) -> AsyncIterator[pb.SystemEvent]:
         feed_request = FeedRequest(
             after_id=request.after_id if request.HasField("after_id") else None,
@@ -40,13 +40,13 @@ class AdminEvents:
             user=request.user,
             stop_at_end=request.stop_at_end,
         )
-        async with self.feed.follow(feed_request, partial(self.admins.check_still, operator)) as following:
+        async with self.feed.follow(feed_request, partial(self.admins.check_still_valid, operator)) as subscription:
             # Tell the client that the stream has started, and where to resume if it breaks before the first event.
-            await context.send_initial_metadata(((rpc.EVENT_KEY, str(following.after)),))
-            async for event in following.events():
+            await context.send_initial_metadata(((rpc.EVENT_KEY, str(subscription.after)),))
+            async for event in subscription.events():
                 yield views.event(event)
 
-    async def AddAdminKey(self, request: pb.AddAdminKeyRequest, operator: Operator) -> pb.AddAdminKeyResponse:
+    async def AddAdminKey(self, request: pb.AddAdminKeyRequest, operator: AdminIdentity) -> pb.AddAdminKeyResponse:
         key = await self.admins.add(operator, request.name, request.role)
         return pb.AddAdminKeyResponse(
             success=True,
@@ -54,10 +54,12 @@ class AdminEvents:
             key=key,
         )
 
-    async def ListAdminKeys(self, _request: pb.ListAdminKeysRequest, _operator: Operator) -> pb.ListAdminKeysResponse:
+    async def ListAdminKeys(self, _request: pb.ListAdminKeysRequest, _admin: AdminIdentity) -> pb.ListAdminKeysResponse:
         return pb.ListAdminKeysResponse(success=True, keys=map(_key, await self.admins.keys()))
 
-    async def RevokeAdminKey(self, request: pb.RevokeAdminKeyRequest, operator: Operator) -> pb.RevokeAdminKeyResponse:
+    async def RevokeAdminKey(
+        self, request: pb.RevokeAdminKeyRequest, operator: AdminIdentity
+    ) -> pb.RevokeAdminKeyResponse:
         await self.admins.revoke(operator, request.name)
         return pb.RevokeAdminKeyResponse(success=True, message=f"Admin key {request.name} was revoked.")
 

@@ -12,19 +12,21 @@ if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     from cloudgrpc.actions.export.exports import Exports
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
 class AdminExports:
     exports: Exports
 
-    async def AnnounceExport(self, request: pb.AnnounceExportRequest, operator: Operator) -> pb.AnnounceExportResponse:
+    async def AnnounceExport(
+        self, request: pb.AnnounceExportRequest, operator: AdminIdentity
+    ) -> pb.AnnounceExportResponse:
         await self.exports.announce(operator, request.proof, request.user_ids)
         return pb.AnnounceExportResponse(success=True)
 
     async def ExportChunks(
-        self, request: pb.ExportChunksRequest, _operator: Operator, _context: object
+        self, request: pb.ExportChunksRequest, _admin: AdminIdentity, _context: object
     ) -> AsyncIterator[pb.ExportChunksResponse]:
         async with aclosing(self.exports.read(request.proof, request.chunk_ids)) as parts:
             async for part in parts:

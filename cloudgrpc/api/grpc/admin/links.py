@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services.links import link_info
 from cloudgrpc.core.units import rfc3339
-from cloudgrpc.meta.links.reports import Decision, ListedReport
+from cloudgrpc.meta.links.reports import ListedReport, ModerationDecision
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.links import Links
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.actions.links.links import PublicLinks
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 # Maximum paths per report, so that 200 reports fit in one message.
 MAX_PATHS = 5
@@ -20,28 +20,28 @@ MAX_PATHS = 5
 
 @dataclass(kw_only=True)
 class AdminLinks:
-    links: Links
+    links: PublicLinks
 
-    async def ListAllLinks(self, request: pb.ListAllLinksRequest, _operator: Operator) -> pb.ListAllLinksResponse:
-        found, token = await self.links.everybodys(request.user, request.link, request.page_size, request.page_token)
-        return pb.ListAllLinksResponse(success=True, links=map(link_info, found), next_page_token=token)
+    async def ListAllLinks(self, request: pb.ListAllLinksRequest, _admin: AdminIdentity) -> pb.ListAllLinksResponse:
+        links, token = await self.links.list_all(request.user, request.link, request.page_size, request.page_token)
+        return pb.ListAllLinksResponse(success=True, links=map(link_info, links), next_page_token=token)
 
-    async def EndLinks(self, request: pb.EndLinksRequest, operator: Operator) -> pb.EndLinksResponse:
-        ended = await self.links.end_as_operator(request.user, request.link, operator.name)
-        return pb.EndLinksResponse(success=True, ended=ended)
+    async def EndLinks(self, request: pb.EndLinksRequest, operator: AdminIdentity) -> pb.EndLinksResponse:
+        disabled = await self.links.disable_as_admin(request.user, request.link, operator.name)
+        return pb.EndLinksResponse(success=True, ended=disabled)
 
-    async def ListReports(self, request: pb.ListReportsRequest, _operator: Operator) -> pb.ListReportsResponse:
-        reports, busiest = await self.links.reports(request.user)
+    async def ListReports(self, request: pb.ListReportsRequest, _admin: AdminIdentity) -> pb.ListReportsResponse:
+        reports, busiest = await self.links.list_reports(request.user)
         return pb.ListReportsResponse(
             success=True,
             reports=map(_link_report, reports),
             busiest=[pb.LinkTraffic(**asdict(traffic)) for traffic in busiest],
         )
 
-    async def HandleReport(self, request: pb.HandleReportRequest, operator: Operator) -> pb.HandleReportResponse:
-        decision = Decision(action=request.action, reason=request.reason, paths=list(request.paths))
+    async def HandleReport(self, request: pb.HandleReportRequest, operator: AdminIdentity) -> pb.HandleReportResponse:
+        decision = ModerationDecision(action=request.action, reason=request.reason, paths=list(request.paths))
         handled = await self.links.handle_report(request.link, decision, operator.name)
-        url = self.links.review_address(handled.link_id) if request.action == "review" else ""
+        url = self.links.get_review_url(handled.link_id) if request.action == "review" else ""
         return pb.HandleReportResponse(success=True, url=url, blocked_count=handled.blocked_count)
 
 

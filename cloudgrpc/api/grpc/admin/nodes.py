@@ -9,18 +9,18 @@ from cloudgrpc.api.grpc.admin import admin_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import Overviews
+    from cloudgrpc.actions.monitoring.overview import StatusCollector
     from cloudgrpc.actions.nodes.node_admin import NodeAdmin
-    from cloudgrpc.core.accounts.operators import Operator
-    from cloudgrpc.meta.nodes.node_admin import Draining, Loss
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.meta.nodes.node_admin import DrainResult, NodeRemovalLoss
 
 
 @dataclass(kw_only=True)
 class AdminNodes:
     node_care: NodeAdmin
-    overviews: Overviews
+    overviews: StatusCollector
 
-    async def DrainNode(self, request: pb.DrainNodeRequest, operator: Operator) -> pb.DrainNodeResponse:
+    async def DrainNode(self, request: pb.DrainNodeRequest, operator: AdminIdentity) -> pb.DrainNodeResponse:
         draining = await self.node_care.drain(operator, request.node_id, is_back=request.undrain)
         node = await self.overviews.node(request.node_id)
         return pb.DrainNodeResponse(
@@ -31,7 +31,7 @@ class AdminNodes:
             copies_before=draining.copies_before,
         )
 
-    async def ChangeNode(self, request: pb.ChangeNodeRequest, operator: Operator) -> pb.ChangeNodeResponse:
+    async def ChangeNode(self, request: pb.ChangeNodeRequest, operator: AdminIdentity) -> pb.ChangeNodeResponse:
         limit_bytes = request.limit_bytes if request.HasField("limit_bytes") else None
         upgrade = request.upgrade if request.HasField("upgrade") else None
         await self.node_care.change(operator, request.node_id, limit_bytes, trusts=request.trust, upgrade=upgrade)
@@ -40,10 +40,10 @@ class AdminNodes:
             success=True, message=f"{request.node_id} was updated.", node=views.node_info(node) if node else None
         )
 
-    async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: Operator) -> pb.RemoveNodeResponse:
+    async def RemoveNode(self, request: pb.RemoveNodeRequest, operator: AdminIdentity) -> pb.RemoveNodeResponse:
         """Remove a node, or with `dry_run` only report what would be lost. `lost` allows a non-empty node."""
         if request.dry_run:
-            loss = await self.node_care.loss(request.node_id, is_lost=request.lost)
+            loss = await self.node_care.calculate_loss(request.node_id, is_lost=request.lost)
         else:
             loss = await self.node_care.remove(operator, request.node_id, is_lost=request.lost)
         return pb.RemoveNodeResponse(
@@ -55,7 +55,7 @@ class AdminNodes:
             files=loss.names,
         )
 
-    async def StartRepair(self, request: pb.StartRepairRequest, operator: Operator) -> pb.StartRepairResponse:
+    async def StartRepair(self, request: pb.StartRepairRequest, operator: AdminIdentity) -> pb.StartRepairResponse:
         missing, lost = await self.node_care.repair(operator, is_now=request.now)
         return pb.StartRepairResponse(
             success=True,
@@ -64,14 +64,14 @@ class AdminNodes:
             chunks_lost=lost,
         )
 
-    async def StartScrub(self, request: pb.StartScrubRequest, operator: Operator) -> pb.StartScrubResponse:
+    async def StartScrub(self, request: pb.StartScrubRequest, operator: AdminIdentity) -> pb.StartScrubResponse:
         node_ids = await self.node_care.scrub(operator, request.node_id)
         return pb.StartScrubResponse(
             success=True, message=f"Scrub requested for {', '.join(node_ids) or 'no nodes'}.", node_ids=node_ids
         )
 
 
-def _drain_message(node_id: str, draining: Draining, *, is_back: bool) -> str:
+def _drain_message(node_id: str, draining: DrainResult, *, is_back: bool) -> str:
     if is_back:
         return f"{node_id} will receive new chunks again." if draining.is_new else f"{node_id} wasn't being drained."
     message = (
@@ -83,10 +83,10 @@ def _drain_message(node_id: str, draining: Draining, *, is_back: bool) -> str:
     return message
 
 
-def _loss_message(node_id: str, loss: Loss, *, is_dry: bool) -> str:
-    went = f"{node_id} would be removed" if is_dry else f"{node_id} was removed"
+def _loss_message(node_id: str, loss: NodeRemovalLoss, *, is_dry: bool) -> str:
+    outcome = f"{node_id} would be removed" if is_dry else f"{node_id} was removed"
     if not loss.copies:
-        return f"{went}. It contains no data."
+        return f"{outcome}. It contains no data."
     if not loss.chunks:
-        return f"{went}, along with {loss.copies} chunk copies. Each chunk has an intact copy on another node."
-    return f"{went}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files."
+        return f"{outcome}, along with {loss.copies} chunk copies. Each chunk has an intact copy on another node."
+    return f"{outcome}, along with the last copies of {loss.chunks} chunks. This means losing {loss.files} files."

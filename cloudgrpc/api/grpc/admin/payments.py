@@ -6,35 +6,35 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.payments.payment_admin import MAX_PAGE_SIZE, filter_of, with_reference
+from cloudgrpc.actions.payments.payment_admin import MAX_PAGE_SIZE, parse_filter, with_reference
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.config import SITE_RULES
 from cloudgrpc.core.payments.money import DEFAULT_CURRENCY
-from cloudgrpc.core.payments.payment_states import OPEN, State
-from cloudgrpc.core.units import day, format_size
+from cloudgrpc.core.payments.payment_states import OPEN, PaymentState
+from cloudgrpc.core.units import format_day, format_size
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.actions.payments.claims import Claims
+    from cloudgrpc.actions.payments.claims import PaymentClaims
     from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
-    from cloudgrpc.core.accounts.operators import Operator
-    from cloudgrpc.meta.payments.payment_lists import Totals
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.meta.payments.payment_lists import PaymentTotals
 
-ENDED = (State.COMPLETED, State.FAILED, State.CANCELLED)
+FINISHED_STATES = (PaymentState.COMPLETED, PaymentState.FAILED, PaymentState.CANCELLED)
 
 
 @dataclass(kw_only=True)
 class AdminPayments:
     payment_admin: PaymentAdmin
     site: SiteAdmin
-    claims: Claims
+    claims: PaymentClaims
     # The Campay account's mode, as in `config.Campay.mode`.
     mode: str
 
-    async def ListPayments(self, request: pb.ListPaymentsRequest, _operator: Operator) -> pb.ListPaymentsResponse:
-        wanted = filter_of(
+    async def ListPayments(self, request: pb.ListPaymentsRequest, _admin: AdminIdentity) -> pb.ListPaymentsResponse:
+        payment_filter = parse_filter(
             request.status,
             request.user,
             request.since,
@@ -42,95 +42,105 @@ class AdminPayments:
             only_attention=request.only_attention,
             id_begins=request.payment_id,
         )
-        wanted = with_reference(wanted, request.reference)
-        found, token = await self.payment_admin.list(wanted, request.page_size, request.page_token)
-        return pb.ListPaymentsResponse(success=True, payments=map(views.full_record, found), next_page_token=token)
+        payment_filter = with_reference(payment_filter, request.reference)
+        payments, token = await self.payment_admin.list(payment_filter, request.page_size, request.page_token)
+        return pb.ListPaymentsResponse(success=True, payments=map(views.admin_record, payments), next_page_token=token)
 
-    async def GetPaymentTotals(self, request: pb.PaymentTotalsRequest, _operator: Operator) -> pb.PaymentTotalsResponse:
-        wanted = filter_of("", request.user, request.since, request.until)
+    async def GetPaymentTotals(
+        self, request: pb.PaymentTotalsRequest, _admin: AdminIdentity
+    ) -> pb.PaymentTotalsResponse:
+        payment_filter = parse_filter("", request.user, request.since, request.until)
         settings, _ = await self.site.read()
-        currency = _checked_currency(request.currency) or settings.currency
+        currency = _parse_currency(request.currency) or settings.currency
         # Campay only handles XAF, so its mode and balance don't apply to totals in other currencies.
         is_campay_currency = currency == DEFAULT_CURRENCY
-        reply = _totals(await self.payment_admin.totals(wanted, currency), self.mode if is_campay_currency else "")
+        reply = _totals_response(
+            await self.payment_admin.get_totals(payment_filter, currency), self.mode if is_campay_currency else ""
+        )
         reply.has_places = bool(await self.claims.places())
-        balance = await self.payment_admin.balance() if is_campay_currency else None
+        balance = await self.payment_admin.get_balance() if is_campay_currency else None
         if balance is not None:
             reply.balance_xaf = balance
             reply.balance = balance
         return reply
 
-    async def GetPaymentStats(self, _request: pb.PaymentStatsRequest, _operator: Operator) -> pb.PaymentStatsResponse:
+    async def GetPaymentStats(self, _request: pb.PaymentStatsRequest, _admin: AdminIdentity) -> pb.PaymentStatsResponse:
         settings, _ = await self.site.read()
-        totals = await self.payment_admin.totals(filter_of("", "", "", ""), settings.currency)
+        totals = await self.payment_admin.get_totals(parse_filter("", "", "", ""), settings.currency)
         return pb.PaymentStatsResponse(
             success=True,
             total_payments=sum(totals.by_state.values()),
-            completed_payments=totals.by_state.get(State.COMPLETED, 0),
+            completed_payments=totals.by_state.get(PaymentState.COMPLETED, 0),
             pending_payments=sum(totals.by_state.get(state, 0) for state in OPEN),
-            failed_payments=sum(totals.by_state.get(state, 0) for state in (State.FAILED, State.CANCELLED)),
+            failed_payments=sum(
+                totals.by_state.get(state, 0) for state in (PaymentState.FAILED, PaymentState.CANCELLED)
+            ),
             total_revenue_xaf=totals.revenue_xaf,
             total_revenue=totals.revenue_xaf,
             currency=totals.currency,
             total_storage_sold_bytes=totals.sold_bytes,
         )
 
-    async def GetAllPayments(self, request: pb.GetAllPaymentsRequest, _operator: Operator) -> pb.GetAllPaymentsResponse:
-        found, _ = await self.payment_admin.list(
-            filter_of(request.status, "", "", ""), min(request.limit, MAX_PAGE_SIZE), ""
+    async def GetAllPayments(
+        self, request: pb.GetAllPaymentsRequest, _admin: AdminIdentity
+    ) -> pb.GetAllPaymentsResponse:
+        payments, _ = await self.payment_admin.list(
+            parse_filter(request.status, "", "", ""), min(request.limit, MAX_PAGE_SIZE), ""
         )
-        return pb.GetAllPaymentsResponse(success=True, payments=map(views.full_record, found))
+        return pb.GetAllPaymentsResponse(success=True, payments=map(views.admin_record, payments))
 
     async def ReconcilePayment(
-        self, request: pb.ReconcilePaymentRequest, operator: Operator
+        self, request: pb.ReconcilePaymentRequest, operator: AdminIdentity
     ) -> pb.ReconcilePaymentResponse:
-        payment = await self.payment_admin.reconcile(operator, views.payment_id(request.payment_id))
+        payment = await self.payment_admin.reconcile(operator, views.parse_payment_id(request.payment_id))
         return pb.ReconcilePaymentResponse(
-            success=True, message=views.words(payment), payment=views.full_record(payment)
+            success=True, message=views.words(payment), payment=views.admin_record(payment)
         )
 
     async def SetPaymentReference(
-        self, request: pb.SetPaymentReferenceRequest, operator: Operator
+        self, request: pb.SetPaymentReferenceRequest, operator: AdminIdentity
     ) -> pb.SetPaymentReferenceResponse:
         payment = await self.payment_admin.set_reference(
-            operator, views.payment_id(request.payment_id), request.transaction_ref
+            operator, views.parse_payment_id(request.payment_id), request.transaction_ref
         )
         return pb.SetPaymentReferenceResponse(
-            success=True, message=views.words(payment), payment=views.full_record(payment)
+            success=True, message=views.words(payment), payment=views.admin_record(payment)
         )
 
-    async def RefundPayment(self, request: pb.RefundPaymentRequest, operator: Operator) -> pb.RefundPaymentResponse:
+    async def RefundPayment(
+        self, request: pb.RefundPaymentRequest, operator: AdminIdentity
+    ) -> pb.RefundPaymentResponse:
         payment, quota, used = await self.payment_admin.refund(
-            operator, views.payment_id(request.payment_id), request.reason
+            operator, views.parse_payment_id(request.payment_id), request.reason
         )
         removed = f"Payment marked as refunded. The quota was reduced by {format_size(payment.storage_bytes)}."
         return pb.RefundPaymentResponse(
             success=True,
             message=views.words(payment) if payment.is_gift else removed,
-            payment=views.full_record(payment),
+            payment=views.admin_record(payment),
             quota_bytes=quota,
             used_bytes=used,
         )
 
-    async def ClosePayment(self, request: pb.ClosePaymentRequest, operator: Operator) -> pb.ClosePaymentResponse:
-        payment = await self.payment_admin.close(operator, views.payment_id(request.payment_id), request.reason)
-        return pb.ClosePaymentResponse(success=True, message=views.words(payment), payment=views.full_record(payment))
+    async def ClosePayment(self, request: pb.ClosePaymentRequest, operator: AdminIdentity) -> pb.ClosePaymentResponse:
+        payment = await self.payment_admin.close(operator, views.parse_payment_id(request.payment_id), request.reason)
+        return pb.ClosePaymentResponse(success=True, message=views.words(payment), payment=views.admin_record(payment))
 
 
-def _checked_currency(typed: str) -> str:
+def _parse_currency(code: str) -> str:
     """Return the currency code in upper case, or "" if none was given. Raises: InvalidField."""
-    if not re.fullmatch("([A-Za-z]{3})?", typed):
+    if not re.fullmatch("([A-Za-z]{3})?", code):
         raise InvalidField(field="currency", reason=SITE_RULES["currency"])
-    return typed.upper()
+    return code.upper()
 
 
-def _totals(totals: Totals, mode: str) -> pb.PaymentTotalsResponse:
+def _totals_response(totals: PaymentTotals, mode: str) -> pb.PaymentTotalsResponse:
     """Serialise the payment totals. `mode` is the mode of the current Campay account, such as "production".
 
     `collected_xaf` is the amount added to the Campay balance in this mode, after fees. `unclear` counts payments where
     we don't know whether the money was transferred, and `attention` counts those that need an admin.
     """
-    ended = sum(totals.by_state.get(state, 0) for state in ENDED)
+    finished = sum(totals.by_state.get(state, 0) for state in FINISHED_STATES)
     paid_xaf, fees_cents = totals.by_mode.get(mode, (0, 0))
     fees = sum(cents for _, cents in totals.by_mode.values()) / 100
     collected = (paid_xaf * 100 - fees_cents) / 100
@@ -150,9 +160,9 @@ def _totals(totals: Totals, mode: str) -> pb.PaymentTotalsResponse:
         revenue_xaf=totals.revenue_xaf,
         refunded_xaf=totals.refunded_xaf,
         bytes_sold=totals.sold_bytes,
-        success_rate=totals.by_state.get(State.COMPLETED, 0) / ended if ended else 0.0,
+        success_rate=totals.by_state.get(PaymentState.COMPLETED, 0) / finished if finished else 0.0,
         days=[
-            pb.RevenueDay(day=day(first), amount=amount, amount_xaf=amount, payments=count)
+            pb.RevenueDay(day=format_day(first), amount=amount, amount_xaf=amount, payments=count)
             for first, (amount, count) in totals.days.items()
         ],
         mode=mode,

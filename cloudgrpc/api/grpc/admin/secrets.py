@@ -9,7 +9,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
@@ -17,7 +17,7 @@ class AdminSecrets:
     master_keys: MasterKeys
 
     async def ListMasterKeys(
-        self, _request: pb.ListMasterKeysRequest, _operator: Operator
+        self, _request: pb.ListMasterKeysRequest, _admin: AdminIdentity
     ) -> pb.ListMasterKeysResponse:
-        keys = [pb.MasterKeyInfo(**asdict(use)) for use in await self.master_keys.uses()]
+        keys = [pb.MasterKeyInfo(**asdict(use)) for use in await self.master_keys.list_usage()]
         return pb.ListMasterKeysResponse(success=True, keys=keys)

@@ -11,7 +11,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.shop import Shop
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
     from cloudgrpc.meta.payments.models import Voucher
 
 
@@ -19,21 +19,27 @@ if TYPE_CHECKING:
 class AdminShop:
     shop: Shop
 
-    async def CreateVouchers(self, request: pb.CreateVouchersRequest, operator: Operator) -> pb.CreateVouchersResponse:
-        made = await self.shop.make_vouchers(
+    async def CreateVouchers(
+        self, request: pb.CreateVouchersRequest, operator: AdminIdentity
+    ) -> pb.CreateVouchersResponse:
+        created = await self.shop.create_vouchers(
             operator, request.tier_id, request.count, request.note, is_gift=request.is_gift
         )
-        return pb.CreateVouchersResponse(success=True, vouchers=[_voucher(voucher, code) for voucher, code in made])
+        return pb.CreateVouchersResponse(
+            success=True, vouchers=[_voucher_info(voucher, code) for voucher, code in created]
+        )
 
-    async def ListVouchers(self, request: pb.ListVouchersRequest, _operator: Operator) -> pb.ListVouchersResponse:
-        found, token = await self.shop.vouchers(request.page_token)
-        return pb.ListVouchersResponse(success=True, vouchers=map(_voucher, found), next_page_token=token)
+    async def ListVouchers(self, request: pb.ListVouchersRequest, _admin: AdminIdentity) -> pb.ListVouchersResponse:
+        vouchers, token = await self.shop.list_vouchers(request.page_token)
+        return pb.ListVouchersResponse(success=True, vouchers=map(_voucher_info, vouchers), next_page_token=token)
 
-    async def RevokeVoucher(self, request: pb.RevokeVoucherRequest, operator: Operator) -> pb.RevokeVoucherResponse:
+    async def RevokeVoucher(
+        self, request: pb.RevokeVoucherRequest, operator: AdminIdentity
+    ) -> pb.RevokeVoucherResponse:
         await self.shop.revoke_voucher(operator, request.voucher_id)
         return pb.RevokeVoucherResponse(success=True)
 
-    async def GetShopReport(self, _request: pb.ShopReportRequest, _operator: Operator) -> pb.ShopReportResponse:
+    async def GetShopReport(self, _request: pb.ShopReportRequest, _admin: AdminIdentity) -> pb.ShopReportResponse:
         report = await self.shop.report()
         return pb.ShopReportResponse(
             success=True,
@@ -61,7 +67,7 @@ class AdminShop:
         )
 
 
-def _voucher(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
+def _voucher_info(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
     names = ("tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "currency", "note", "payment_id")
     return pb.VoucherInfo(
         voucher_id=voucher.digest[:ID_LENGTH],

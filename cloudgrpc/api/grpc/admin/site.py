@@ -11,74 +11,80 @@ from cloudgrpc import languages
 from cloudgrpc.config import Tier
 from cloudgrpc.core.accounts import countries
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.accounts.site import CONTACT, FIELDS, INVITATIONS_AT_ONCE, OWN_TERMS, SELLER
-from cloudgrpc.core.sharing import address_lists
+from cloudgrpc.core.accounts.site import (
+    CONTACT_FIELDS,
+    CUSTOM_TERMS_FIELDS,
+    FIELDS,
+    MAX_INVITATIONS_PER_REQUEST,
+    SELLER_FIELDS,
+)
+from cloudgrpc.core.sharing import email_lists
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.text.letters import plain_text
+from cloudgrpc.text.invisible_characters import clean_text
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
 class AdminSite:
     site: SiteAdmin
 
-    async def GetSite(self, request: pb.GetSiteRequest, _operator: Operator) -> pb.SiteResponse:
+    async def GetSite(self, request: pb.GetSiteRequest, _admin: AdminIdentity) -> pb.SiteResponse:
         reply = await self._site_response(request.language)
         if request.with_countries:
             for country in countries.by_code().values():
                 reply.countries.add(country=country.code, currency=country.currency, time_zone=country.time_zone)
         return reply
 
-    async def SetSite(self, request: pb.SetSiteRequest, operator: Operator) -> pb.SetSiteResponse:
+    async def SetSite(self, request: pb.SetSiteRequest, operator: AdminIdentity) -> pb.SetSiteResponse:
         before, _ = await self.site.read()
-        former_tiers = {tier.tier_id: tier for tier in before.tiers}
+        previous_tiers = {tier.tier_id: tier for tier in before.tiers}
         for tier in request.settings.tiers:
-            _complete_tier(tier, former_tiers.get(tier.tier_id))
-        await self.site.change(_values(request.settings), list(request.change), list(request.reset), operator)
+            _complete_tier(tier, previous_tiers.get(tier.tier_id))
+        await self.site.change(_parse_settings(request.settings), list(request.change), list(request.reset), operator)
         return pb.SetSiteResponse(success=True, site=await self._site_response())
 
-    async def Announce(self, request: pb.AnnounceRequest, operator: Operator) -> pb.AnnounceResponse:
+    async def Announce(self, request: pb.AnnounceRequest, operator: AdminIdentity) -> pb.AnnounceResponse:
         count = await self.site.announce(
-            _text(request.english),
-            _text(request.french),
-            _texts(request.translations),
+            _clean_text(request.english),
+            _clean_text(request.french),
+            _clean_translations(request.translations),
             operator,
             is_essential=request.essential,
         )
         return pb.AnnounceResponse(success=True, accounts=count)
 
-    async def InviteUsers(self, request: pb.InviteUsersRequest, operator: Operator) -> pb.InviteUsersResponse:
+    async def InviteUsers(self, request: pb.InviteUsersRequest, operator: AdminIdentity) -> pb.InviteUsersResponse:
         emails = list(request.emails)
-        unclear = []
+        unrecognised = []
         if request.addresses:
-            found = address_lists.parse(request.addresses, "addresses", INVITATIONS_AT_ONCE)
-            emails += found.emails
-            unclear = found.unclear
-        if unclear and not emails:
-            return pb.InviteUsersResponse(success=True, not_understood=unclear)
+            parsed = email_lists.parse(request.addresses, "addresses", MAX_INVITATIONS_PER_REQUEST)
+            emails += parsed.emails
+            unrecognised = parsed.unclear
+        if unrecognised and not emails:
+            return pb.InviteUsersResponse(success=True, not_understood=unrecognised)
         invited, enrolled = await self.site.invite(emails, operator, notify=request.notify)
-        return pb.InviteUsersResponse(success=True, invited=invited, enrolled=enrolled, not_understood=unclear)
+        return pb.InviteUsersResponse(success=True, invited=invited, enrolled=enrolled, not_understood=unrecognised)
 
     async def ListInvitations(
-        self, request: pb.ListInvitationsRequest, _operator: Operator
+        self, request: pb.ListInvitationsRequest, _admin: AdminIdentity
     ) -> pb.ListInvitationsResponse:
-        found, token = await self.site.invitations(request.page_token)
+        invitations, token = await self.site.list_invitations(request.page_token)
         listed = [
-            pb.InvitationInfo(email=one.email, created_at=rfc3339(one.created_at), created_by=one.created_by)
-            for one in found
+            pb.InvitationInfo(email=item.email, created_at=rfc3339(item.created_at), created_by=item.created_by)
+            for item in invitations
         ]
         return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token)
 
     async def RevokeInvitation(
-        self, request: pb.RevokeInvitationRequest, operator: Operator
+        self, request: pb.RevokeInvitationRequest, operator: AdminIdentity
     ) -> pb.RevokeInvitationResponse:
-        await self.site.revoke(request.email, operator)
+        await self.site.revoke_invitation(request.email, operator)
         return pb.RevokeInvitationResponse(success=True)
 
     async def _site_response(self, language: str = "") -> pb.SiteResponse:
@@ -87,7 +93,7 @@ class AdminSite:
         settings = pb.SiteSettings(**{name: values[name] for name in FIELDS})
         for tier in settings.tiers:
             tier.price = tier.price_xaf
-        terms, text = self.site.preview_terms(site, Locale(languages.best([language])))
+        terms, text = self.site.preview_terms(site, Locale(languages.best_match([language])))
         return pb.SiteResponse(
             success=True,
             settings=settings,
@@ -98,49 +104,58 @@ class AdminSite:
         )
 
 
-def _complete_tier(tier: pb.TierSetting, former: Tier | None) -> None:
-    """Fill in `days` and `price_xaf` for clients that don't set them. `former` is the tier before this change."""
+def _complete_tier(tier: pb.TierSetting, previous: Tier | None) -> None:
+    """Fill in `days` and `price_xaf` for clients that don't set them. `previous` is the tier before this change."""
     # A client that doesn't support durations must not accidentally make a tier last forever.
     if not tier.HasField("days"):
-        tier.days = former.days if former else 0
+        tier.days = previous.days if previous else 0
     # Clients receive the price in two fields, and may change one while sending the other back unchanged.
-    is_price_changed = former is None or tier.price != former.price_xaf
+    is_price_changed = previous is None or tier.price != previous.price_xaf
     if not tier.price_xaf or (tier.price and is_price_changed):
         tier.price_xaf = tier.price
 
 
-def _text(typed: str) -> str:
-    return plain_text(typed).strip()
+def _clean_text(text: str) -> str:
+    return clean_text(text).strip()
 
 
-def _texts(typed: Mapping[str, str]) -> dict[str, str]:
+def _clean_translations(translations: Mapping[str, str]) -> dict[str, str]:
     """Clean up the text for each language, and drop any that are empty."""
-    return {tag.replace("-", "_"): _text(text) for tag, text in typed.items() if _text(text)}
+    return {tag.replace("-", "_"): _clean_text(text) for tag, text in translations.items() if _clean_text(text)}
 
 
-def _values(settings: pb.SiteSettings) -> dict[str, Any]:
+def _parse_settings(settings: pb.SiteSettings) -> dict[str, Any]:
     """Convert the message to a dict keyed by site setting name, and clean up the admin's input."""
     values: dict[str, Any] = {
         "join": settings.join,
         "sells": settings.sells,
-        "domains": _domains(settings.domains),
-        "blocked_domains": _domains(settings.blocked_domains),
+        "domains": _clean_domains(settings.domains),
+        "blocked_domains": _clean_domains(settings.blocked_domains),
         "tiers": [_tier_values(tier) for tier in settings.tiers],
         "logo": settings.logo,
-        "text_translations": _texts(settings.text_translations),
-        "terms_translations": _texts(settings.terms_translations),
-        "country": _text(settings.country).upper(),
-        "currency": _text(settings.currency).upper(),
+        "text_translations": _clean_translations(settings.text_translations),
+        "terms_translations": _clean_translations(settings.terms_translations),
+        "country": _clean_text(settings.country).upper(),
+        "currency": _clean_text(settings.currency).upper(),
     }
-    for name in ("name", "text", "terms_url", "server_countries", "time_zone", *SELLER, *CONTACT, *OWN_TERMS):
-        text = _text(getattr(settings, name))
-        values[name] = text if name in OWN_TERMS else text.replace("\t", " ")
+    for name in (
+        "name",
+        "text",
+        "terms_url",
+        "server_countries",
+        "time_zone",
+        *SELLER_FIELDS,
+        *CONTACT_FIELDS,
+        *CUSTOM_TERMS_FIELDS,
+    ):
+        text = _clean_text(getattr(settings, name))
+        values[name] = text if name in CUSTOM_TERMS_FIELDS else text.replace("\t", " ")
     return values
 
 
-def _domains(typed: Iterable[str]) -> list[str]:
+def _clean_domains(domains: Iterable[str]) -> list[str]:
     """Return the domains normalised, deduplicated and sorted. "@Example.org" becomes "example.org"."""
-    return sorted({_text(domain).removeprefix("@").lower() for domain in typed})
+    return sorted({_clean_text(domain).removeprefix("@").lower() for domain in domains})
 
 
 def _tier_values(tier: object) -> dict[str, Any]:

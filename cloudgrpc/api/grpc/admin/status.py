@@ -9,24 +9,26 @@ from cloudgrpc.api.grpc.admin import admin_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.monitoring.overview import Overviews
-    from cloudgrpc.actions.monitoring.speeds import Speeds
+    from cloudgrpc.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.actions.monitoring.speeds import SpeedMonitor
     from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
-class AdminViews:
-    overviews: Overviews
-    speeds: Speeds
+class AdminStatus:
+    overviews: StatusCollector
+    speeds: SpeedMonitor
     upgrades: NodeUpgrades
 
-    async def GetSystemStatus(self, _request: pb.SystemStatusRequest, _operator: Operator) -> pb.SystemStatusResponse:
+    async def GetSystemStatus(self, _request: pb.SystemStatusRequest, _admin: AdminIdentity) -> pb.SystemStatusResponse:
         return views.status(await self.overviews.status(), self.speeds, self.overviews.started_at)
 
-    async def ListAllNodes(self, request: pb.ListNodesRequest, _operator: Operator) -> pb.ListNodesResponse:
+    async def ListAllNodes(self, request: pb.ListNodesRequest, _admin: AdminIdentity) -> pb.ListNodesResponse:
         if request.probe:
             self.overviews.probe_nodes_soon()
         nodes = map(views.node_info, await self.overviews.nodes())
         offer = await self.upgrades.offer()
-        return pb.ListNodesResponse(success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.line())
+        return pb.ListNodesResponse(
+            success=True, nodes=nodes, offered_version=offer.version, upgrade_line=offer.install_command()
+        )

@@ -12,31 +12,31 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.imports import Imports
-    from cloudgrpc.actions.accounts.operator_links import OperatorLinks
+    from cloudgrpc.actions.accounts.imports import ImportSessions
+    from cloudgrpc.actions.accounts.sign_in_links import SignInLinks
     from cloudgrpc.actions.accounts.user_admin import UserAdmin
-    from cloudgrpc.actions.monitoring.overview import Overviews
-    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.actions.monitoring.overview import StatusCollector
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
 
 
 @dataclass(kw_only=True)
 class AdminUsers:
-    overviews: Overviews
+    overviews: StatusCollector
     people: UserAdmin
-    imports: Imports
-    operator_links: OperatorLinks
+    imports: ImportSessions
+    operator_links: SignInLinks
 
-    async def ListAllUsers(self, request: pb.ListUsersRequest, _operator: Operator) -> pb.ListUsersResponse:
-        found, token = await self.people.list(request.search, request.page_size, request.page_token)
-        reply = pb.ListUsersResponse(success=True, users=map(views.user_info, found), next_page_token=token)
+    async def ListAllUsers(self, request: pb.ListUsersRequest, _admin: AdminIdentity) -> pb.ListUsersResponse:
+        users, token = await self.people.list(request.search, request.page_size, request.page_token)
+        reply = pb.ListUsersResponse(success=True, users=map(views.user_info, users), next_page_token=token)
         if reply.ByteSize() > rpc.MESSAGE_BYTES:
             raise ListTooLong
         return reply
 
-    async def GetUserDetails(self, request: pb.UserDetailsRequest, _operator: Operator) -> pb.UserDetailsResponse:
-        return views.user_details(await self.people.details(request.user_id))
+    async def GetUserDetails(self, request: pb.UserDetailsRequest, _admin: AdminIdentity) -> pb.UserDetailsResponse:
+        return views.user_details(await self.people.get_details(request.user_id))
 
-    async def SetQuota(self, request: pb.SetQuotaRequest, operator: Operator) -> pb.SetQuotaResponse:
+    async def SetQuota(self, request: pb.SetQuotaRequest, operator: AdminIdentity) -> pb.SetQuotaResponse:
         expected = request.expected_bytes if request.HasField("expected_bytes") else None
         quota_bytes = None if request.follows_disks else request.quota_bytes
         changed = await self.people.set_quota(request.user, quota_bytes, expected, operator)
@@ -51,7 +51,7 @@ class AdminUsers:
         )
 
     async def SetUserDisabled(
-        self, request: pb.SetUserDisabledRequest, operator: Operator
+        self, request: pb.SetUserDisabledRequest, operator: AdminIdentity
     ) -> pb.SetUserDisabledResponse:
         if request.disabled:
             user = views.user_info(await self.people.disable(request.user, request.reason, operator))
@@ -61,17 +61,19 @@ class AdminUsers:
             message = f"{user.email} can now sign in."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
 
-    async def CreateUser(self, request: pb.CreateUserRequest, operator: Operator) -> pb.CreateUserResponse:
+    async def CreateUser(self, request: pb.CreateUserRequest, operator: AdminIdentity) -> pb.CreateUserResponse:
         quota = request.quota_bytes if request.HasField("quota_bytes") else None
         user = await self.people.create(request.email, request.full_name, quota, operator, notify=request.notify)
         return pb.CreateUserResponse(success=True, user=views.user_info(user))
 
-    async def BeginImport(self, request: pb.BeginImportRequest, operator: Operator) -> pb.BeginImportResponse:
+    async def BeginImport(self, request: pb.BeginImportRequest, operator: AdminIdentity) -> pb.BeginImportResponse:
         token = await self.imports.begin(request.user, request.folder_name, request.server_proof, operator.name)
         return pb.BeginImportResponse(success=True, session_token=token)
 
-    async def MakeSignInLink(self, request: pb.MakeSignInLinkRequest, operator: Operator) -> pb.MakeSignInLinkResponse:
-        link = await self.operator_links.make(request.email, request.full_name, operator)
+    async def MakeSignInLink(
+        self, request: pb.MakeSignInLinkRequest, operator: AdminIdentity
+    ) -> pb.MakeSignInLinkResponse:
+        link = await self.operator_links.create(request.email, request.full_name, operator)
         return pb.MakeSignInLinkResponse(
             success=True,
             email=link.email,
@@ -82,10 +84,10 @@ class AdminUsers:
             is_new_account=link.is_new_account,
         )
 
-    async def RenameUser(self, request: pb.RenameUserRequest, operator: Operator) -> pb.RenameUserResponse:
+    async def RenameUser(self, request: pb.RenameUserRequest, operator: AdminIdentity) -> pb.RenameUserResponse:
         user = await self.people.rename(request.user, request.full_name, request.new_email, operator)
         return pb.RenameUserResponse(success=True, user=views.user_info(user))
 
-    async def RemoveUser(self, request: pb.RemoveUserRequest, operator: Operator) -> pb.RemoveUserResponse:
+    async def RemoveUser(self, request: pb.RemoveUserRequest, operator: AdminIdentity) -> pb.RemoveUserResponse:
         await self.people.remove(request.user, request.confirmation, operator, request.if_match)
         return pb.RemoveUserResponse(success=True)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.access_keys import KeyTerms, check_key_name
+from cloudgrpc.core.accounts.access_keys import AccessKeyOptions, check_key_name
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.units import micros_of, rfc3339
+from cloudgrpc.core.units import parse_timestamp_us, rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -16,24 +16,24 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.meta.accounts.access_keys import ListedKey
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.accounts.devices import Backup
+    from cloudgrpc.meta.accounts.devices import DeviceBackupStatus
 
 # The maximum number of missing files listed per device.
-SHOWN_MISSING = 20
+MAX_MISSING_FILES_SHOWN = 20
 
 
-class AccessKeyCalls:
+class AccessKeyRpcs:
     _access_keys: AccessKeys
     _devices: DeviceSignIn
 
     async def AddAccessKey(self, request: pb.AddAccessKeyRequest, caller: Caller) -> pb.AddAccessKeyResponse:
-        key, listed = await self._access_keys.add(caller.account_id, key_terms(request.options))
+        key, listed = await self._access_keys.add(caller.account_id, parse_key_options(request.options))
         return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
 
     async def ListAccessKeys(self, _request: pb.ListAccessKeysRequest, caller: Caller) -> pb.ListAccessKeysResponse:
-        found = await self._access_keys.list(caller.account_id)
-        backups = await self._access_keys.backups(caller.account_id)
-        return pb.ListAccessKeysResponse(success=True, keys=(key_info(key, backups.get(key.key_id)) for key in found))
+        keys = await self._access_keys.list(caller.account_id)
+        backups = await self._access_keys.get_backups(caller.account_id)
+        return pb.ListAccessKeysResponse(success=True, keys=(key_info(key, backups.get(key.key_id)) for key in keys))
 
     async def EndAccessKey(self, request: pb.EndAccessKeyRequest, caller: Caller) -> pb.EndAccessKeyResponse:
         await self._access_keys.end(caller.account_id, request.key_id, with_links=request.with_links)
@@ -42,13 +42,13 @@ class AccessKeyCalls:
     async def GetDeviceRequest(
         self, request: pb.GetDeviceRequestRequest, _caller: Caller
     ) -> pb.GetDeviceRequestResponse:
-        asked = await self._devices.read(request.token)
+        device_request = await self._devices.read(request.token)
         return pb.GetDeviceRequestResponse(
             success=True,
-            name=asked.name,
-            peer=asked.peer,
-            asked_at=rfc3339(asked.asked_at),
-            is_same_peer=asked.peer == VISITOR.get().host,
+            name=device_request.name,
+            peer=device_request.peer,
+            asked_at=rfc3339(device_request.asked_at),
+            is_same_peer=device_request.peer == VISITOR.get().host,
         )
 
     async def AllowDevice(self, request: pb.AllowDeviceRequest, caller: Caller) -> pb.AllowDeviceResponse:
@@ -56,8 +56,8 @@ class AccessKeyCalls:
         return pb.AllowDeviceResponse(success=True)
 
 
-def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
-    """Validate the options for a new key and return them as `KeyTerms`. Raises: InvalidField."""
+def parse_key_options(options: pb.AccessKeyOptions) -> AccessKeyOptions:
+    """Validate the options for a new key and return them as `AccessKeyOptions`. Raises: InvalidField."""
     folder = tuple(filter(None, options.folder.split("/")))
     for name in folder:
         paths.check_name(name, "folder")
@@ -65,31 +65,31 @@ def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
         raise InvalidField(field="for_backups", reason="requires a key with write access")
     if options.for_device and (folder or options.read_only or options.for_backups or options.until):
         raise InvalidField(field="for_device", reason="can't be combined with other options")
-    until_at = micros_of(options.until, "until") if options.until else None
-    return KeyTerms(
+    until_at = parse_timestamp_us(options.until, "until") if options.until else None
+    return AccessKeyOptions(
         check_key_name(options.name), folder, options.read_only, until_at, options.for_backups, options.for_device
     )
 
 
-def _backup(backup: Backup) -> pb.DeviceBackup:
+def _device_backup(backup: DeviceBackupStatus) -> pb.DeviceBackup:
     return pb.DeviceBackup(
         last_photo=backup.last_photo,
         last_photo_at=rfc3339(backup.last_photo_at),
         missing_files=len(backup.missing),
-        missing_bytes=sum(one.size_bytes for one in backup.missing),
+        missing_bytes=sum(file.size_bytes for file in backup.missing),
         missing=(
             pb.MissingFile(
-                name=one.name,
-                size_bytes=one.size_bytes,
-                refused_at=rfc3339(one.refused_at),
-                lacks_storage=one.lacks_storage,
+                name=file.name,
+                size_bytes=file.size_bytes,
+                refused_at=rfc3339(file.refused_at),
+                lacks_storage=file.lacks_storage,
             )
-            for one in backup.missing[:SHOWN_MISSING]
+            for file in backup.missing[:MAX_MISSING_FILES_SHOWN]
         ),
     )
 
 
-def key_info(key: ListedKey, backup: Backup | None = None) -> pb.AccessKeyInfo:
+def key_info(key: ListedKey, backup: DeviceBackupStatus | None = None) -> pb.AccessKeyInfo:
     return pb.AccessKeyInfo(
         key_id=key.key_id,
         name=key.name,
@@ -105,5 +105,5 @@ def key_info(key: ListedKey, backup: Backup | None = None) -> pb.AccessKeyInfo:
         client=key.client,
         by_operator=key.is_by_operator,
         link_count=key.link_count,
-        backup=_backup(backup) if backup else None,
+        backup=_device_backup(backup) if backup else None,
     )

@@ -15,35 +15,37 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.albums import ListedAlbum
 
 
-class AlbumCalls:
+class AlbumRpcs:
     _albums: Albums
 
     async def CreateAlbum(self, request: pb.CreateAlbumRequest, caller: Caller) -> pb.CreateAlbumResponse:
         album = await self._albums.create(caller, request.name, list(map(serializers.file_id, request.file_ids)))
-        return pb.CreateAlbumResponse(success=True, album=_info(album))
+        return pb.CreateAlbumResponse(success=True, album=_album_info(album))
 
     async def ChangeAlbum(self, request: pb.ChangeAlbumRequest, caller: Caller) -> pb.ChangeAlbumResponse:
         added, removed = (list(map(serializers.file_id, ids)) for ids in (request.added_ids, request.removed_ids))
         name = request.name if request.HasField("name") else None
         album = await self._albums.change(caller, request.album_id, name, added, removed)
-        return pb.ChangeAlbumResponse(success=True, album=_info(album))
+        return pb.ChangeAlbumResponse(success=True, album=_album_info(album))
 
     async def DeleteAlbum(self, request: pb.DeleteAlbumRequest, caller: Caller) -> pb.DeleteAlbumResponse:
         await self._albums.delete(caller, request.album_id, request.if_match)
         return pb.DeleteAlbumResponse(success=True)
 
     async def ListAlbums(self, request: pb.ListAlbumsRequest, caller: Caller) -> pb.ListAlbumsResponse:
-        found, token = await self._albums.mine(caller, request.page_size, request.page_token, request.words)
-        return pb.ListAlbumsResponse(success=True, albums=map(_info, found), next_page_token=token)
+        albums, token = await self._albums.list_own(caller, request.page_size, request.page_token, request.words)
+        return pb.ListAlbumsResponse(success=True, albums=map(_album_info, albums), next_page_token=token)
 
     async def OpenAlbum(self, request: pb.OpenAlbumRequest, caller: Caller) -> pb.OpenAlbumResponse:
-        found, token = await self._albums.members(caller, request.album_id, request.page_size, request.page_token)
-        album = None if request.page_token else _info(await self._albums.find(caller, request.album_id))
-        entries = map(serializers.found_entry, found)
+        members, token = await self._albums.list_members(
+            caller, request.album_id, request.page_size, request.page_token
+        )
+        album = None if request.page_token else _album_info(await self._albums.find(caller, request.album_id))
+        entries = map(serializers.found_entry, members)
         return pb.OpenAlbumResponse(success=True, album=album, found=entries, next_page_token=token)
 
 
-def _info(album: ListedAlbum) -> pb.AlbumInfo:
+def _album_info(album: ListedAlbum) -> pb.AlbumInfo:
     first_taken_at, last_taken_at = map(dates.text, album.taken_between) if album.taken_between else ("", "")
     return pb.AlbumInfo(
         album_id=album.album_id,

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc import languages
-from cloudgrpc.api.grpc.services.access_keys import AccessKeyCalls
+from cloudgrpc.api.grpc.services.access_keys import AccessKeyRpcs
 from cloudgrpc.core.accounts.locales import Locale
-from cloudgrpc.core.units import day, micros_of, rfc3339
+from cloudgrpc.core.units import format_day, parse_timestamp_us, rfc3339
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.actions.accounts.household import Household
-    from cloudgrpc.actions.accounts.own_account import OwnAccount
     from cloudgrpc.actions.accounts.passkeys import Passkeys
+    from cloudgrpc.actions.accounts.self_service import AccountSelfService
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.meta.accounts.accounts import Caller
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
-class AuthService(AccessKeyCalls):
+class AuthService(AccessKeyRpcs):
     def __init__(
         self,
         accounts: Accounts,
-        own_account: OwnAccount,
+        own_account: AccountSelfService,
         access_keys: AccessKeys,
         devices: DeviceSignIn,
         passkeys: Passkeys,
@@ -56,8 +56,8 @@ class AuthService(AccessKeyCalls):
         addresses that have an account receive a code.
         """
         # If the device token is valid, the rest of this call counts against that device's rate limits.
-        self._accounts.recognize(request.device_token)
-        wait_s = await self._accounts.wait_with_valid_code(request.email) if request.accept_recent else 0
+        self._accounts.identify_device(request.device_token)
+        wait_s = await self._accounts.get_resend_wait_s(request.email) if request.accept_recent else 0
         if wait_s:
             message = "The code you just requested is still valid."
             is_printed = not self._accounts.mails_codes
@@ -80,7 +80,7 @@ class AuthService(AccessKeyCalls):
         The device token in the response identifies this device for rate limiting on later sign-ins.
         """
         # If the device token is valid, the rest of this call counts against that device's rate limits.
-        self._accounts.recognize(request.device_token)
+        self._accounts.identify_device(request.device_token)
         if request.link_token:
             token, device = await self._accounts.verify_link(request.email, request.link_token)
         else:
@@ -112,16 +112,16 @@ class AuthService(AccessKeyCalls):
         return pb.BeginPasskeyResponse(success=True, options=await self._passkeys.begin_login())
 
     async def ListPasskeys(self, _request: pb.ListPasskeysRequest, caller: Caller) -> pb.ListPasskeysResponse:
-        found, options = await self._passkeys.list(caller)
+        rows, options = await self._passkeys.list(caller)
         passkeys = (
             pb.PasskeyInfo(
-                passkey_id=one.passkey_id,
-                host=one.host,
-                client=one.client,
-                created_at=rfc3339(one.created_at),
-                last_used_at=rfc3339(one.last_used_at),
+                passkey_id=row.passkey_id,
+                host=row.host,
+                client=row.client,
+                created_at=rfc3339(row.created_at),
+                last_used_at=rfc3339(row.last_used_at),
             )
-            for one in found
+            for row in rows
         )
         return pb.ListPasskeysResponse(success=True, passkeys=passkeys, options=options)
 
@@ -155,7 +155,7 @@ class AuthService(AccessKeyCalls):
         )
 
     async def GetTerms(self, request: pb.GetTermsRequest, _caller: None) -> pb.TermsResponse:
-        terms, text = await self._site.terms_for(Locale(languages.best([request.language])))
+        terms, text = await self._site.get_localised_terms(Locale(languages.best_match([request.language])))
         return pb.TermsResponse(success=True, text=text, **terms._asdict())
 
     async def AcceptTerms(self, request: pb.AcceptTermsRequest, caller: Caller) -> pb.AcceptTermsResponse:
@@ -165,20 +165,20 @@ class AuthService(AccessKeyCalls):
     async def ListSessions(self, _request: pb.ListSessionsRequest, caller: Caller) -> pb.ListSessionsResponse:
         sessions = [
             pb.SessionInfo(
-                session_id=one.session_id,
-                created_at=rfc3339(one.created_at),
-                last_used_at=rfc3339(one.last_used_at),
-                expires_at=rfc3339(one.expires_at),
-                peer=one.host,
-                client=one.client,
-                is_current=one.session_id == caller.session_id,
+                session_id=session.session_id,
+                created_at=rfc3339(session.created_at),
+                last_used_at=rfc3339(session.last_used_at),
+                expires_at=rfc3339(session.expires_at),
+                peer=session.host,
+                client=session.client,
+                is_current=session.session_id == caller.session_id,
             )
-            for one in await self._own_account.sessions(caller)
+            for session in await self._own_account.sessions(caller)
         ]
         return pb.ListSessionsResponse(success=True, sessions=sessions)
 
     async def EndSession(self, request: pb.EndSessionRequest, caller: Caller) -> pb.EndSessionResponse:
-        ended = await self._own_account.end_session(caller, request.session_id, others=request.others)
+        ended = await self._own_account.revoke_session(caller, request.session_id, others=request.others)
         message = "Signed out of 1 session." if ended == 1 else f"Signed out of {ended} sessions."
         return pb.EndSessionResponse(success=True, message=message, ended=ended)
 
@@ -187,12 +187,12 @@ class AuthService(AccessKeyCalls):
         return pb.MakePairingCodeResponse(success=True, code=code, expires_at=rfc3339(expires_at))
 
     async def ListHousehold(self, _request: pb.ListHouseholdRequest, caller: Caller) -> pb.ListHouseholdResponse:
-        names = await self._household.members()
+        names = await self._household.get_members()
         others = [pb.HouseholdMember(email=email, full_name=names[email]) for email in names if email != caller.email]
         return pb.ListHouseholdResponse(success=True, members=others)
 
     async def ReportTime(self, request: pb.ReportTimeRequest, _caller: Caller) -> pb.ReportTimeResponse:
-        await self._household.report_time(micros_of(request.time, "time"))
+        await self._household.report_time(parse_timestamp_us(request.time, "time"))
         return pb.ReportTimeResponse(success=True)
 
     async def ChangeName(self, request: pb.ChangeNameRequest, caller: Caller) -> pb.ChangeNameResponse:
@@ -215,7 +215,9 @@ class AuthService(AccessKeyCalls):
 
     async def CloseAccount(self, request: pb.CloseAccountRequest, caller: Caller) -> pb.CloseAccountResponse:
         closes_at = await self._own_account.close(caller, self._accounts.proof_digest(request.verification_token))
-        message = f"Your account has been closed. You can reopen it until your files are deleted on {day(closes_at)}."
+        message = (
+            f"Your account has been closed. You can reopen it until your files are deleted on {format_day(closes_at)}."
+        )
         return pb.CloseAccountResponse(success=True, message=message, closes_at=rfc3339(closes_at))
 
     async def ReopenAccount(self, _request: pb.ReopenAccountRequest, caller: Caller) -> pb.ReopenAccountResponse:

@@ -8,25 +8,25 @@ from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.cleanup import Cleanup
+    from cloudgrpc.actions.files.cleanup import StorageCleanup
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.deletion_effects import DeletableFile
 
 
-class CleanupCalls:
-    _cleanup: Cleanup
+class CleanupRpcs:
+    _cleanup: StorageCleanup
 
     async def ListLargestFiles(
         self, request: pb.ListLargestFilesRequest, caller: Caller
     ) -> pb.ListLargestFilesResponse:
-        files, token = await self._cleanup.largest(
+        files, token = await self._cleanup.list_largest(
             caller, request.page_size, request.page_token, only_videos=request.only_videos
         )
         return pb.ListLargestFilesResponse(success=True, files=map(_deletable_file, files), next_page_token=token)
 
     async def ListDuplicates(self, request: pb.ListDuplicatesRequest, caller: Caller) -> pb.ListDuplicatesResponse:
-        found, token = await self._cleanup.duplicates(caller, request.page_size, request.page_token)
-        groups = [pb.DuplicateGroup(files=map(_deletable_file, files)) for files in found]
+        duplicates, token = await self._cleanup.list_duplicates(caller, request.page_size, request.page_token)
+        groups = [pb.DuplicateGroup(files=map(_deletable_file, files)) for files in duplicates]
         return pb.ListDuplicatesResponse(success=True, groups=groups, next_page_token=token)
 
     async def TrashDuplicate(self, request: pb.TrashDuplicateRequest, caller: Caller) -> pb.TrashDuplicateResponse:

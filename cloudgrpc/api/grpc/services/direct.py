@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeVar
 
-from cloudgrpc.actions.transfers.direct_uploads import Delivery
+from cloudgrpc.actions.transfers.direct_uploads import DeliveredChunk
 from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.upload import valid_upload_id
+from cloudgrpc.api.grpc.services.upload import parse_upload_id
 from cloudgrpc.chunks.base import check_id
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import InvalidField
@@ -52,7 +52,7 @@ class DirectService:
     async def ListDirectNodes(self, _request: pb.ListDirectNodesRequest, _caller: Caller) -> pb.ListDirectNodesResponse:
         return pb.ListDirectNodesResponse(
             success=True,
-            nodes=[_node(*one) for one in (await self._nodes.current()).items()],
+            nodes=[_direct_node(*item) for item in (await self._nodes.current()).items()],
             authorities=self._tls().roots if self._tls else b"",
             online_nodes=len(await self._nodes.online()),
         )
@@ -68,45 +68,45 @@ class DirectService:
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
         if request.doubted_node_id:
-            await self._reading.doubt(opened, request.doubted_node_id)
+            await self._reading.verify_copy(opened, request.doubted_node_id)
             return pb.GetDownloadTicketsResponse(success=True)
-        return _response(pb.GetDownloadTicketsResponse, await self._reading.tickets(opened))
+        return _build_tickets_response(pb.GetDownloadTicketsResponse, await self._reading.issue_tickets(opened))
 
     async def GetUploadTickets(
         self, request: pb.GetUploadTicketsRequest, caller: Caller
     ) -> pb.GetUploadTicketsResponse:
         positions = range(request.first, request.first + request.count)
         avoided = set(request.avoided_node_ids[:MAX_NODES])
-        return _response(
+        return _build_tickets_response(
             pb.GetUploadTicketsResponse,
-            await self._writing.tickets(caller, valid_upload_id(request.upload_id), positions, avoided),
+            await self._writing.issue_tickets(caller, parse_upload_id(request.upload_id), positions, avoided),
         )
 
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, caller: Caller) -> pb.RecordReceiptsResponse:
         """Record the chunks a client has sent to nodes, and return the IDs of any that didn't reach quorum."""
         if len(request.chunks) > PAGE_CHUNKS:
             raise InvalidField(field="chunks", reason=f"must contain at most {PAGE_CHUNKS} items per request")
-        upload_id = valid_upload_id(request.upload_id)
-        deliveries = [_delivery(one) for one in request.chunks]
+        upload_id = parse_upload_id(request.upload_id)
+        deliveries = [_parse_delivery(chunk) for chunk in request.chunks]
         failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])
         return pb.RecordReceiptsResponse(success=True, failed_chunk_ids=failed)
 
 
-def _delivery(chunk: pb.ChunkReceipts) -> Delivery:
-    receipts = {one.node_id: one.receipt for one in chunk.receipts[:MAX_NODES]}
-    return Delivery(check_id(chunk.chunk_id), check_id(chunk.checksum, "checksum"), receipts)
+def _parse_delivery(chunk: pb.ChunkReceipts) -> DeliveredChunk:
+    receipts = {ack.node_id: ack.receipt for ack in chunk.receipts[:MAX_NODES]}
+    return DeliveredChunk(check_id(chunk.chunk_id), check_id(chunk.checksum, "checksum"), receipts)
 
 
-def _node(node_id: str, access: DirectAccess) -> pb.DirectNode:
+def _direct_node(node_id: str, access: DirectAccess) -> pb.DirectNode:
     name = node_identity(node_id).host
     return pb.DirectNode(node_id=node_id, host=access.host, port=access.port, certificate_name=name)
 
 
-def _response(kind: type[Tickets], page: TicketPage) -> Tickets:
+def _build_tickets_response(kind: type[Tickets], page: TicketPage) -> Tickets:
     response = kind(success=True, data_key=page.data_key)
     for chunk in page.chunks:
         tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets
-        for one in chunk.tickets:
-            node = _node(one.node_id, one.access)
-            tickets.add(node=node, ticket=one.ticket, is_spare=one.is_spare, onward=one.onward)
+        for ticket in chunk.tickets:
+            node = _direct_node(ticket.node_id, ticket.access)
+            tickets.add(node=node, ticket=ticket.ticket, is_spare=ticket.is_spare, onward=ticket.onward)
     return response

@@ -6,27 +6,27 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import grpc
 
-from cloudgrpc.actions.files.searching import Question
+from cloudgrpc.actions.files.file_search import SearchTerms
 from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
-from cloudgrpc.api.grpc.services.hiding import HidingCalls
-from cloudgrpc.api.grpc.services.on_this_day import OnThisDayCalls
+from cloudgrpc.api.grpc.services.hidden_photos import HiddenPhotoRpcs
+from cloudgrpc.api.grpc.services.on_this_day import OnThisDayRpcs
 from cloudgrpc.core.photos.captions import Caption
 from cloudgrpc.core.photos.search import PhotoSearch
-from cloudgrpc.core.units import micros_of
+from cloudgrpc.core.units import parse_timestamp_us
 from cloudgrpc.errors import CloudError, ListTooLong
-from cloudgrpc.meta.files.changes import Move, Removal
-from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.changes import DeleteConditions, MoveTarget
+from cloudgrpc.meta.files.copying import CopyTarget
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.network import rpc
 from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.files.file_search import FileSearch
     from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.files.searching import Searching
-    from cloudgrpc.actions.photos.hiding import Hiding
-    from cloudgrpc.actions.photos.on_this_day import OnThisDay
-    from cloudgrpc.actions.sharing.sharing import Sharing
+    from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
+    from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
+    from cloudgrpc.actions.sharing.sharing import ShareManager
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.actions.transfers.small_uploads import SmallUploads
@@ -34,14 +34,14 @@ if TYPE_CHECKING:
     from cloudgrpc.api.calls import AdaptAdvice
     from cloudgrpc.api.grpc.services.upload_stream import MessageStream
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.searching import Found
+    from cloudgrpc.meta.files.file_search import SearchHit
 
 Context = grpc.aio.ServicerContext[Any, Any]
-NEWEST_SHARES = 12
+MAX_NEWEST_SHARES = 12
 ListResponse = TypeVar("ListResponse", pb.ListFilesResponse, pb.GetSharedFilesResponse)
 
 
-class FileService(HidingCalls, OnThisDayCalls):
+class FileService(HiddenPhotoRpcs, OnThisDayRpcs):
     def __init__(
         self,
         files: Files,
@@ -50,10 +50,10 @@ class FileService(HidingCalls, OnThisDayCalls):
         small_uploads: SmallUploads,
         small_downloads: SmallDownloads,
         downloads: Downloads,
-        sharing: Sharing,
-        searching: Searching,
-        on_this_day: OnThisDay,
-        hiding: Hiding,
+        sharing: ShareManager,
+        searching: FileSearch,
+        on_this_day: OnThisDayPhotos,
+        hiding: HiddenPhotos,
         adapt_advice: AdaptAdvice,
     ) -> None:
         self._adapt_advice = adapt_advice
@@ -70,32 +70,32 @@ class FileService(HidingCalls, OnThisDayCalls):
     async def UploadFile(
         self, metadata: pb.FileMetadata, caller: Caller, messages: MessageStream
     ) -> pb.UploadFileResponse:
-        answer = await self._uploads.upload(upload_stream.request_of(caller, metadata), messages.data)
+        result = await self._uploads.upload(upload_stream.parse_request(caller, metadata), messages.data)
         return pb.UploadFileResponse(
             success=True,
             message=f"{metadata.filename} was uploaded.",
-            file_id=answer.file_id,
-            chunks_stored=answer.chunks_stored,
-            checksum=answer.digest,
-            version=answer.version,
+            file_id=result.file_id,
+            chunks_stored=result.chunks_stored,
+            checksum=result.digest,
+            version=result.version,
         )
 
     async def UploadFiles(self, request: pb.UploadFilesRequest, caller: Caller) -> pb.UploadFilesResponse:
-        small_files.check(request)
-        files = [small_files.small_file(caller, file) for file in request.files]
+        small_files.check_batch(request)
+        files = [small_files.parse_file(caller, file) for file in request.files]
         outcomes = await self._small_uploads.upload(caller.account_id, files)
         for outcome in outcomes:
             if isinstance(outcome, CloudError):
                 await self._adapt_advice(outcome)
-        return pb.UploadFilesResponse(success=True, outcomes=map(small_files.outcome, outcomes))
+        return pb.UploadFilesResponse(success=True, outcomes=map(small_files.upload_outcome, outcomes))
 
     async def DownloadFile(self, request: pb.DownloadFileRequest, caller: Caller, context: Context) -> None:
         """Stream a file. This writes to the context instead of yielding, so it can detect a stalled reader."""
         length = request.length if request.HasField("length") else None
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, length)
-        info = serializers.info(opened.file, opened.offset, opened.length)
-        info.suits_direct = opened.suits_direct
+        info = serializers.file_info(opened.file, opened.offset, opened.length)
+        info.suits_direct = opened.can_download_directly
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
         # For a large encrypted range, a client that prefers direct downloads gets no content here and fetches it from
         # the nodes instead.
@@ -103,8 +103,8 @@ class FileService(HidingCalls, OnThisDayCalls):
             await self._downloads.send(opened, lambda piece: context.write(pack_data(piece)))
 
     async def DownloadFiles(self, request: pb.DownloadFilesRequest, caller: Caller) -> pb.DownloadFilesResponse:
-        found = await self._small_downloads.download(caller, small_files.file_ids(request))
-        return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded(*one) for one in found])
+        downloads = await self._small_downloads.download(caller, small_files.file_ids(request))
+        return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded_file(*item) for item in downloads])
 
     async def ListFiles(self, request: pb.ListFilesRequest, caller: Caller) -> pb.ListFilesResponse:
         """Return a page of a folder's entries, or just its change token if that matches `known_stamp`.
@@ -114,14 +114,16 @@ class FileService(HidingCalls, OnThisDayCalls):
         """
         folder_id = serializers.folder_id(request.folder_id)
         # Read the change token before the listing. If the folder changes in between, the next token will differ.
-        stamp = await self._files.stamp(caller, folder_id) if request.with_stamp or request.known_stamp else ""
-        if stamp and stamp == request.known_stamp:
-            return pb.ListFilesResponse(success=True, stamp=stamp)
+        change_token = (
+            await self._files.get_change_token(caller, folder_id) if request.with_stamp or request.known_stamp else ""
+        )
+        if change_token and change_token == request.known_stamp:
+            return pb.ListFilesResponse(success=True, stamp=change_token)
         if request.is_brief and request.page_size and not (request.include_deleted or request.name_prefix):
-            brief, token = await self._files.list_briefly(
+            brief, token = await self._files.list_brief(
                 caller, folder_id, request.page_size, request.page_token, is_natural=request.natural_order
             )
-            return _check_size(serializers.brief_list(brief, token, stamp))
+            return _check_size(serializers.brief_list(brief, token, change_token))
         page, token = await self._files.list(
             caller,
             folder_id,
@@ -136,15 +138,17 @@ class FileService(HidingCalls, OnThisDayCalls):
         response = pb.ListFilesResponse(
             success=True,
             files=[serializers.file_entry(file, with_author=request.with_authors) for file in page.files],
-            folders=[serializers.folder_entry(folder, with_stamp=bool(stamp)) for folder in page.folders],
+            folders=[serializers.folder_entry(folder, with_stamp=bool(change_token)) for folder in page.folders],
             next_page_token=token,
-            stamp=stamp,
+            stamp=change_token,
             rename_count=page.rename_count,
             side_file_count=page.side_file_count,
         )
         if request.with_shares and not folder_id:
-            shares, _ = await self._sharing.with_me(caller, NEWEST_SHARES, "", "accepted")
-            response.has_waiting_shares = bool((await self._sharing.with_me(caller, NEWEST_SHARES, "", "waiting"))[0])
+            shares, _ = await self._sharing.list_received(caller, MAX_NEWEST_SHARES, "", "accepted")
+            response.has_waiting_shares = bool(
+                (await self._sharing.list_received(caller, MAX_NEWEST_SHARES, "", "waiting"))[0]
+            )
             response.newest_shares.extend(map(serializers.shared_file, shares))
         return _check_size(response)
 
@@ -159,48 +163,48 @@ class FileService(HidingCalls, OnThisDayCalls):
             caller,
             serializers.folder_id(request.parent_folder_id),
             request.folder_name,
-            serializers.attributes(request),
+            serializers.parse_attributes(request),
         )
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
     async def DeleteFile(self, request: pb.DeleteFileRequest, caller: Caller) -> pb.DeleteFileResponse:
-        how = Removal(expected_version=serializers.expected_version(request), if_match=request.if_match)
+        removal = DeleteConditions(expected_version=serializers.expected_version(request), if_match=request.if_match)
         file_id = serializers.file_id(request.file_id)
-        is_trashed = await self._files.delete(caller, file_id, how, permanent=request.permanent)
+        is_trashed = await self._files.delete(caller, file_id, removal, permanent=request.permanent)
         return pb.DeleteFileResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def DeleteFolder(self, request: pb.DeleteFolderRequest, caller: Caller) -> pb.DeleteFolderResponse:
-        how = Removal(is_of_folder=True, only_empty=not request.recursive, if_match=request.if_match)
-        folder_id = serializers.file_id(request.folder_id, how.what)
-        is_trashed = await self._files.delete(caller, folder_id, how, permanent=request.permanent)
+        removal = DeleteConditions(is_of_folder=True, only_empty=not request.recursive, if_match=request.if_match)
+        folder_id = serializers.file_id(request.folder_id, removal.kind_label)
+        is_trashed = await self._files.delete(caller, folder_id, removal, permanent=request.permanent)
         return pb.DeleteFolderResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def MoveFile(self, request: pb.MoveFileRequest, caller: Caller) -> pb.MoveFileResponse:
-        to = Move(
+        target = MoveTarget(
             serializers.folder_id(request.target_folder_id), request.new_name, serializers.expected_version(request)
         )
-        path = await self._files.move(caller, serializers.file_id(request.file_id), to)
+        path = await self._files.move(caller, serializers.file_id(request.file_id), target)
         return pb.MoveFileResponse(success=True, message=f"Moved to {path}.")
 
     async def RenameFile(self, request: pb.RenameFileRequest, caller: Caller) -> pb.RenameFileResponse:
-        to = Move(None, request.new_name, serializers.expected_version(request))
-        path = await self._files.move(caller, serializers.file_id(request.file_id), to)
+        target = MoveTarget(None, request.new_name, serializers.expected_version(request))
+        path = await self._files.move(caller, serializers.file_id(request.file_id), target)
         return pb.RenameFileResponse(success=True, message=f"Renamed to {path}.")
 
     async def SetAttributes(self, request: pb.SetAttributesRequest, caller: Caller) -> pb.SetAttributesResponse:
         entry_id = serializers.file_id(request.file_id)
-        attributes = serializers.attributes(request)
+        attributes = serializers.parse_attributes(request)
         await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
         return pb.SetAttributesResponse(success=True, message="Attributes saved.")
 
     async def CopyFile(self, request: pb.CopyFileRequest, caller: Caller) -> pb.CopyFileResponse:
-        to = CopyTo(
+        target = CopyTarget(
             serializers.folder_id(request.target_folder_id),
             request.new_name,
             replace=request.replace,
             expected_version=serializers.expected_version(request),
         )
-        copied = await self._files.copy(caller, serializers.file_id(request.file_id), to)
+        copied = await self._files.copy(caller, serializers.file_id(request.file_id), target)
         return pb.CopyFileResponse(
             success=True,
             message=f"Copied {copied.files} files and {copied.folders} folders.",
@@ -212,19 +216,19 @@ class FileService(HidingCalls, OnThisDayCalls):
 
     async def ResolvePath(self, request: pb.ResolvePathRequest, caller: Caller) -> pb.ResolvePathResponse:
         # With `loosely`, names also match if they differ only in the type of space or in text direction marks.
-        found = await self._files.resolve(
+        resolved = await self._files.resolve(
             caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
         )
         response = pb.ResolvePathResponse(
             success=True,
-            path=found.reached.path,
-            owner_email=found.reached.owner_email,
-            permission=found.reached.permission,
+            path=resolved.reached.path,
+            owner_email=resolved.reached.owner_email,
+            permission=resolved.reached.permission,
             # The API refers to a share's ID as its token.
-            share_token=found.reached.share_id,
-            has_members=request.with_members and await self._sharing.has_members(found.reached),
+            share_token=resolved.reached.share_id,
+            has_members=request.with_members and await self._sharing.has_members(resolved.reached),
             # A folder's change token changes whenever anything in it or below it changes.
-            **serializers.entry(found.entry, with_stamp=True),
+            **serializers.entry(resolved.entry, with_stamp=True),
         )
         if request.HasField("listing") and response.HasField("folder"):
             request.listing.folder_id = response.folder.folder_id
@@ -232,7 +236,7 @@ class FileService(HidingCalls, OnThisDayCalls):
         return response
 
     async def SearchFiles(self, request: pb.SearchFilesRequest, caller: Caller) -> pb.SearchFilesResponse:
-        query = Question(
+        query = SearchTerms(
             request.name,
             request.kind,
             request.mime_type,
@@ -240,63 +244,69 @@ class FileService(HidingCalls, OnThisDayCalls):
             request.newer_than,
             request.without_hidden_photos,
         )
-        found, token = await self._searching.search(
+        hits, token = await self._searching.search(
             caller, serializers.folder_id(request.folder_id), query, request.page_size, request.page_token
         )
-        return pb.SearchFilesResponse(success=True, found=map(serializers.found_entry, found), next_page_token=token)
+        return pb.SearchFilesResponse(success=True, found=map(serializers.found_entry, hits), next_page_token=token)
 
     async def ListPhotoMonths(self, request: pb.ListPhotoMonthsRequest, caller: Caller) -> pb.ListPhotoMonthsResponse:
-        wanted = PhotoFilter(
+        photo_filter = PhotoFilter(
             serializers.folder_id(request.folder_id),
             request.only_favourites,
             joins_live_photos=request.join_live_photos,
-            search=_photo_search(request.search),
+            search=_parse_photo_search(request.search),
         )
         # As in ListFiles, read the change token first so that it's never newer than the listing.
-        stamp = await self._files.stamp(caller, wanted.folder_id)
-        months = await self._searching.photo_months(caller, wanted)
+        change_token = await self._files.get_change_token(caller, photo_filter.folder_id)
+        months = await self._searching.list_photo_months(caller, photo_filter)
         return pb.ListPhotoMonthsResponse(
-            success=True, stamp=stamp, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]
+            success=True,
+            stamp=change_token,
+            months=[pb.PhotoMonth(month=month, count=count) for month, count in months],
         )
 
     async def ListPhotos(self, request: pb.ListPhotosRequest, caller: Caller) -> pb.ListPhotosResponse:
-        wanted = PhotoFilter(
+        photo_filter = PhotoFilter(
             serializers.folder_id(request.folder_id),
             request.only_favourites,
-            since=micros_of(request.since, "since") if request.since else None,
-            before=micros_of(request.before, "before") if request.before else None,
+            since=parse_timestamp_us(request.since, "since") if request.since else None,
+            before=parse_timestamp_us(request.before, "before") if request.before else None,
             joins_live_photos=request.join_live_photos,
-            search=_photo_search(request.search),
+            search=_parse_photo_search(request.search),
         )
         return pb.ListPhotosResponse(
-            **_found_page(*await self._searching.photos(caller, wanted, request.page_size, request.page_token))
+            **_page_fields(
+                *await self._searching.list_photos(caller, photo_filter, request.page_size, request.page_token)
+            )
         )
 
     async def GetPhotoDetails(self, request: pb.GetPhotoDetailsRequest, caller: Caller) -> pb.GetPhotoDetailsResponse:
-        details = await self._searching.photo_details(caller, serializers.file_id(request.file_id))
+        details = await self._searching.get_photo_details(caller, serializers.file_id(request.file_id))
         caption = pb.PhotoCaption(file_id=request.file_id, text=details.caption.text, people=details.caption.people)
         motions = map(serializers.file_entry, details.motions)
         return pb.GetPhotoDetailsResponse(success=True, caption=caption, motions=motions)
 
     async def SetCaptions(self, request: pb.SetCaptionsRequest, caller: Caller) -> pb.SetCaptionsResponse:
-        captions = {serializers.file_id(one.file_id): Caption(one.text, tuple(one.people)) for one in request.captions}
+        captions = {
+            serializers.file_id(item.file_id): Caption(item.text, tuple(item.people)) for item in request.captions
+        }
         skipped_ids = await self._searching.set_captions(caller, captions, keeps_existing=request.keeps_existing)
         return pb.SetCaptionsResponse(success=True, skipped_ids=skipped_ids)
 
     async def SetPhotoDate(self, request: pb.SetPhotoDateRequest, caller: Caller) -> pb.SetPhotoDateResponse:
-        taken_at = micros_of(request.taken_at, "taken_at") if request.taken_at else None
+        taken_at = parse_timestamp_us(request.taken_at, "taken_at") if request.taken_at else None
         file_id = serializers.file_id(request.file_id)
         await self._searching.set_photo_date(caller, file_id, taken_at, keeps_correction=request.keeps_correction)
         return pb.SetPhotoDateResponse(success=True)
 
     async def ListRecentFiles(self, request: pb.ListRecentFilesRequest, caller: Caller) -> pb.ListRecentFilesResponse:
         return pb.ListRecentFilesResponse(
-            **_found_page(*await self._searching.recent(caller, request.page_size, request.page_token))
+            **_page_fields(*await self._searching.list_recent(caller, request.page_size, request.page_token))
         )
 
     async def ListFavourites(self, request: pb.ListFavouritesRequest, caller: Caller) -> pb.ListFavouritesResponse:
         return pb.ListFavouritesResponse(
-            **_found_page(*await self._searching.favourites(caller, request.page_size, request.page_token))
+            **_page_fields(*await self._searching.list_favourites(caller, request.page_size, request.page_token))
         )
 
     async def SetFavourite(self, request: pb.SetFavouriteRequest, caller: Caller) -> pb.SetFavouriteResponse:
@@ -316,20 +326,22 @@ class FileService(HidingCalls, OnThisDayCalls):
         return pb.ShareFileResponse(success=True, message=f"Shared with {request.share_with_email}.", share_token=token)
 
     async def GetSharedFiles(self, request: pb.GetSharedFilesRequest, caller: Caller) -> pb.GetSharedFilesResponse:
-        found, token = await self._sharing.with_me(caller, request.page_size, request.page_token, request.consent)
+        shares, token = await self._sharing.list_received(
+            caller, request.page_size, request.page_token, request.consent
+        )
         return _check_size(
             pb.GetSharedFilesResponse(
-                success=True, shared_files=map(serializers.shared_file, found), next_page_token=token
+                success=True, shared_files=map(serializers.shared_file, shares), next_page_token=token
             )
         )
 
 
-def _photo_search(given: pb.PhotoSearch) -> PhotoSearch:
-    return PhotoSearch(given.words, given.kind, given.year, given.month, given.day).check()
+def _parse_photo_search(search: pb.PhotoSearch) -> PhotoSearch:
+    return PhotoSearch(search.words, search.kind, search.year, search.month, search.day).check()
 
 
-def _found_page(found: list[Found], token: str) -> dict[str, Any]:
-    return {"success": True, "found": map(serializers.found_entry, found), "next_page_token": token}
+def _page_fields(entries: list[SearchHit], token: str) -> dict[str, Any]:
+    return {"success": True, "found": map(serializers.found_entry, entries), "next_page_token": token}
 
 
 def _deletion_message(is_trashed: bool) -> str:

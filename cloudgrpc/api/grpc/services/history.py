@@ -6,28 +6,33 @@ import json
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.notices import NoticeCalls
-from cloudgrpc.core.files.rewinding import Options
-from cloudgrpc.core.units import micros_of, rfc3339
+from cloudgrpc.api.grpc.services.notifications import NotificationRpcs
+from cloudgrpc.core.files.rewind_planner import RewindOptions
+from cloudgrpc.core.units import parse_timestamp_us, rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.accounts.notice_lists import NoticeLists
-    from cloudgrpc.actions.events.history import History
+    from cloudgrpc.actions.accounts.notification_lists import NotificationLists
+    from cloudgrpc.actions.events.history import AccountHistory
     from cloudgrpc.actions.files.rewinds import Rewinds
     from cloudgrpc.actions.files.trash import Trash, TrashedEntry
-    from cloudgrpc.actions.files.versions import Versions
+    from cloudgrpc.actions.files.versions import FileVersions
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.events.history import Happening
+    from cloudgrpc.meta.events.history import HistoryEvent
     from cloudgrpc.meta.files.losses import Loss
-    from cloudgrpc.meta.files.versions import Content
+    from cloudgrpc.meta.files.versions import ListedVersion
 
 
-class HistoryService(NoticeCalls):
+class HistoryService(NotificationRpcs):
     def __init__(
-        self, trash: Trash, versions: Versions, history: History, rewinds: Rewinds, notices: NoticeLists
+        self,
+        trash: Trash,
+        versions: FileVersions,
+        history: AccountHistory,
+        rewinds: Rewinds,
+        notices: NotificationLists,
     ) -> None:
         self._notices = notices
         self._rewinds = rewinds
@@ -41,14 +46,14 @@ class HistoryService(NoticeCalls):
 
     async def RestoreFile(self, request: pb.RestoreFileRequest, caller: Caller) -> pb.RestoreFileResponse:
         folder_id = serializers.folder_id(request.target_folder_id) if request.HasField("target_folder_id") else None
-        place = RestoreTarget(folder_id, request.new_name, request.make_room)
-        path = await self._trash.restore(caller, serializers.file_id(request.file_id), place)
+        target = RestoreTarget(folder_id, request.new_name, request.make_room)
+        path = await self._trash.restore(caller, serializers.file_id(request.file_id), target)
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
     async def RestoreSince(self, request: pb.RestoreSinceRequest, caller: Caller) -> pb.RestoreSinceResponse:
-        done = await self._trash.restore_since(caller, micros_of(request.since, "since"), request.key_id)
+        result = await self._trash.restore_since(caller, parse_timestamp_us(request.since, "since"), request.key_id)
         return pb.RestoreSinceResponse(
-            success=True, restored=done.entries, displaced=done.displaced, failed=done.failed
+            success=True, restored=result.entries, displaced=result.displaced, failed=result.failed
         )
 
     async def PreviewRewind(self, request: pb.PreviewRewindRequest, caller: Caller) -> pb.PreviewRewindResponse:
@@ -56,9 +61,9 @@ class HistoryService(NoticeCalls):
 
         `reaches_others` means that a file or folder would reappear in a link or share.
         """
-        moment = micros_of(request.moment, "moment") if request.moment else None
+        target_at = parse_timestamp_us(request.moment, "moment") if request.moment else None
         preview = await self._rewinds.preview(
-            caller, serializers.folder_id(request.folder_id), moment, _options(request.options)
+            caller, serializers.folder_id(request.folder_id), target_at, _parse_options(request.options)
         )
         return pb.PreviewRewindResponse(
             success=True,
@@ -67,8 +72,10 @@ class HistoryService(NoticeCalls):
             last_rewound_at=rfc3339(preview.last_began_at) if preview.last_began_at else "",
             counts=preview.counts,
             changes=[
-                pb.RewindChange(action=one.action, path=one.path, is_folder=one.is_folder, source=one.source)
-                for one in preview.changes
+                pb.RewindChange(
+                    action=change.action, path=change.path, is_folder=change.is_folder, source=change.source
+                )
+                for change in preview.changes
             ],
             amounts={
                 action: pb.RewindAmount(files=amount.file_count, bytes=amount.size_bytes)
@@ -85,8 +92,10 @@ class HistoryService(NoticeCalls):
             outcome = await self._rewinds.resume(caller, request.rewind_id)
         else:
             folder_id = serializers.folder_id(request.folder_id)
-            moment = micros_of(request.moment, "moment")
-            outcome = await self._rewinds.rewind(caller, folder_id, moment, _options(request.options), request.if_match)
+            target_at = parse_timestamp_us(request.moment, "moment")
+            outcome = await self._rewinds.rewind(
+                caller, folder_id, target_at, _parse_options(request.options), request.if_match
+            )
         return pb.RewindResponse(
             success=True, left=outcome.left_count, is_finished=outcome.is_finished, rewind_id=outcome.rewind_id
         )
@@ -140,17 +149,17 @@ class HistoryService(NoticeCalls):
     async def DeleteOlderVersions(
         self, request: pb.DeleteOlderVersionsRequest, caller: Caller
     ) -> pb.DeleteOlderVersionsResponse:
-        deleted = await self._versions.delete_older(caller, serializers.folder_id(request.file_id), request.if_match)
+        deleted = await self._versions.delete_previous(caller, serializers.folder_id(request.file_id), request.if_match)
         return pb.DeleteOlderVersionsResponse(success=True, versions=deleted.versions, bytes=deleted.freed_bytes)
 
     async def ListHistory(self, request: pb.ListHistoryRequest, caller: Caller) -> pb.ListHistoryResponse:
         folder_id = serializers.folder_id(request.folder_id)
-        found, token = await self._history.happenings(caller, request.page_size, request.page_token, folder_id)
-        return pb.ListHistoryResponse(success=True, entries=map(_history_entry, found), next_page_token=token)
+        events, token = await self._history.list_events(caller, request.page_size, request.page_token, folder_id)
+        return pb.ListHistoryResponse(success=True, entries=map(_history_entry, events), next_page_token=token)
 
 
-def _options(options: pb.RewindOptions) -> Options:
-    return Options(reveals=options.reveal, trashes_photos=options.trash_photos)
+def _parse_options(options: pb.RewindOptions) -> RewindOptions:
+    return RewindOptions(reveals=options.reveal, trashes_photos=options.trash_photos)
 
 
 def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
@@ -179,7 +188,7 @@ def _loss(loss: Loss) -> pb.Loss:
     )
 
 
-def _version_entry(content: Content) -> pb.VersionEntry:
+def _version_entry(content: ListedVersion) -> pb.VersionEntry:
     """Serialize one version of a file.
 
     An extra version is kept beyond the version limit while there is free storage, and doesn't count towards the quota.
@@ -200,13 +209,13 @@ def _version_entry(content: Content) -> pb.VersionEntry:
     )
 
 
-def _history_entry(happening: Happening) -> pb.HistoryEntry:
-    details = json.dumps(happening.details, ensure_ascii=False)
+def _history_entry(event: HistoryEvent) -> pb.HistoryEntry:
+    details = json.dumps(event.details, ensure_ascii=False)
     return pb.HistoryEntry(
-        event_type=happening.kind,
-        timestamp=rfc3339(happening.at),
-        message=happening.message,
+        event_type=event.kind,
+        timestamp=rfc3339(event.at),
+        message=event.message,
         details=details,
-        coded=pb.Coded(code=happening.code, facts=details) if happening.code else None,
-        by_email=happening.by_email,
+        coded=pb.Coded(code=event.code, facts=details) if event.code else None,
+        by_email=event.by_email,
     )

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.joining import Joining
+    from cloudgrpc.actions.nodes.joining import NodeCertificates
 
 
 class JoinService:
-    def __init__(self, joining: Joining) -> None:
+    def __init__(self, joining: NodeCertificates) -> None:
         self._joining = joining
 
     async def Join(self, request: pb.JoinRequest, _caller: None) -> pb.JoinResponse:

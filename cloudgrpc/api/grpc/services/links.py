@@ -11,13 +11,13 @@ from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.links.links import Links
+    from cloudgrpc.actions.links.links import PublicLinks
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.links.links import ListedLink
 
 
-class LinkCalls:
-    _links: Links
+class LinkRpcs:
+    _links: PublicLinks
 
     async def CreateLink(self, request: pb.CreateLinkRequest, caller: Caller) -> pb.CreateLinkResponse:
         album_id = request.album_id
@@ -25,12 +25,12 @@ class LinkCalls:
         if sum(map(bool, (request.file_id, album_id, entry_ids))) > 1:
             raise InvalidField(field="file_id", reason="specify only one of file_id, file_ids or album_id")
         entry_id = "" if album_id or entry_ids else serializers.file_id(request.file_id)
-        options = _options(request.options)
+        options = _parse_options(request.options)
         link = await self._links.create(caller, entry_id, options, album_id=album_id, entry_ids=entry_ids)
         return pb.CreateLinkResponse(success=True, link=link_info(link, self._links.address(link)))
 
     async def ChangeLink(self, request: pb.ChangeLinkRequest, caller: Caller) -> pb.ChangeLinkResponse:
-        link = await self._links.change(caller, request.link_id, _options(request.options))
+        link = await self._links.change(caller, request.link_id, _parse_options(request.options))
         return pb.ChangeLinkResponse(success=True, link=link_info(link, self._links.address(link)))
 
     async def EndLink(self, request: pb.EndLinkRequest, caller: Caller) -> pb.EndLinkResponse:
@@ -38,8 +38,8 @@ class LinkCalls:
         return pb.EndLinkResponse(success=True)
 
     async def GetInvitation(self, request: pb.GetInvitationRequest, caller: Caller) -> pb.GetInvitationResponse:
-        found = await self._links.invitation(caller, request.link)
-        return pb.GetInvitationResponse(success=True, **asdict(found))
+        invitation = await self._links.get_invitation(caller, request.link)
+        return pb.GetInvitationResponse(success=True, **asdict(invitation))
 
     async def JoinFolder(self, request: pb.JoinFolderRequest, caller: Caller) -> pb.JoinFolderResponse:
         joined = await self._links.join(caller, request.link)
@@ -47,10 +47,12 @@ class LinkCalls:
 
     async def ListLinks(self, request: pb.ListLinksRequest, caller: Caller) -> pb.ListLinksResponse:
         entry_id = serializers.file_id(request.file_id) if request.file_id else ""
-        found, token = await self._links.mine(caller, entry_id, request.page_size, request.page_token, request.album_id)
+        links, token = await self._links.list_own(
+            caller, entry_id, request.page_size, request.page_token, request.album_id
+        )
         return pb.ListLinksResponse(
             success=True,
-            links=[link_info(link, self._links.address(link)) for link in found],
+            links=[link_info(link, self._links.address(link)) for link in links],
             next_page_token=token,
             enabled=self._links.is_enabled,
             max_days=self._links.policy.max_days,
@@ -86,5 +88,5 @@ def link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
     )
 
 
-def _options(options: pb.LinkOptions) -> dict[str, Any]:
+def _parse_options(options: pb.LinkOptions) -> dict[str, Any]:
     return {field.name: value for field, value in options.ListFields()}

@@ -6,14 +6,14 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote
 
-from cloudgrpc.actions.nodes.refusals import Refused
-from cloudgrpc.api.grpc.identities import CALLER, node_named
+from cloudgrpc.actions.nodes.rejected_requests import RejectedRequest
+from cloudgrpc.api.grpc.identities import CALLER, get_claimed_node_id
 from cloudgrpc.core.nodes import problems
-from cloudgrpc.core.nodes.node_registration import MAX_BYTES, check_introduction, could_be_a_node, reason_line
+from cloudgrpc.core.nodes.node_registration import MAX_BYTES, has_valid_ids, sanitise_line, validate_registration
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.nodes.upgrades import Report
+from cloudgrpc.core.nodes.upgrades import UpgradeReport
 from cloudgrpc.errors import IdentityWrong, NodeUnknown
-from cloudgrpc.network.tunnels import Origin
+from cloudgrpc.network.tunnels import TunnelOrigin
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer
 
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
 
     import grpc
 
-    from cloudgrpc.actions.clock_watch import ClockWatch
+    from cloudgrpc.actions.clock_monitor import ClockMonitor
     from cloudgrpc.actions.database.cluster_choice import ClusterChoice
     from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.actions.events.audit import Audit
-    from cloudgrpc.actions.nodes.former_names import FormerNames
+    from cloudgrpc.actions.events.audit import RequestAudit
     from cloudgrpc.actions.nodes.gateway_list import GatewayList
-    from cloudgrpc.actions.nodes.joining import Joining
-    from cloudgrpc.actions.nodes.kit_delivery import KitDelivery
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.hostname_changes import HostnameChanges
+    from cloudgrpc.actions.nodes.joining import NodeCertificates
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.actions.nodes.recovery_kit_delivery import RecoveryKitDelivery
     from cloudgrpc.actions.nodes.upgrades import NodeUpgrades
     from cloudgrpc.network.tunnels import Tunnels
 
@@ -40,17 +40,17 @@ if TYPE_CHECKING:
 class NodeService(NodeServiceServicer):
     def __init__(
         self,
-        nodes: Nodes,
-        joining: Joining,
-        audit: Audit,
-        clock: ClockWatch,
+        nodes: NodeRegistry,
+        joining: NodeCertificates,
+        audit: RequestAudit,
+        clock: ClockMonitor,
         *,
         tunnels: Tunnels,
         gateways: GatewayList,
-        names: FormerNames,
+        names: HostnameChanges,
         restore_mode: RestoreMode,
         upgrades: NodeUpgrades,
-        kits: KitDelivery,
+        kits: RecoveryKitDelivery,
         cluster_choice: ClusterChoice,
     ) -> None:
         self._cluster_choice = cluster_choice
@@ -71,7 +71,7 @@ class NodeService(NodeServiceServicer):
         `way` says whether this gateway connects to the node's address or uses tunnels. `peer` is the node's IP address
         as seen by the gateway, which lets the node detect that its router's address has changed.
         """
-        registration = check_introduction(
+        registration = validate_registration(
             node_id=request.node_id,
             instance_id=request.instance_id,
             host=request.host,
@@ -81,14 +81,14 @@ class NodeService(NodeServiceServicer):
             chunk_count=request.chunk_count,
             cpu_cores=request.cpu_cores,
             is_read_only=request.read_only,
-            read_only_reason=_problem(request),
+            read_only_reason=_read_only_reason(request),
             zone=request.zone,
             metrics_address=request.metrics_address,
             machine=request.clock_id,
         )
         await self._cluster_choice.consider(request.cluster_id, registration.instance_id)
         pool, way = await self._nodes.register(registration, request.cluster_id, opens_tunnels=request.opens_tunnels)
-        await self._upgrades.hear(request.node_id, _report(request.program))
+        await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         return pb.RegisterNodeResponse(
             success=True,
             message=f"{request.node_id} was registered.",
@@ -98,7 +98,7 @@ class NodeService(NodeServiceServicer):
             way=way,
             peer=VISITOR.get().host,
             other_gateways=self._gateways.others,
-            revoked_serials=await self._joining.revoked(),
+            revoked_serials=await self._joining.revoked_serials(),
         )
 
     async def Heartbeat(self, request: pb.HeartbeatRequest, _context: Context) -> pb.HeartbeatResponse:
@@ -113,29 +113,33 @@ class NodeService(NodeServiceServicer):
             min(max(0, request.storage_used), MAX_BYTES),
             max(0, request.chunk_count),
             is_read_only=request.read_only,
-            read_only_reason=_problem(request),
+            read_only_reason=_read_only_reason(request),
             # Nodes running 0.1.0 don't send a clock ID, so their IP address identifies the machine instead.
-            machine=reason_line(request.clock_id) or VISITOR.get().host,
+            machine=sanitise_line(request.clock_id) or VISITOR.get().host,
             offered_bytes=min(max(0, request.storage_capacity), MAX_BYTES),
         )
-        self._clock.hear(request.node_id, request.clock_id, request.clock_us)
+        self._clock.record_node_time(request.node_id, request.clock_id, request.clock_us)
         self._audit.reported(
             request.node_id,
-            [Refused(one.error_code, one.message, one.method, one.peer) for one in request.refused],
+            [RejectedRequest(call.error_code, call.message, call.method, call.peer) for call in request.refused],
         )
-        order = await self._upgrades.hear(request.node_id, _report(request.program))
+        order = await self._upgrades.handle_report(request.node_id, _parse_upgrade_report(request.program))
         node = (await self._nodes.view()).get(request.node_id)
-        kit = await self._kits.news(request.kit.kit_id, request.kit.code_made_at) if request.HasField("kit") else b""
+        kit = (
+            await self._kits.get_update(request.kit.kit_id, request.kit.code_made_at)
+            if request.HasField("kit")
+            else b""
+        )
         # The response has no message, because no one reads it and whoever hosts a remote node pays for every byte.
         return pb.HeartbeatResponse(
             success=True,
             sealed_kit=kit,
-            new_host=self._names.new_host(request.node_id, request.gateway_host),
+            new_host=self._names.check_redirect(request.node_id, request.gateway_host),
             is_stopped=await self._restore_mode.is_stopped(),
             upgrade=pb.UpgradeOrder(**asdict(order)) if order else None,
-            authorities=self._joining.news(request.node_id, request.authorities_digest),
-            revoked_serials=await self._joining.revoked(),
-            way=self._nodes.way(node) if node else "",
+            authorities=self._joining.get_ca_update(request.node_id, request.authorities_digest),
+            revoked_serials=await self._joining.revoked_serials(),
+            way=self._nodes.get_route(node) if node else "",
             peer=VISITOR.get().host,
             other_gateways=self._gateways.others,
         )
@@ -146,9 +150,9 @@ class NodeService(NodeServiceServicer):
         The first message identifies which instance of the node's store opened the tunnel. The call lasts until the
         tunnel closes.
         """
-        node_id = node_named(requests, context)
+        node_id = get_claimed_node_id(requests, context)
         hello = await anext(requests, pb.TunnelRequest())
-        if not could_be_a_node(node_id, hello.instance_id):
+        if not has_valid_ids(node_id, hello.instance_id):
             raise NodeUnknown(node_id=node_id)
 
         async def receive() -> bytes | None:
@@ -156,7 +160,7 @@ class NodeService(NodeServiceServicer):
             return None if message is None else message.data
 
         host, _, port = unquote(context.peer()).partition(":")[2].rpartition(":")
-        origin = Origin((node_id, hello.instance_id), hello.dialed, hello.line_id, (host.strip("[]"), int(port)))
+        origin = TunnelOrigin((node_id, hello.instance_id), hello.dialed, hello.line_id, (host.strip("[]"), int(port)))
         await self._tunnels.serve(origin, receive, lambda data: context.write(pb.TunnelResponse(data=data)))
 
     async def RenewCertificate(
@@ -175,10 +179,10 @@ class NodeService(NodeServiceServicer):
         )
 
 
-def _report(program: pb.NodeProgram) -> Report:
-    return Report(reason_line(program.version[:40]), program.stage, reason_line(program.reason))
+def _parse_upgrade_report(program: pb.NodeProgram) -> UpgradeReport:
+    return UpgradeReport(sanitise_line(program.version[:40]), program.stage, sanitise_line(program.reason))
 
 
-def _problem(request: pb.RegisterNodeRequest | pb.HeartbeatRequest) -> str:
+def _read_only_reason(request: pb.RegisterNodeRequest | pb.HeartbeatRequest) -> str:
     coded = request.problem
     return problems.dump(coded.code, coded.facts, request.read_only_reason) if request.read_only else ""

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 
-from cloudgrpc.actions.monitoring.readiness import Ready
+from cloudgrpc.actions.monitoring.readiness import ReadinessResult
 from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
-from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.base import ChunkData
 from cloudgrpc.errors import NodeUnavailable
 from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.wire import pack_retrieve_response, split_data
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.node_disk import NodeDisk
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.system.meters import Meters
+    from cloudgrpc.system.meters import ProcessMetrics
 
     Direct = Callable[[], DirectAccess]
 
@@ -41,7 +41,7 @@ class NodeDiskService(NodeServiceServicer):
     `meters` counts the bytes they write to and read from this disk.
     """
 
-    def __init__(self, disk: NodeDisk, meters: Meters, direct: Direct | None) -> None:
+    def __init__(self, disk: NodeDisk, meters: ProcessMetrics, direct: Direct | None) -> None:
         self._disk = disk
         self._direct = direct
         self._count_in = meters.transferred_bytes.labels("in").inc
@@ -76,13 +76,17 @@ class NodeDiskService(NodeServiceServicer):
         At most one chunk over the limit is unpacked. That's enough to reject the call, and unpacking them all would
         block the event loop.
         """
-        chunks = [Chunk(one.chunk_id, one.chunk_data, one.checksum) for one in request.chunks[: MAX_PUT + 1]]
+        chunks = [
+            ChunkData(chunk.chunk_id, chunk.chunk_data, chunk.checksum) for chunk in request.chunks[: MAX_PUT + 1]
+        ]
         failures = await self._disk.put_each(chunks)
-        self._count_in(sum(len(one.data) for one, failure in zip(chunks, failures, strict=True) if not failure))
+        self._count_in(sum(len(chunk.data) for chunk, failure in zip(chunks, failures, strict=True) if not failure))
         return pb.StoreChunksResponse(success=True, outcomes=map(_outcome, failures))
 
     async def VerifyChunks(self, request: pb.VerifyChunksRequest, context: Context) -> pb.VerifyChunksResponse:
-        verified = await self._disk.verify([(one.chunk_id, one.checksum) for one in request.chunks[: MAX_VERIFY + 1]])
+        verified = await self._disk.verify(
+            [(item.chunk_id, item.checksum) for item in request.chunks[: MAX_VERIFY + 1]]
+        )
         self._count_scrubbed(verified.bytes_read)
         return pb.VerifyChunksResponse(
             success=True, outcomes=map(_outcome, verified.outcomes), bytes_read=verified.bytes_read
@@ -95,9 +99,9 @@ class NodeDiskService(NodeServiceServicer):
         return packed
 
     async def RetrieveChunks(self, request: pb.RetrieveChunksRequest, context: Context) -> pb.RetrieveChunksResponse:
-        found = await self._disk.get_each(request.chunk_ids)
-        self._count_out(sum(len(one.data) for one in found if isinstance(one, Chunk)))
-        return pb.RetrieveChunksResponse(success=True, chunks=map(_retrieved, found))
+        results = await self._disk.get_each(request.chunk_ids)
+        self._count_out(sum(len(result.data) for result in results if isinstance(result, ChunkData)))
+        return pb.RetrieveChunksResponse(success=True, chunks=map(_retrieved_chunk, results))
 
     async def GetDirectAccess(self, request: pb.GetDirectAccessRequest, context: Context) -> pb.GetDirectAccessResponse:
         if self._direct is None:
@@ -122,13 +126,13 @@ class NodeDiskService(NodeServiceServicer):
         return pb.ListChunksResponse(chunk_ids=page.chunk_ids, total_chunks=page.total, next_page_token=page.next_token)
 
     async def DeleteChunks(self, request: pb.DeleteChunksRequest, context: Context) -> pb.DeleteChunksResponse:
-        still_here = await self._disk.delete_many(request.chunk_ids)
-        return pb.DeleteChunksResponse(success=True, failed_chunk_ids=still_here)
+        failed_ids = await self._disk.delete_many(request.chunk_ids)
+        return pb.DeleteChunksResponse(success=True, failed_chunk_ids=failed_ids)
 
     async def CopyChunk(self, request: pb.CopyChunkRequest, context: Context) -> pb.CopyChunkResponse:
-        wanted = Chunk(request.chunk_id, b"", request.checksum)
+        chunk = ChunkData(request.chunk_id, b"", request.checksum)
         source = request.source_node_id, request.source_host, request.source_port
-        self._count_in(await self._disk.copy_here(wanted, *source))
+        self._count_in(await self._disk.copy_from_node(chunk, *source))
         return pb.CopyChunkResponse(success=True)
 
 
@@ -147,9 +151,9 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
     def open(self) -> None:
         self._opened.set()
 
-    async def look(self) -> Ready:
+    async def check_readiness(self) -> ReadinessResult:
         is_open = self._opened.is_set()
-        return Ready(is_open, is_open, [] if is_open else ["This node hasn't joined its cluster yet."])
+        return ReadinessResult(is_open, is_open, [] if is_open else ["This node hasn't joined its cluster yet."])
 
     async def intercept_service(
         self, continuation: Callable[[grpc.HandlerCallDetails], Awaitable[Handler]], details: grpc.HandlerCallDetails
@@ -157,23 +161,27 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
         handler = await continuation(details)
         target_node = next((value for key, value in details.invocation_metadata or () if key == NODE_KEY), "")
         if handler is not None and target_node not in {"", self._node_id}:
-            return _refusing(
+            return _make_rejecting_handler(
                 NodeUnavailable(node_id=str(target_node), reason=f"its address is in use by node {self._node_id}")
             )
         if handler is None or not str(details.method).startswith(f"/{SERVICE}/"):
             return handler
-        if not await self._is_open():
-            return _refusing(NodeUnavailable(node_id=self._node_id, reason="it hasn't joined its cluster yet"))
+        if not await self._wait_until_open():
+            return _make_rejecting_handler(
+                NodeUnavailable(node_id=self._node_id, reason="it hasn't joined its cluster yet")
+            )
         return handler
 
-    async def _is_open(self) -> bool:
+    async def _wait_until_open(self) -> bool:
         if not self._opened.is_set():
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._opened.wait(), self._patience_s)
         return self._opened.is_set()
 
 
-def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters, direct: Direct | None = None) -> None:
+def add_node_disk(
+    disk: NodeDisk, server: grpc.aio.Server, meters: ProcessMetrics, direct: Direct | None = None
+) -> None:
     """Serve a node's chunks on this server. `direct` returns what gateways need to issue tickets to clients.
 
     StoreChunk and RetrieveChunk get custom handlers so that protobuf doesn't copy the chunk data.
@@ -194,24 +202,24 @@ def _outcome(failure: CloudError | None) -> pb.StoreOutcome:
     return pb.StoreOutcome(error_code=failure.code, message=str(failure)) if failure else pb.StoreOutcome()
 
 
-def _retrieved(found: Chunk | CloudError) -> pb.RetrievedChunk:
-    if isinstance(found, Chunk):
-        return pb.RetrievedChunk(chunk_data=bytes(found.data), checksum=found.checksum)
-    return pb.RetrievedChunk(outcome=_outcome(found))
+def _retrieved_chunk(result: ChunkData | CloudError) -> pb.RetrievedChunk:
+    if isinstance(result, ChunkData):
+        return pb.RetrievedChunk(chunk_data=bytes(result.data), checksum=result.checksum)
+    return pb.RetrievedChunk(outcome=_outcome(result))
 
 
-def _pack_chunk(chunk: Chunk) -> tuple[bytes, int]:
+def _pack_chunk(chunk: ChunkData) -> tuple[bytes, int]:
     """Return the serialized response and the length of the chunk data in it."""
     return pack_retrieve_response(chunk.data, chunk.checksum), len(chunk.data)
 
 
-def _unpack_chunk(message: bytes) -> Chunk:
+def _unpack_chunk(message: bytes) -> ChunkData:
     data, rest = split_data(message)
     request = pb.StoreChunkRequest.FromString(rest)
-    return Chunk(request.chunk_id, request.chunk_data or data, request.checksum)
+    return ChunkData(request.chunk_id, request.chunk_data or data, request.checksum)
 
 
-def _refusing(error: NodeUnavailable) -> Handler:
+def _make_rejecting_handler(error: NodeUnavailable) -> Handler:
     async def refuse(_request: object, _context: Context) -> NoReturn:
         raise error
 

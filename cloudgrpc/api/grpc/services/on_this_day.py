@@ -8,18 +8,18 @@ from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.photos.on_this_day import OnThisDay
+    from cloudgrpc.actions.photos.on_this_day import OnThisDayPhotos
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.photos.on_this_day import Choices
+    from cloudgrpc.meta.photos.on_this_day import OnThisDayPreferences
 
 
-class OnThisDayCalls:
-    _on_this_day: OnThisDay
+class OnThisDayRpcs:
+    _on_this_day: OnThisDayPhotos
 
     async def ListOnThisDay(self, request: pb.ListOnThisDayRequest, caller: Caller) -> pb.ListOnThisDayResponse:
         days = [
-            pb.EarlierDay(day=one.day.isoformat(), photos=map(serializers.found_entry, one.photos))
-            for one in await self._on_this_day.earlier_days(caller, request.today)
+            pb.EarlierDay(day=earlier.day.isoformat(), photos=map(serializers.found_entry, earlier.photos))
+            for earlier in await self._on_this_day.list_earlier_days(caller, request.today)
         ]
         return pb.ListOnThisDayResponse(success=True, days=days)
 
@@ -27,18 +27,18 @@ class OnThisDayCalls:
         self, _request: pb.GetOnThisDayChoicesRequest, caller: Caller
     ) -> pb.GetOnThisDayChoicesResponse:
         choices = await self._on_this_day.choices(caller)
-        return pb.GetOnThisDayChoicesResponse(success=True, choices=_message_of(choices))
+        return pb.GetOnThisDayChoicesResponse(success=True, choices=_choices_message(choices))
 
     async def SetOnThisDayChoices(
         self, request: pb.SetOnThisDayChoicesRequest, caller: Caller
     ) -> pb.SetOnThisDayChoicesResponse:
         is_enabled = request.enabled if request.HasField("enabled") else None
-        choices = await self._on_this_day.choose(
+        choices = await self._on_this_day.update_preferences(
             caller, is_enabled=is_enabled, hide_day=request.hide_day, show_day=request.show_day
         )
-        return pb.SetOnThisDayChoicesResponse(success=True, choices=_message_of(choices))
+        return pb.SetOnThisDayChoicesResponse(success=True, choices=_choices_message(choices))
 
 
-def _message_of(choices: Choices) -> pb.OnThisDayChoices:
+def _choices_message(choices: OnThisDayPreferences) -> pb.OnThisDayChoices:
     hidden_days = [day.isoformat() for day in choices.hidden_days]
     return pb.OnThisDayChoices(enabled=choices.is_enabled, hidden_days=hidden_days)

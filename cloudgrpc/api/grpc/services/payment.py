@@ -4,23 +4,23 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services import older_shells
+from cloudgrpc.api.grpc.services import legacy_shells
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.units import format_size, rfc3339
-from cloudgrpc.meta.payments.plans import Source
+from cloudgrpc.meta.payments.plans import QuotaSource
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.payments.claims import Claims
+    from cloudgrpc.actions.payments.claims import PaymentClaims
     from cloudgrpc.actions.payments.gifts import Gifts
-    from cloudgrpc.actions.payments.payments import Payments
+    from cloudgrpc.actions.payments.payments import CustomerPayments
     from cloudgrpc.actions.payments.shop import Shop
-    from cloudgrpc.core.payments.offers import Offer
+    from cloudgrpc.core.payments.offers import StorageOffer
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
 class PaymentService:
-    def __init__(self, payments: Payments, shop: Shop, claims: Claims, gifts: Gifts) -> None:
+    def __init__(self, payments: CustomerPayments, shop: Shop, claims: PaymentClaims, gifts: Gifts) -> None:
         self._gifts = gifts
         self._shop = shop
         self._claims = claims
@@ -35,41 +35,43 @@ class PaymentService:
         to store them. `is_freeing_enough` means that enabling SetAutoFree would free enough space without a purchase.
         """
         settings = await self._payments.settings()
-        older_shells.check_prices(request, settings.currency)
-        reply = pb.GetStorageTiersResponse(success=True, country=settings.country, currency=settings.currency)
-        reply.has_no_shop = not settings.sells
-        modes = await self._payments.modes(settings)
-        reply.mode = modes[0] if modes else ""
-        reply.has_campay = self._payments.mode in modes
+        legacy_shells.check_prices(request, settings.currency)
+        response = pb.GetStorageTiersResponse(success=True, country=settings.country, currency=settings.currency)
+        response.has_no_shop = not settings.sells
+        modes = await self._payments.list_modes(settings)
+        response.mode = modes[0] if modes else ""
+        response.has_campay = self._payments.mode in modes
         if settings.is_campay_country:
-            reply.mtn_prefixes.extend(self._payments.prefixes["mtn_momo"])
-            reply.orange_prefixes.extend(self._payments.prefixes["orange_money"])
+            response.mtn_prefixes.extend(self._payments.prefixes["mtn_momo"])
+            response.orange_prefixes.extend(self._payments.prefixes["orange_money"])
         if caller is None:
-            reply.tiers.extend(map(_tier, await self._payments.offers()))
-            return reply
-        offering = await self._payments.shelf(caller, min(max(0, request.waiting_bytes), 1 << 60))
-        reply.tiers.extend(
+            response.tiers.extend(map(_tier, await self._payments.list_offers()))
+            return response
+        offering = await self._payments.get_overview(caller, min(max(0, request.waiting_bytes), 1 << 60))
+        response.tiers.extend(
             _tier(offer, offering.bought.get(offer.tier_id, 0), offering.under_way.get(offer.tier_id, ""))
             for offer in offering.offers
         )
         if settings.sells:
-            reply.places.extend(map(views.place, await self._claims.places()))
+            response.places.extend(map(views.payment_number, await self._claims.places()))
         else:
-            reply.operator_name = settings.seller_name
-            reply.operator_contact = settings.operator_contact
-            reply.has_unused_vouchers = await self._shop.has_unused_vouchers()
-        for tier in reply.tiers:
+            response.operator_name = settings.seller_name
+            response.operator_contact = settings.admin_contact
+            response.has_unused_vouchers = await self._shop.has_unused_vouchers()
+        for tier in response.tiers:
             tier.open_gift_payment_id = offering.open_gifts.get(tier.tier_id, "")
-        reply.quota_bytes = offering.quota_bytes
-        reply.used_bytes = offering.used_bytes
-        reply.needed_bytes = offering.shortage.needed_bytes
-        reply.is_freeing_enough = offering.shortage.is_freeing_enough
-        reply.sources.extend(map(views.source, offering.sources))
+        response.quota_bytes = offering.quota_bytes
+        response.used_bytes = offering.used_bytes
+        response.needed_bytes = offering.shortage.needed_bytes
+        response.is_freeing_enough = offering.shortage.is_freeing_enough
+        response.sources.extend(map(views.storage_source, offering.sources))
         if offering.renewal:
             is_claimed = offering.is_renewal_claimed
-            plan = views.plan(offering.plan, offering.renewal, offering.last_phone, is_renewal_claimed=is_claimed)
-            reply.plan.CopyFrom(plan)
-        return reply
+            plan = views.storage_plan(
+                offering.plan, offering.renewal, offering.last_phone, is_renewal_claimed=is_claimed
+            )
+            response.plan.CopyFrom(plan)
+        return response
 
     async def InitiatePayment(self, request: pb.InitiatePaymentRequest, caller: Caller) -> pb.InitiatePaymentResponse:
         payment, is_repeat = await self._payments.buy(
@@ -100,14 +102,14 @@ class PaymentService:
     async def CheckPaymentStatus(
         self, request: pb.CheckPaymentStatusRequest, caller: Caller
     ) -> pb.CheckPaymentStatusResponse:
-        payment, quota = await self._payments.check(caller, views.payment_id(request.payment_id))
-        older_shells.check_amounts(request, [payment.currency])
+        payment, quota = await self._payments.check(caller, views.parse_payment_id(request.payment_id))
+        legacy_shells.check_amounts(request, [payment.currency])
         return pb.CheckPaymentStatusResponse(
             success=True,
             payment_id=payment.payment_id,
             status=payment.state,
             message=views.words(payment),
-            storage_added=views.added(payment),
+            storage_added=views.added_bytes(payment),
             payment=views.record(payment),
             quota_bytes=quota,
         )
@@ -115,11 +117,11 @@ class PaymentService:
     async def GetPaymentHistory(
         self, request: pb.GetPaymentHistoryRequest, caller: Caller
     ) -> pb.GetPaymentHistoryResponse:
-        found, token = await self._payments.history(caller, request.limit, request.page_token)
-        older_shells.check_amounts(request, [payment.currency for payment in found])
-        records = list(map(views.record, found))
+        payments, token = await self._payments.history(caller, request.limit, request.page_token)
+        legacy_shells.check_amounts(request, [payment.currency for payment in payments])
+        records = list(map(views.record, payments))
         # A purchase request joins an open payment instead of starting a new one. Its ID is listed with that payment.
-        joined = await self._payments.joined_requests(caller)
+        joined = await self._payments.get_joined_requests(caller)
         for record in records:
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))
         return pb.GetPaymentHistoryResponse(success=True, payments=records, next_page_token=token)
@@ -127,37 +129,41 @@ class PaymentService:
     async def IssueGiftVoucher(
         self, request: pb.IssueGiftVoucherRequest, caller: Caller
     ) -> pb.IssueGiftVoucherResponse:
-        voucher = await self._gifts.voucher(caller, views.payment_id(request.payment_id))
+        voucher = await self._gifts.get_voucher(caller, views.parse_payment_id(request.payment_id))
         return pb.IssueGiftVoucherResponse(success=True, code=voucher.code, url=voucher.url)
 
     async def PreviewVoucher(self, request: pb.PreviewVoucherRequest, caller: Caller) -> pb.PreviewVoucherResponse:
-        found = await self._shop.preview(caller, request.code)
-        periods = [Source(one.storage_bytes, from_at=one.from_at, until_at=one.until_at) for one in found.periods]
+        preview = await self._shop.preview(caller, request.code)
+        periods = [
+            QuotaSource(row.storage_bytes, from_at=row.from_at, until_at=row.until_at) for row in preview.periods
+        ]
         return pb.PreviewVoucherResponse(
             success=True,
-            periods=map(views.source, periods),
-            former_until=rfc3339(found.former_until_at),
-            **{name: getattr(found.voucher, name) for name in ("tier_name", "storage_bytes", "days", "payment_id")},
+            periods=map(views.storage_source, periods),
+            former_until=rfc3339(preview.former_until_at),
+            **{name: getattr(preview.voucher, name) for name in ("tier_name", "storage_bytes", "days", "payment_id")},
         )
 
     async def RedeemVoucher(self, request: pb.RedeemVoucherRequest, caller: Caller) -> pb.RedeemVoucherResponse:
-        if older_shells.is_older(request):
+        if legacy_shells.is_old_shell(request):
             # The shell prints the voucher's receipt, so reject the request before the voucher is used up.
             preview = await self._shop.preview(caller, request.code)
-            older_shells.check_amounts(request, [preview.voucher.currency])
+            legacy_shells.check_amounts(request, [preview.voucher.currency])
         payment = await self._shop.redeem(caller, request.code)
         return pb.RedeemVoucherResponse(success=True, message=views.words(payment), payment=views.record(payment))
 
     async def ClaimPayment(self, request: pb.ClaimPaymentRequest, caller: Caller) -> pb.ClaimPaymentResponse:
-        payment = await self._claims.claim(caller, views.payment_id(request.payment_id), request.text, request.payer)
+        payment = await self._claims.claim(
+            caller, views.parse_payment_id(request.payment_id), request.text, request.payer
+        )
         return pb.ClaimPaymentResponse(success=True, message=views.words(payment), payment=views.record(payment))
 
     async def CancelPayment(self, request: pb.CancelPaymentRequest, caller: Caller) -> pb.CancelPaymentResponse:
-        payment = await self._payments.cancel(caller, views.payment_id(request.payment_id))
+        payment = await self._payments.cancel(caller, views.parse_payment_id(request.payment_id))
         return pb.CancelPaymentResponse(success=True, message=views.words(payment), payment=views.record(payment))
 
 
-def _tier(offer: Offer, bought: int = 0, open_payment_id: str = "") -> pb.StorageTier:
+def _tier(offer: StorageOffer, bought: int = 0, open_payment_id: str = "") -> pb.StorageTier:
     return pb.StorageTier(
         tier_id=offer.tier_id,
         name=offer.tier_id,

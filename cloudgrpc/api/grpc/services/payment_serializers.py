@@ -6,11 +6,11 @@ import json
 import re
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core import old_sentences
+from cloudgrpc.core import legacy_messages
 from cloudgrpc.core.payments import transfers
 from cloudgrpc.core.payments.money import format_money
 from cloudgrpc.core.payments.offers import TRANSFER, describe_gift, describe_state
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import PaymentState
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import PaymentUnknown
@@ -20,15 +20,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.catalogue import Entry
-    from cloudgrpc.core.payments.places import Place
+    from cloudgrpc.core.payments.payment_numbers import PaymentNumber
     from cloudgrpc.meta.payments.models import Payment, Plan
-    from cloudgrpc.meta.payments.plans import Source
+    from cloudgrpc.meta.payments.plans import QuotaSource
 
-SELLER = ("seller_name", "seller_address", "seller_tax_id")
+SELLER_FIELDS = ("seller_name", "seller_address", "seller_tax_id")
 PAYMENT_ID = re.compile(r"[0-9a-f]{32}\Z")
 
 
-def payment_id(text: str) -> str:
+def parse_payment_id(text: str) -> str:
     """Validate and return a payment ID. Raises: PaymentUnknown, so invalid text never reaches the database."""
     if not PAYMENT_ID.match(text):
         raise PaymentUnknown
@@ -51,7 +51,7 @@ def words(payment: Payment) -> str:
         is_unclear=is_unclear(payment),
         reason=payment.reason,
         storage_bytes=payment.storage_bytes,
-        ussd_code=_ussd(payment),
+        ussd_code=_ussd_code(payment),
     )
 
 
@@ -60,17 +60,17 @@ def is_unclear(payment: Payment) -> bool:
 
     This includes payments that are waiting for an admin.
     """
-    return payment.is_unclear or (payment.state == State.PROCESSING and payment.attention != "")
+    return payment.is_unclear or (payment.state == PaymentState.PROCESSING and payment.attention != "")
 
 
-def added(payment: Payment) -> int:
-    return payment.storage_bytes if payment.state == State.COMPLETED and not payment.is_gift else 0
+def added_bytes(payment: Payment) -> int:
+    return payment.storage_bytes if payment.state == PaymentState.COMPLETED and not payment.is_gift else 0
 
 
 def record(payment: Payment) -> pb.PaymentRecord:
     """Serialize a payment for its customer."""
-    seller: dict[str, Any] = dict(zip(SELLER, payment.seller.splitlines(), strict=False))
-    is_failed = payment.state == State.FAILED
+    seller: dict[str, Any] = dict(zip(SELLER_FIELDS, payment.seller.splitlines(), strict=False))
+    is_failed = payment.state == PaymentState.FAILED
     return pb.PaymentRecord(
         payment_id=payment.payment_id,
         tier_name=payment.tier_name,
@@ -88,16 +88,18 @@ def record(payment: Payment) -> pb.PaymentRecord:
         phone_number=payment.phone,
         transaction_ref=payment.reference or "",
         operator_reference=payment.operator_reference,
-        ussd_code=_ussd(payment),
+        ussd_code=_ussd_code(payment),
         mode=payment.mode,
         is_unclear=is_unclear(payment),
         message=words(payment),
-        storage_added=added(payment),
+        storage_added=added_bytes(payment),
         refunded_at=rfc3339(payment.refunded_at),
         refund_reason=payment.refund_reason,
         request_id=payment.request_id or "",
         reason=payment.reason if is_failed else "",
-        failure=_coded(payment.reason_coded, payment.reason, old_sentences.failure) if is_failed else None,
+        failure=_coded_reason(payment.reason_coded, payment.reason, legacy_messages.parse_failure_reason)
+        if is_failed
+        else None,
         days=payment.days,
         quantity=payment.quantity,
         valid_from=rfc3339(payment.from_at),
@@ -114,13 +116,13 @@ def record(payment: Payment) -> pb.PaymentRecord:
     )
 
 
-def place(one: Place) -> pb.PaymentPlace:
+def payment_number(row: PaymentNumber) -> pb.PaymentPlace:
     return pb.PaymentPlace(
-        place_id=one.place_id, name=one.name, number=one.number, holder=one.holder, instruction=one.instruction
+        place_id=row.place_id, name=row.name, number=row.number, holder=row.holder, instruction=row.instruction
     )
 
 
-def source(part: Source) -> pb.StorageSource:
+def storage_source(part: QuotaSource) -> pb.StorageSource:
     return pb.StorageSource(
         storage_bytes=part.storage_bytes,
         tier_name=part.tier_name,
@@ -130,7 +132,7 @@ def source(part: Source) -> pb.StorageSource:
     )
 
 
-def plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -> pb.StoragePlan:
+def storage_plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -> pb.StoragePlan:
     """Serialize an account's time-limited storage. `renewal` is the past purchase whose tier is offered again.
 
     `is_ending` means that it's time to remind the customer that the storage is expiring. It's false while a claimed
@@ -150,13 +152,17 @@ def plan(row: Plan, renewal: Payment, phone: str, *, is_renewal_claimed: bool) -
     )
 
 
-def full_record(payment: Payment) -> pb.PaymentRecord:
+def admin_record(payment: Payment) -> pb.PaymentRecord:
     """Serialize a payment for admins."""
     message = record(payment)
     message.email = payment.email
     message.user_id = payment.account_id
     message.attention = payment.attention
-    coded = _coded(payment.attention_coded, payment.attention, old_sentences.attention) if payment.attention else None
+    coded = (
+        _coded_reason(payment.attention_coded, payment.attention, legacy_messages.parse_attention_reason)
+        if payment.attention
+        else None
+    )
     if coded:
         message.attention_coded.CopyFrom(coded)
     if payment.fee_cents is not None:
@@ -166,12 +172,12 @@ def full_record(payment: Payment) -> pb.PaymentRecord:
     return message
 
 
-def _coded(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
+def _coded_reason(stored: str, text: str, find: Callable[[str], Entry | None]) -> pb.Coded | None:
     """Return a reason as a code and facts. If the row only has the message `text`, `find` looks up its code."""
     if stored:
         return pb.Coded(**json.loads(stored))
-    return pb.Coded(**found.coded()) if (found := find(text)) else None
+    return pb.Coded(**entry.coded()) if (entry := find(text)) else None
 
 
-def _ussd(payment: Payment) -> str:
+def _ussd_code(payment: Payment) -> str:
     return payment.ussd_code or USSD.get(payment.provider, "")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
@@ -15,8 +15,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.brief_lists import BriefPage
-    from cloudgrpc.meta.files.searching import Found
-    from cloudgrpc.meta.sharing.sharing import WithMe
+    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.meta.sharing.sharing import IncomingShare
 
 ENTRY_ID = re.compile(r"[0-9a-f]{32}\Z")
 
@@ -48,25 +48,25 @@ def expected_version(request: Any) -> int | None:
     return request.expected_version if request.HasField("expected_version") else None
 
 
-def attributes(request: Any) -> Attributes:
+def parse_attributes(request: Any) -> FileAttributes:
     """Return the attributes that the client sent. Raises: InvalidField."""
     sent = request.attributes
-    return Attributes(
+    return FileAttributes(
         sent.modified_ns if sent.HasField("modified_ns") else None,
         sent.mode if sent.HasField("mode") else None,
         sent.link_target,
     ).check()
 
 
-def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
-    if kept == NO_ATTRIBUTES:
+def file_attributes(stored: FileAttributes) -> pb.FileAttributes | None:
+    if stored == NO_ATTRIBUTES:
         return None
     return pb.FileAttributes(
-        modified_ns=kept.modified_ns,
-        mode=kept.mode,
-        link_target=kept.link_target,
+        modified_ns=stored.modified_ns,
+        mode=stored.mode,
+        link_target=stored.link_target,
         # Warns the client that someone else chose the mode or symlink target, so it should apply them with care.
-        is_foreign=kept.is_foreign and (kept.mode is not None or bool(kept.link_target)),
+        is_foreign=stored.is_foreign and (stored.mode is not None or bool(stored.link_target)),
     )
 
 
@@ -125,14 +125,14 @@ def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
     )
 
 
-def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResponse:
+def brief_list(page: BriefPage, next_token: str, change_token: str) -> pb.ListFilesResponse:
     """Build a listing with only each file's ID, name, size, time and symlink target, which is much faster.
 
     `is_foreign` means that someone other than the caller chose the symlink target.
     """
     folders = map(folder_entry, page.folders)
     response = pb.ListFilesResponse(
-        success=True, folders=folders, next_page_token=next_token, stamp=stamp, rename_count=page.rename_count
+        success=True, folders=folders, next_page_token=next_token, stamp=change_token, rename_count=page.rename_count
     )
     add = response.files.add
     for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign in page.files:
@@ -154,7 +154,7 @@ def entry(view: File | Folder, *, with_stamp: bool = False) -> dict[str, Any]:
     )
 
 
-def info(file: File, offset: int, length: int) -> pb.FileInfo:
+def file_info(file: File, offset: int, length: int) -> pb.FileInfo:
     """Return the message that precedes a download of `length` bytes from `offset`."""
     return pb.FileInfo(
         filename=file.name,
@@ -171,12 +171,12 @@ def info(file: File, offset: int, length: int) -> pb.FileInfo:
     )
 
 
-def found_entry(found: Found) -> pb.FoundEntry:
-    motions = [file_entry(one) for one in found.motions]
+def found_entry(found: SearchHit) -> pb.FoundEntry:
+    motions = [file_entry(motion) for motion in found.motions]
     return pb.FoundEntry(path=found.path, permission=found.permission, motions=motions, **entry(found.entry))
 
 
-def shared_file(share: WithMe) -> pb.SharedFileEntry:
+def shared_file(share: IncomingShare) -> pb.SharedFileEntry:
     """Serialize a share for its recipient. The API refers to a share's ID as its token.
 
     `share_name` is the name used in the recipient's paths, and doesn't change when the owner renames the entry. A

@@ -5,27 +5,27 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.grpc.services import serializers
-from cloudgrpc.api.grpc.services.albums import AlbumCalls
-from cloudgrpc.api.grpc.services.links import LinkCalls
+from cloudgrpc.api.grpc.services.albums import AlbumRpcs
+from cloudgrpc.api.grpc.services.links import LinkRpcs
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.links.albums import Albums
-    from cloudgrpc.actions.links.links import Links
-    from cloudgrpc.actions.sharing.sharing import Sharing
+    from cloudgrpc.actions.links.links import PublicLinks
+    from cloudgrpc.actions.sharing.sharing import ShareManager
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-class SharingService(LinkCalls, AlbumCalls):
-    def __init__(self, sharing: Sharing, links: Links, albums: Albums) -> None:
+class SharingService(LinkRpcs, AlbumRpcs):
+    def __init__(self, sharing: ShareManager, links: PublicLinks, albums: Albums) -> None:
         self._albums = albums
         self._links = links
         self._sharing = sharing
 
     async def ListShares(self, request: pb.ListSharesRequest, caller: Caller) -> pb.ListSharesResponse:
         entry_id = serializers.file_id(request.file_id) if request.file_id else ""
-        found, token = await self._sharing.mine(caller, entry_id, request.page_size, request.page_token)
+        rows, token = await self._sharing.list_owned(caller, entry_id, request.page_size, request.page_token)
         shares = [
             pb.ShareEntry(
                 share_token=share.share_id,
@@ -38,7 +38,7 @@ class SharingService(LinkCalls, AlbumCalls):
                 until=rfc3339(share.terms.until_at),
                 is_suspended=share.is_suspended,
             )
-            for share in found
+            for share in rows
         ]
         return pb.ListSharesResponse(success=True, shares=shares, next_page_token=token)
 
@@ -62,17 +62,17 @@ class SharingService(LinkCalls, AlbumCalls):
         return pb.AnswerSharesResponse(success=True)
 
     async def ListBlocked(self, request: pb.ListBlockedRequest, caller: Caller) -> pb.ListBlockedResponse:
-        return pb.ListBlockedResponse(success=True, emails=await self._sharing.blocked(caller))
+        return pb.ListBlockedResponse(success=True, emails=await self._sharing.list_blocked(caller))
 
     async def ListEndedShares(self, request: pb.ListEndedSharesRequest, caller: Caller) -> pb.ListEndedSharesResponse:
         shares = [
             pb.EndedShare(
-                owner_email=one.owner,
-                share_name=one.name,
-                is_folder=bool(one.is_folder),
-                kept_until=rfc3339(one.kept_until_at),
+                owner_email=share.owner,
+                share_name=share.name,
+                is_folder=bool(share.is_folder),
+                kept_until=rfc3339(share.kept_until_at),
             )
-            for one in await self._sharing.ended(caller)
+            for share in await self._sharing.list_ended(caller)
         ]
         return pb.ListEndedSharesResponse(success=True, shares=shares)
 
@@ -83,5 +83,5 @@ class SharingService(LinkCalls, AlbumCalls):
         return pb.RemoveEndedShareResponse(success=True)
 
     async def OpenShare(self, request: pb.OpenShareRequest, caller: Caller) -> pb.OpenShareResponse:
-        found = await self._sharing.open(caller, serializers.share_token(request.share_token))
-        return pb.OpenShareResponse(success=True, shared_file=serializers.shared_file(found))
+        share = await self._sharing.open(caller, serializers.share_token(request.share_token))
+        return pb.OpenShareResponse(success=True, shared_file=serializers.shared_file(share))

@@ -13,10 +13,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.descriptions import File
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.uploads import UploadResult
 
 
-def check(request: pb.UploadFilesRequest) -> None:
+def check_batch(request: pb.UploadFilesRequest) -> None:
     """Check the limits for the whole batch. Raises: InvalidField, in which case no file is stored."""
     if not 1 <= len(request.files) <= rpc.BATCH_FILES:
         raise InvalidField(field="files", reason=f"must contain between 1 and {rpc.BATCH_FILES} items")
@@ -27,10 +27,10 @@ def check(request: pb.UploadFilesRequest) -> None:
         raise InvalidField(field="files", reason="must not contain duplicate request_id values")
 
 
-def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
+def parse_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
     """Return the file to store, or the error to reject it with."""
     try:
-        request = upload_stream.request_of(caller, file.metadata)
+        request = upload_stream.parse_request(caller, file.metadata)
         if len(file.content) > rpc.SMALL_FILE_BYTES:
             reason = f"must be at most {rpc.SMALL_FILE_BYTES} bytes; use UploadFile for larger files"
             raise InvalidField(field="content", reason=reason)
@@ -48,11 +48,11 @@ def file_ids(request: pb.DownloadFilesRequest) -> list[str]:
     return [serializers.file_id(text) for text in request.file_ids]
 
 
-def downloaded(file: File, content: bytes) -> pb.DownloadedFile:
-    return pb.DownloadedFile(file_id=file.file_id, info=serializers.info(file, 0, len(content)), content=content)
+def downloaded_file(file: File, content: bytes) -> pb.DownloadedFile:
+    return pb.DownloadedFile(file_id=file.file_id, info=serializers.file_info(file, 0, len(content)), content=content)
 
 
-def outcome(result: Answer | CloudError) -> pb.UploadOutcome:
+def upload_outcome(result: UploadResult | CloudError) -> pb.UploadOutcome:
     if isinstance(result, CloudError):
         return pb.UploadOutcome(
             error_code=result.code, status=result.status, message=rpc.short(str(result)), facts=rpc.facts_of(result)

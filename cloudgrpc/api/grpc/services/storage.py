@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.grpc.services.cleanup import CleanupCalls
+from cloudgrpc.api.grpc.services.cleanup import CleanupRpcs
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.files.cleanup import Cleanup
+    from cloudgrpc.actions.files.cleanup import StorageCleanup
     from cloudgrpc.actions.files.files import Files
     from cloudgrpc.meta.accounts.accounts import Caller
 
 
-class StorageService(CleanupCalls):
-    def __init__(self, files: Files, cleanup: Cleanup) -> None:
+class StorageService(CleanupRpcs):
+    def __init__(self, files: Files, cleanup: StorageCleanup) -> None:
         self._files = files
         self._cleanup = cleanup
 
@@ -24,7 +24,7 @@ class StorageService(CleanupCalls):
 
         `freeable_bytes` is the part of `used_bytes` that gives way to the owner's uploads.
         """
-        storage = await self._files.storage_usage(caller)
+        storage = await self._files.get_storage_usage(caller)
         return pb.StorageInfoResponse(
             success=True,
             allocated_bytes=storage.allocated_bytes,
@@ -35,14 +35,14 @@ class StorageService(CleanupCalls):
             freeable_bytes=storage.freeable_bytes,
             mass_deletions=[
                 pb.MassDeletion(
-                    key_id=one.key_id,
-                    device=one.device,
-                    since=rfc3339(one.since_at),
-                    entries=one.entry_count,
-                    total_bytes=one.size_bytes,
-                    overwritten=one.overwritten_count,
+                    key_id=change.key_id,
+                    device=change.device,
+                    since=rfc3339(change.since_at),
+                    entries=change.entry_count,
+                    total_bytes=change.size_bytes,
+                    overwritten=change.overwritten_count,
                 )
-                for one in await self._files.mass_changes(caller)
+                for change in await self._files.list_mass_changes(caller)
             ],
         )
 

@@ -9,8 +9,8 @@ from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, UploadUnknown
-from cloudgrpc.meta.transfers.deduplication import Wanted
-from cloudgrpc.meta.transfers.originals import DeviceFile, Sent
+from cloudgrpc.meta.transfers.deduplication import RequestedContent
+from cloudgrpc.meta.transfers.originals import BackedUpFile, DeviceFile
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.transfers.upload_sessions import Session
 
-FINGERPRINT_BYTES = 128
+MAX_FINGERPRINT_BYTES = 128
 
 # The maximum number of files per request.
 MAX_FILES = 500
@@ -36,26 +36,26 @@ class UploadService:
         self._sessions = sessions
 
     async def BeginUpload(self, request: pb.BeginUploadRequest, caller: Caller) -> pb.BeginUploadResponse:
-        upload_request = upload_stream.request_of(caller, request.metadata)
-        session = await self._sessions.begin(upload_request, valid_fingerprint(request.fingerprint))
-        return pb.BeginUploadResponse(success=True, upload=_status(session))
+        upload_request = upload_stream.parse_request(caller, request.metadata)
+        session = await self._sessions.begin(upload_request, parse_fingerprint(request.fingerprint))
+        return pb.BeginUploadResponse(success=True, upload=_upload_status(session))
 
     async def PutChunks(
         self, header: pb.PutChunksHeader, caller: Caller, messages: MessageStream
     ) -> pb.PutChunksResponse:
-        upload_id = valid_upload_id(header.upload_id)
+        upload_id = parse_upload_id(header.upload_id)
         stored = await self._sessions.put(caller, upload_id, header.first, header.count, messages.data)
         return pb.PutChunksResponse(success=True, chunks_stored=stored)
 
     async def GetUpload(self, request: pb.GetUploadRequest, caller: Caller) -> pb.GetUploadResponse:
-        session = await self._sessions.find(caller, valid_upload_id(request.upload_id))
-        return pb.GetUploadResponse(success=True, upload=_status(session))
+        session = await self._sessions.find(caller, parse_upload_id(request.upload_id))
+        return pb.GetUploadResponse(success=True, upload=_upload_status(session))
 
     async def ListUploads(self, request: pb.ListUploadsRequest, caller: Caller) -> pb.ListUploadsResponse:
         page, token = await self._sessions.list(
             caller, request.page_size, request.page_token, whole_drive=request.whole_drive
         )
-        return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
+        return pb.ListUploadsResponse(success=True, uploads=map(_upload_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, caller: Caller) -> pb.FinishUploadResponse:
         """Turn an upload into a new version of its file, once all its chunks are stored.
@@ -63,41 +63,45 @@ class UploadService:
         If `chunk_ids_digest` matches the upload's chunks, the gateway accepts `checksum` without reading the content
         back.
         """
-        upload_id = valid_upload_id(request.upload_id)
-        checksum = _checksum(request.checksum)
+        upload_id = parse_upload_id(request.upload_id)
+        checksum = _check_checksum(request.checksum)
         expected_version = serializers.expected_version(request)
-        attributes = serializers.attributes(request)
-        answer = await self._sessions.finish(
+        attributes = serializers.parse_attributes(request)
+        result = await self._sessions.finish(
             caller, upload_id, checksum, expected_version, attributes, chunk_ids_digest=request.chunk_ids_digest
         )
         return pb.FinishUploadResponse(
             success=True,
             message="Upload complete.",
-            file_id=answer.file_id,
-            chunks_stored=answer.chunks_stored,
-            checksum=answer.digest,
-            version=answer.version,
+            file_id=result.file_id,
+            chunks_stored=result.chunks_stored,
+            checksum=result.digest,
+            version=result.version,
         )
 
     async def CancelUpload(self, request: pb.CancelUploadRequest, caller: Caller) -> pb.CancelUploadResponse:
-        await self._sessions.cancel(caller, valid_upload_id(request.upload_id))
+        await self._sessions.cancel(caller, parse_upload_id(request.upload_id))
         return pb.CancelUploadResponse(success=True, message="Upload cancelled.")
 
     async def FindContents(self, request: pb.FindContentsRequest, caller: Caller) -> pb.FindContentsResponse:
         _check_count(request.contents, "contents")
         wanted = [
-            Wanted(_size(one.size), one.modified_ns if one.HasField("modified_ns") else None, _checksum(one.checksum))
-            for one in request.contents
+            RequestedContent(
+                _check_size(item.size),
+                item.modified_ns if item.HasField("modified_ns") else None,
+                _check_checksum(item.checksum),
+            )
+            for item in request.contents
         ]
         return pb.FindContentsResponse(success=True, found=await self._deduplication.find(caller, wanted))
 
     async def CopyContent(self, request: pb.CopyContentRequest, caller: Caller) -> pb.CopyContentResponse:
-        if not _checksum(request.checksum):
+        if not _check_checksum(request.checksum):
             raise InvalidField(field="checksum", reason="must not be empty")
-        answer = await self._deduplication.copy(upload_stream.request_of(caller, request.metadata), request.checksum)
-        if answer is None:
+        result = await self._deduplication.copy(upload_stream.parse_request(caller, request.metadata), request.checksum)
+        if result is None:
             return pb.CopyContentResponse(success=True)
-        return pb.CopyContentResponse(success=True, file_id=answer.file_id, version=answer.version)
+        return pb.CopyContentResponse(success=True, file_id=result.file_id, version=result.version)
 
     async def CheckBackup(self, request: pb.CheckBackupRequest, caller: Caller) -> pb.CheckBackupResponse:
         """Report whether the server has each of a device's files and, with `with_durability`, if it's durable.
@@ -106,24 +110,26 @@ class UploadService:
         remote node, or the master key hasn't been saved.
         """
         _check_count(request.files, "files")
-        required = await self._deduplication.requirement() if request.with_durability else None
-        found = await self._deduplication.check_backup(caller, [_device_file(one) for one in request.files], required)
+        required = await self._deduplication.get_durability_requirement() if request.with_durability else None
+        results = await self._deduplication.check_backup(
+            caller, [_parse_device_file(item) for item in request.files], required
+        )
         return pb.CheckBackupResponse(
             success=True,
-            states=[one.state.name.lower() for one in found],
-            is_durable=[one.is_durable for one in found] if required else [],
-            file_ids=[one.file_id for one in found] if request.with_file_ids else [],
-            obstacles=await self._deduplication.obstacles() if request.with_durability else [],
+            states=[item.state.name.lower() for item in results],
+            is_durable=[item.is_durable for item in results] if required else [],
+            file_ids=[item.file_id for item in results] if request.with_file_ids else [],
+            obstacles=await self._deduplication.find_obstacles() if request.with_durability else [],
         )
 
     async def RecordBackup(self, request: pb.RecordBackupRequest, caller: Caller) -> pb.RecordBackupResponse:
         _check_count(request.files, "files")
-        sent = [Sent(_device_file(one.file), one.file_id, one.version) for one in request.files]
+        sent = [BackedUpFile(_parse_device_file(item.file), item.file_id, item.version) for item in request.files]
         await self._deduplication.record_backup(caller, sent)
         return pb.RecordBackupResponse(success=True)
 
 
-def _status(session: Session) -> pb.UploadStatus:
+def _upload_status(session: Session) -> pb.UploadStatus:
     return pb.UploadStatus(
         upload_id=session.upload_id,
         filename=session.name,
@@ -143,24 +149,26 @@ def _status(session: Session) -> pb.UploadStatus:
     )
 
 
-def valid_upload_id(text: str) -> str:
+def parse_upload_id(text: str) -> str:
     """Validate and return an upload ID. Raises: UploadUnknown."""
     if not serializers.ENTRY_ID.match(text):
         raise UploadUnknown(upload_id=text)
     return text
 
 
-def valid_fingerprint(text: str) -> str:
+def parse_fingerprint(text: str) -> str:
     """Validate the fingerprint a client gives a file to find its upload again. Raises: InvalidField."""
-    if len(text.encode()) > FINGERPRINT_BYTES or not text.isprintable():
-        raise InvalidField(field="fingerprint", reason=f"must be printable text of at most {FINGERPRINT_BYTES} bytes")
+    if len(text.encode()) > MAX_FINGERPRINT_BYTES or not text.isprintable():
+        raise InvalidField(
+            field="fingerprint", reason=f"must be printable text of at most {MAX_FINGERPRINT_BYTES} bytes"
+        )
     return text
 
 
-def _device_file(file: pb.DeviceFile) -> DeviceFile:
-    if not 0 < len(file.mark.encode()) <= FINGERPRINT_BYTES or not file.mark.isprintable():
-        raise InvalidField(field="mark", reason=f"must be printable text of 1 to {FINGERPRINT_BYTES} bytes")
-    return DeviceFile(file.mark, _size(file.size), _checksum(file.checksum))
+def _parse_device_file(file: pb.DeviceFile) -> DeviceFile:
+    if not 0 < len(file.mark.encode()) <= MAX_FINGERPRINT_BYTES or not file.mark.isprintable():
+        raise InvalidField(field="mark", reason=f"must be printable text of 1 to {MAX_FINGERPRINT_BYTES} bytes")
+    return DeviceFile(file.mark, _check_size(file.size), _check_checksum(file.checksum))
 
 
 def _check_count(files: Sized, field: str) -> None:
@@ -168,13 +176,13 @@ def _check_count(files: Sized, field: str) -> None:
         raise InvalidField(field=field, reason=f"must contain at most {MAX_FILES} items")
 
 
-def _size(size_bytes: int) -> int:
+def _check_size(size_bytes: int) -> int:
     if size_bytes < 0:
         raise InvalidField(field="size", reason="must not be negative")
     return size_bytes
 
 
-def _checksum(text: str) -> str:
+def _check_checksum(text: str) -> str:
     if not CHECKSUM.match(text):
         raise InvalidField(field="checksum", reason='must be "blake3:" followed by 64 hexadecimal digits')
     return text

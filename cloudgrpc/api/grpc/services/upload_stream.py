@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 Context = grpc.aio.ServicerContext[Any, Any]
 Request = pb.UploadFileRequest | pb.PutChunksRequest
 
-REQUEST_ID_BYTES = 128
-MIME_BYTES = 255
+MAX_REQUEST_ID_BYTES = 128
+MAX_MIME_TYPE_BYTES = 255
 # How long to wait for gRPC to cancel a broken stream. 4 ms was enough on a busy machine. This rarely delays an upload,
 # because the last chunk usually takes longer than this to reach the nodes.
-BREAK_S = 0.01
+CANCEL_WAIT_S = 0.01
 
 
 class MessageStream:
@@ -72,7 +72,7 @@ class MessageStream:
             if data:
                 return data
         # gRPC ends a broken stream just like a complete one, and only cancels this task shortly afterwards.
-        await asyncio.sleep(BREAK_S)
+        await asyncio.sleep(CANCEL_WAIT_S)
         return memoryview(b"")
 
     async def _read(self) -> bytes | None:
@@ -87,18 +87,18 @@ class MessageStream:
             raise InvalidField(field="message", reason=f"isn't a valid {self._kind.DESCRIPTOR.name}") from error
 
 
-def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
+def parse_request(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
     """Validate a file's metadata and build an `UploadRequest` from it. Raises: InvalidField."""
     paths.check_name(metadata.filename, "filename")
     if metadata.file_size < 0:
         raise InvalidField(field="file_size", reason="must not be negative")
-    if len(metadata.request_id.encode()) > REQUEST_ID_BYTES or "\0" in metadata.request_id:
+    if len(metadata.request_id.encode()) > MAX_REQUEST_ID_BYTES or "\0" in metadata.request_id:
         raise InvalidField(
-            field="request_id", reason=f"must be at most {REQUEST_ID_BYTES} bytes and contain no NUL characters"
+            field="request_id", reason=f"must be at most {MAX_REQUEST_ID_BYTES} bytes and contain no NUL characters"
         )
-    if len(metadata.mime_type.encode()) > MIME_BYTES or not metadata.mime_type.isprintable():
-        raise InvalidField(field="mime_type", reason=f"must be printable text of at most {MIME_BYTES} bytes")
-    attributes = serializers.attributes(metadata)
+    if len(metadata.mime_type.encode()) > MAX_MIME_TYPE_BYTES or not metadata.mime_type.isprintable():
+        raise InvalidField(field="mime_type", reason=f"must be printable text of at most {MAX_MIME_TYPE_BYTES} bytes")
+    attributes = serializers.parse_attributes(metadata)
     attributes.check_content(metadata.file_size)
     return UploadRequest(
         person=caller,

@@ -23,7 +23,7 @@ from cloudgrpc.api.http.console.cookie import PATH
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.static_files import StaticFiles
-from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.core.accounts.admin_roles import AdminRole
 from cloudgrpc.errors import AdminKeyWrong, CloudError, InvalidField, NotOffered, PeerSilent
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -36,12 +36,12 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.api.calls import GuardedRpc
     from cloudgrpc.api.http.console.cookie import AdminCookie
-    from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
+    from cloudgrpc.api.http.http_calls import Endpoint, HttpRequestRunner
 
 PAGES = (PATH, PATH + "/{address:path}")
 
 
-class AnswerStream(Response):
+class RpcResponseStream(Response):
     """A streaming response that also acts as the RPC's gRPC context.
 
     As in gRPC, the headers aren't sent until the first message. An early error therefore produces a normal error
@@ -58,9 +58,9 @@ class AnswerStream(Response):
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         self._send = send
-        async with contextlib.aclosing(self._answers(self._request, self)) as answers:
-            async for answer in answers:
-                await self._write(answer.data if self._is_file else _line(answer), has_more=True)
+        async with contextlib.aclosing(self._answers(self._request, self)) as messages:
+            async for message in messages:
+                await self._write(message.data if self._is_file else _json_line(message), has_more=True)
         await self._write(b"", has_more=False)
 
     async def send_initial_metadata(self, _metadata: object = ()) -> None:
@@ -73,11 +73,11 @@ class AnswerStream(Response):
         await self._send({"type": "http.response.body", "body": data, "more_body": has_more})
 
 
-def _line(answer: Message) -> bytes:
+def _json_line(answer: Message) -> bytes:
     return msgspec.json.encode(json_format.MessageToDict(answer)) + b"\n"
 
 
-def closed_routes() -> list[Route]:
+def disabled_routes() -> list[Route]:
     """Return the routes to use when the admin console is disabled."""
 
     async def refuse(_request: Request) -> Response:
@@ -93,7 +93,12 @@ class ConsoleApp:
     """
 
     def __init__(
-        self, calls: HttpCalls, cookie: AdminCookie, admins: AdminKeys, rpcs: Iterable[GuardedRpc], node_options: str
+        self,
+        calls: HttpRequestRunner,
+        cookie: AdminCookie,
+        admins: AdminKeys,
+        rpcs: Iterable[GuardedRpc],
+        node_options: str,
     ) -> None:
         self._calls = calls
         self._cookie = cookie
@@ -122,23 +127,23 @@ class ConsoleApp:
             await error_response(NotOffered(method=name[:100]))(scope, receive, send)
             return
         # SignIn ignores the session and checks the key in the request body, which may be a guess.
-        session = None if name == "SignIn" else self._cookie.session_in(request)
+        session = None if name == "SignIn" else self._cookie.get_session(request)
         request.state.session = session
         # This makes the admin key check also verify that the session hasn't been signed out, and stops it from counting
         # a guess.
-        before = CONSOLE_SESSION.set(session.session_id if session else "")
+        reset_token = CONSOLE_SESSION.set(session.session_id if session else "")
         try:
-            await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._report)
+            await self._calls.run(request, f"AdminService/{name}", self._endpoints[name], send, self._error_response)
         finally:
-            CONSOLE_SESSION.reset(before)
+            CONSOLE_SESSION.reset(reset_token)
 
-    def _report(self, error: CloudError) -> Response:
+    def _error_response(self, error: CloudError) -> Response:
         response = error_response(error)
         if isinstance(error, AdminKeyWrong):
             self._cookie.clear(response)
         return response
 
-    def _key_in(self, request: Request) -> str:
+    def _get_admin_key(self, request: Request) -> str:
         """Return the session's admin key. Raises: AdminKeyWrong, without counting a failed attempt."""
         if session := request.state.session:
             return str(session.key)
@@ -146,8 +151,8 @@ class ConsoleApp:
 
     async def _sign_in(self, request: Request) -> Response:
         # SystemStatusRequest is reused here because its only field is the admin key.
-        message = await json_calls.message_in(request, pb.SystemStatusRequest)
-        response = await self._operator(message.admin_key)
+        message = await json_calls.read_message(request, pb.SystemStatusRequest)
+        response = await self._describe_admin(message.admin_key)
         self._cookie.set(response, message.admin_key)
         return response
 
@@ -160,30 +165,30 @@ class ConsoleApp:
 
     async def _who_am_i(self, request: Request) -> Response:
         session = request.state.session
-        return await self._operator(session.key) if session else JSONResponse({})
+        return await self._describe_admin(session.key) if session else JSONResponse({})
 
-    async def _operator(self, key: str) -> Response:
-        operator = await self._admins.check(key, Role.VIEW)
-        return JSONResponse({"name": operator.name, "role": operator.role, "nodeOptions": self._node_options})
+    async def _describe_admin(self, key: str) -> Response:
+        admin = await self._admins.check(key, AdminRole.VIEW)
+        return JSONResponse({"name": admin.name, "role": admin.role, "nodeOptions": self._node_options})
 
     async def _call(self, rpc: GuardedRpc, request: Request) -> Response:
         """Run an AdminService RPC with the JSON request body and the admin key from the cookie."""
-        key = self._key_in(request)
+        key = self._get_admin_key(request)
         method = rpc.method
-        message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
+        message: Any = await json_calls.read_message(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
         if message.admin_key:
             raise InvalidField(field="adminKey", reason="isn't allowed here because the key is sent in a cookie")
         message.admin_key = key
         if method.server_streaming:
-            return AnswerStream(rpc.answer, message)
-        return await json_calls.response_to(await rpc.answer(message))
+            return RpcResponseStream(rpc.answer, message)
+        return await json_calls.to_response(await rpc.answer(message))
 
     async def _restore(self, rpc: GuardedRpc, request: Request) -> Response:
-        first = pb.RestoreMetadataRequest(admin_key=self._key_in(request))
-        return await json_calls.response_to(await rpc.answer(first, _restoring(RequestBody(request))))
+        first = pb.RestoreMetadataRequest(admin_key=self._get_admin_key(request))
+        return await json_calls.to_response(await rpc.answer(first, _iter_restore_requests(RequestBody(request))))
 
 
-async def _restoring(body: RequestBody) -> AsyncIterator[pb.RestoreMetadataRequest]:
+async def _iter_restore_requests(body: RequestBody) -> AsyncIterator[pb.RestoreMetadataRequest]:
     """Yield a request body as messages. The backup's own checksum detects truncation. Raises: PeerSilent."""
     try:
         while data := await asyncio.wait_for(body.read(), json_calls.PATIENCE_S):

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cryptography.fernet import Fernet, InvalidToken
 
 from cloudgrpc.api.http import origins
-from cloudgrpc.core.accounts.operators import CONSOLE_SESSION_S
+from cloudgrpc.core.accounts.admin_roles import CONSOLE_SESSION_S
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -45,7 +45,7 @@ class AdminCookie:
     def _name(self) -> str:
         return "__Secure-cloudgrpc-admin" if self._is_secure else f"cloudgrpc-admin-{self._port}"
 
-    def session_in(self, request: Request) -> ConsoleSession | None:
+    def get_session(self, request: Request) -> ConsoleSession | None:
         """Return the session, or None if the cookie is missing, expired or not ours."""
         try:
             text = self._seal.decrypt(request.cookies.get(self._name, "").encode(), CONSOLE_SESSION_S).decode()

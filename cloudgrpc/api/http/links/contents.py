@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.links.clean_downloads import clean_jpeg
+from cloudgrpc.actions.links.location_stripping import strip_jpeg_location
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.downloads import FileDownload
+from cloudgrpc.api.http.downloads import FileDownloadRoute
 from cloudgrpc.api.http.previews import picture_response
-from cloudgrpc.api.http.visitor_language import locale_of
-from cloudgrpc.api.http.web_app import KEPT_BRIEFLY
-from cloudgrpc.api.http.zip_downloads import ALL, ZipDownload
-from cloudgrpc.core.files.link_terms import archive_name
+from cloudgrpc.api.http.visitor_language import get_locale
+from cloudgrpc.api.http.web_app import CACHE_BRIEFLY
+from cloudgrpc.api.http.zip_downloads import DEFAULT_ARCHIVE_NAME, ZipDownloadRoute
+from cloudgrpc.core.files.link_policy import archive_name
 from cloudgrpc.core.transfers.preconditions import file_etags
 from cloudgrpc.errors import Missing, PositionStays
 from cloudgrpc.meta.files.descriptions import File
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.links.visits import Visit, Visits
-    from cloudgrpc.actions.photos.previews import Previews
-    from cloudgrpc.actions.transfers.archiving import Archiving
+    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.actions.photos.previews import PreviewProvider
+    from cloudgrpc.actions.transfers.archiving import ArchiveSource
     from cloudgrpc.actions.transfers.downloads import Downloads
-    from cloudgrpc.api.http.conversions import Conversions
-    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.conversions import ConversionRoutes
+    from cloudgrpc.api.http.http_calls import HttpRequestRunner
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.files.descriptions import Folder
 
@@ -40,12 +40,12 @@ class LinkContents:
 
     def __init__(
         self,
-        calls: HttpCalls,
-        visits: Visits,
-        archiving: Archiving,
-        previews: Previews,
+        calls: HttpRequestRunner,
+        visits: LinkVisits,
+        archiving: ArchiveSource,
+        previews: PreviewProvider,
         *,
-        conversions: Conversions,
+        conversions: ConversionRoutes,
         whole: Downloads,
         clean: Downloads,
     ) -> None:
@@ -57,52 +57,54 @@ class LinkContents:
         self._clean = clean
         self.conversions = conversions
 
-    async def download(self, request: Request, visit: Visit) -> Response:
+    async def download(self, request: Request, visit: LinkVisit) -> Response:
         """Return a file, or a folder or album as a zip. Raises: Missing, PositionStays, ArchiveTooLarge."""
         guest = visit.link.guest
         entry = visit.entry
-        downloads = self._downloads(visit)
+        downloads = self._get_downloads(visit)
         if isinstance(entry, File):
             opened = await downloads.open(guest, entry.file_id, entry.version)
-            etags = etags_of(visit, opened.file)
+            etags = get_etags(visit, opened.file)
             modified_s = opened.file.modified_at // 10**6
-            return await FileDownload(self._calls, downloads).answer(request, opened, etags, modified_s)
+            return await FileDownloadRoute(self._calls, downloads).answer(request, opened, etags, modified_s)
         entry_ids = [entry.folder_id]
         name = ""
         if visit.is_album:
-            items, _ = await self._visits.album_page(visit, "", MAX_MEMBERS)
-            entry_ids = [_id_of(item.entry) for item in items]
-            name = archive_name(visit.link.name) or ALL
-        language = locale_of(request).language
-        archive = await ZipDownload(self._calls, self._archiving, downloads).archive(guest, entry_ids, name, language)
+            items, _ = await self._visits.list_album_page(visit, "", MAX_MEMBERS)
+            entry_ids = [_entry_id(item.entry) for item in items]
+            name = archive_name(visit.link.name) or DEFAULT_ARCHIVE_NAME
+        language = get_locale(request).language
+        archive = await ZipDownloadRoute(self._calls, self._archiving, downloads).archive(
+            guest, entry_ids, name, language
+        )
         return conditional.generated(request, archive)
 
-    async def picture(self, request: Request, visit: Visit, size: Size) -> Response:
-        """Return a thumbnail or a preview. Raises: Missing, and the same as `Previews.of`."""
+    async def picture(self, request: Request, visit: LinkVisit, size: Size) -> Response:
+        """Return a thumbnail or a preview. Raises: Missing, and the same as `PreviewProvider.get_or_generate`."""
         if not (isinstance(visit.entry, File) and has_tile(visit, visit.entry)):
             raise Missing(what=f"The {size}")
-        picture = await self._previews.of(visit.entry, size, conditional.is_settled(request))
+        picture = await self._previews.get_or_generate(visit.entry, size, conditional.make_etag_check(request))
         # Images generated by the gateway have no metadata. Any other image must have its metadata stripped.
         if not picture.tag:
-            picture = replace(picture, content=await clean_jpeg(picture.content))
+            picture = replace(picture, content=await strip_jpeg_location(picture.content))
         # If the link has no password, browsers may cache its images: for a long time if the URL includes the version,
         # otherwise briefly.
-        is_open = not visit.link.terms.password_hash
-        names_version = is_open and request.query_params.get("v") == visit.entry.version_id[:VERSION_DIGITS]
+        is_unprotected = not visit.link.terms.password_hash
+        names_version = is_unprotected and request.query_params.get("v") == visit.entry.version_id[:VERSION_DIGITS]
         response = picture_response(request, picture, size, names_version=names_version)
-        if is_open and not names_version:
-            response.headers["Cache-Control"] = KEPT_BRIEFLY
+        if is_unprotected and not names_version:
+            response.headers["Cache-Control"] = CACHE_BRIEFLY
         return response
 
-    async def converted(self, request: Request, visit: Visit) -> Response:
+    async def converted_copy(self, request: Request, visit: LinkVisit) -> Response:
         """Return a video's small copy, or a photo as JPEG. Raises: Missing."""
         file = visit.entry
         if not (isinstance(file, File) and has_tile(visit, file)):
             raise Missing(what="The converted copy")
-        answer = self.conversions.video if file.media and file.media.kind == "video" else self.conversions.jpeg
-        return await answer(request, await self._whole.open(visit.link.guest, file.file_id, file.version))
+        handler = self.conversions.video if file.media and file.media.kind == "video" else self.conversions.jpeg
+        return await handler(request, await self._whole.open(visit.link.guest, file.file_id, file.version))
 
-    async def is_given(self, visit: Visit, file: File) -> bool:
+    async def can_serve(self, visit: LinkVisit, file: File) -> bool:
         """Return whether the link can serve this file. It can't if location data must be removed but can't be."""
         try:
             if visit.link.terms.hide_position:
@@ -111,9 +113,9 @@ class LinkContents:
             return False
         return True
 
-    async def beginning(self, visit: Visit, file: File, length: int) -> bytes:
+    async def read_start(self, visit: LinkVisit, file: File, length: int) -> bytes:
         content = bytearray()
-        downloads = self._downloads(visit)
+        downloads = self._get_downloads(visit)
 
         async def add(piece: memoryview) -> None:
             content.extend(piece)
@@ -121,23 +123,23 @@ class LinkContents:
         await downloads.send(await downloads.open(visit.link.guest, file.file_id, file.version, length=length), add)
         return bytes(content)
 
-    def _downloads(self, visit: Visit) -> Downloads:
+    def _get_downloads(self, visit: LinkVisit) -> Downloads:
         return self._clean if visit.link.terms.hide_position else self._whole
 
 
-def has_tile(visit: Visit, entry: File | Folder) -> bool:
+def has_tile(visit: LinkVisit, entry: File | Folder) -> bool:
     """Return whether visitors see images of an entry. With a download limit, they'd be uncounted downloads."""
     terms = visit.link.terms
     media = entry.media if isinstance(entry, File) else None
     return bool(media and media.has_tile and terms.may_read and not terms.max_downloads)
 
 
-def etags_of(visit: Visit, file: File) -> tuple[str, ...]:
+def get_etags(visit: LinkVisit, file: File) -> tuple[str, ...]:
     """Return a file's ETags. A stripped copy has its own, so a resumed download can't mix the two."""
     if visit.link.terms.hide_position:
         return file_etags("", f"{file.version_id}-clean")
     return file_etags(file.digest, file.version_id)
 
 
-def _id_of(entry: File | Folder) -> str:
+def _entry_id(entry: File | Folder) -> str:
     return entry.file_id if isinstance(entry, File) else entry.folder_id

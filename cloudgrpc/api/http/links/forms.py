@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from multipart import MultipartError, MultipartSegment, PushMultipartParser, parse_options_header  # type: ignore[import-untyped]
 
-from cloudgrpc.actions.links.visits import DroppedFile
-from cloudgrpc.actions.transfers.spool import spooled
-from cloudgrpc.api.http.request_body import RequestBody, length_of
-from cloudgrpc.api.http.stated_checksums import stated_checksums
+from cloudgrpc.actions.links.visits import VisitorFile
+from cloudgrpc.actions.transfers.spool import open_spool
+from cloudgrpc.api.http.checksum_headers import stated_checksums
+from cloudgrpc.api.http.request_body import RequestBody, get_content_length
 from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.errors import BodyTooLarge, InvalidField, LinkFull, PeerSilent
 
@@ -22,43 +22,43 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
-    from cloudgrpc.actions.links.visits import Visit, Visits
+    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
 
     # A part's headers, some of its data, or None at the end of the part.
     Event: TypeAlias = MultipartSegment | bytes | bytearray | None
 
 MAX_PARTS = 1000
-FIELD_BYTES = 1 << 10
+MAX_FIELD_BYTES = 1 << 10
 
 # The maximum number of bytes spooled at a time across all of an account's links.
-SPOOLED_BYTES = 1 << 30
+MAX_SPOOLED_BYTES = 1 << 30
 
 
-class Receiver:
+class VisitorUploadReceiver:
     """Receives visitors' uploads. `folder` is where files from forms are spooled until they are complete."""
 
-    def __init__(self, visits: Visits, folder: Path, silence_s: float) -> None:
+    def __init__(self, visits: LinkVisits, folder: Path, silence_s: float) -> None:
         self._visits = visits
         self._folder = folder
         self._silence_s = silence_s
         # Keyed by account ID.
         self._spooled_bytes: Counter[str] = Counter()
 
-    async def body(self, request: Request, visit: Visit) -> None:
+    async def receive_body(self, request: Request, visit: LinkVisit) -> None:
         """Store a PUT body as one file. The query string gives the filename, and the sender's name in `from`."""
-        size = length_of(request)
+        size = get_content_length(request)
         query = request.query_params
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
-        file = DroppedFile(query.get("from", ""), name, size, type_by_name(name), query.get("request_id", ""))
-        await self._visits.drop(visit, file, RequestBody(request).read, stated_checksums(request))
+        file = VisitorFile(query.get("from", ""), name, size, type_by_name(name), query.get("request_id", ""))
+        await self._visits.upload_file(visit, file, RequestBody(request).read, stated_checksums(request))
 
-    async def form(self, request: Request, visit: Visit) -> AsyncIterator[str]:
+    async def receive_form(self, request: Request, visit: LinkVisit) -> AsyncIterator[str]:
         """Store the files in a form, and yield each filename once the file is safely stored."""
         await self._visits.check_may_upload(visit)
         sender = ""
-        async with contextlib.aclosing(self._events(request)) as events:
+        async with contextlib.aclosing(self._iter_events(request)) as events:
             async for part in events:
                 if not isinstance(part, MultipartSegment):
                     continue
@@ -66,11 +66,11 @@ class Receiver:
                     await self._store(visit, sender, part.filename, events)
                     yield part.filename
                 else:
-                    text = await _text(events)
+                    text = await _read_text_field(events)
                     if text and part.name == "from":
                         sender = text
 
-    async def _store(self, visit: Visit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
+    async def _store(self, visit: LinkVisit, sender: str, name: str, events: AsyncIterator[Event]) -> None:
         """Store one file from a form.
 
         The file is spooled to disk first, because an upload needs the size up front and a form doesn't provide it.
@@ -79,20 +79,22 @@ class Receiver:
         too much in total.
         """
         owner = visit.link.guest.account_id
-        held_bytes = 0
+        size_bytes = 0
         try:
-            with spooled(self._folder) as spool:
-                async for data in _content(events):
-                    held_bytes += len(data)
+            with open_spool(self._folder) as spool:
+                async for data in _iter_part_data(events):
+                    size_bytes += len(data)
                     self._spooled_bytes[owner] += len(data)
-                    if held_bytes > visit.link.upload_left_bytes or self._spooled_bytes[owner] > SPOOLED_BYTES:
+                    if size_bytes > visit.link.upload_left_bytes or self._spooled_bytes[owner] > MAX_SPOOLED_BYTES:
                         raise LinkFull
                     await spool.write(data)
-                await self._visits.drop(visit, DroppedFile(sender, name, held_bytes, type_by_name(name)), spool.read)
+                await self._visits.upload_file(
+                    visit, VisitorFile(sender, name, size_bytes, type_by_name(name)), spool.read
+                )
         finally:
-            self._spooled_bytes -= Counter({owner: held_bytes})
+            self._spooled_bytes -= Counter({owner: size_bytes})
 
-    async def _events(self, request: Request) -> AsyncGenerator[Event]:
+    async def _iter_events(self, request: Request) -> AsyncGenerator[Event]:
         """Yield the multipart parser's events. Raises: PeerSilent, InvalidField (including for a truncated form)."""
         boundary = parse_options_header(request.headers.get("content-type", ""))[1].get("boundary", "")
         body = RequestBody(request)
@@ -109,15 +111,15 @@ class Receiver:
             raise InvalidField(field="form", reason="is incomplete") from error
 
 
-async def _content(events: AsyncIterator[Event]) -> AsyncIterator[bytes | bytearray]:
+async def _iter_part_data(events: AsyncIterator[Event]) -> AsyncIterator[bytes | bytearray]:
     while isinstance(data := await anext(events), bytes | bytearray):
         yield data
 
 
-async def _text(events: AsyncIterator[Event]) -> str:
+async def _read_text_field(events: AsyncIterator[Event]) -> str:
     text = b""
-    async for data in _content(events):
+    async for data in _iter_part_data(events):
         text += data
-        if len(text) > FIELD_BYTES:
+        if len(text) > MAX_FIELD_BYTES:
             raise BodyTooLarge(most="1 KiB")
     return text.decode(errors="replace")

@@ -10,19 +10,19 @@ from urllib.parse import quote
 from starlette.responses import HTMLResponse, JSONResponse
 
 from cloudgrpc import languages
-from cloudgrpc.api.http.compression import Compressed
-from cloudgrpc.api.http.content_headers import SHOWN, SHOWN_AS_TEXT
+from cloudgrpc.api.http.compression import CompressedResponse
+from cloudgrpc.api.http.content_headers import INLINE_TYPES, TEXT_TYPE_PREFIXES
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.links.contents import has_tile
-from cloudgrpc.api.http.links.words import of_error
+from cloudgrpc.api.http.links.error_messages import describe_error
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
-from cloudgrpc.api.http.visitor_language import locale_of
-from cloudgrpc.core.files.link_addresses import PATH
-from cloudgrpc.core.files.mime_types import usual_type
+from cloudgrpc.api.http.visitor_language import get_locale
+from cloudgrpc.core.files.link_urls import PATH
+from cloudgrpc.core.files.mime_types import canonical_type
 from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.descriptions import Folder
-from cloudgrpc.meta.links.contents import Item
-from cloudgrpc.text.letters import as_seen
+from cloudgrpc.meta.links.contents import LinkItem
+from cloudgrpc.text.invisible_characters import visible_form
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -32,13 +32,13 @@ if TYPE_CHECKING:
     from starlette.responses import Response
 
     from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.links.visits import Visit, Visits
+    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
     from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.descriptions import File
 
-ROWS = 200
-TEXT_BYTES = 64 << 10
+PAGE_SIZE = 200
+TEXT_PREVIEW_BYTES = 64 << 10
 # Icons by MIME type substring. The first match wins.
 ICONS = {
     "image/": "picture",
@@ -57,7 +57,7 @@ class LinkPages:
     `abuse_email` is the email address shown on the report form, or "" for none. `origin` is the URL of the web app.
     """
 
-    def __init__(self, files: Files, visits: Visits, contents: LinkContents, abuse_email: str, origin: str) -> None:
+    def __init__(self, files: Files, visits: LinkVisits, contents: LinkContents, abuse_email: str, origin: str) -> None:
         self._files = files
         self._visits = visits
         self._contents = contents
@@ -65,48 +65,48 @@ class LinkPages:
         self._origin = origin
         self._static = StaticFiles()
 
-    async def show(self, request: Request, visit: Visit, sent: int) -> Response:
+    async def show(self, request: Request, visit: LinkVisit, sent: int) -> Response:
         """Render the page for a file, folder or drop box. `sent` is the number of files just uploaded."""
         link = visit.link
         entry = visit.entry
         download = f"?download=1&visitor={visit.browser}" if link.terms.max_downloads else "?download=1"
-        facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
-        facts["may_upload"] = visit.may_upload
+        context = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
+        context["may_upload"] = visit.may_upload
         if not link.terms.may_read:
-            return self._render(request, "drop", **facts)
-        facts["above"] = await self._visits.above(visit)
+            return self._render(request, "drop", **context)
+        context["above"] = await self._visits.get_parent_name(visit)
         # Messaging apps keep their link preview and show it to everyone in the chat.
-        facts["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
+        context["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
-            return self._render(request, "folder", **await self._of_folder(request, visit, entry), **facts)
-        return self._render(request, "file", **await self._of_file(visit, entry), **facts)
+            return self._render(request, "folder", **await self._folder_context(request, visit, entry), **context)
+        return self._render(request, "file", **await self._file_context(visit, entry), **context)
 
-    async def _of_folder(self, request: Request, visit: Visit, folder: Folder) -> dict[str, Any]:
+    async def _folder_context(self, request: Request, visit: LinkVisit, folder: Folder) -> dict[str, Any]:
         """Return the template context for one page of a folder or album: subfolders, image tiles and other files.
 
         Withheld files are left out. `more` is the next page token, and `is_whole` means that this is the only page.
         """
         after = request.query_params.get("after", "")
         if visit.is_album:
-            items, more = await self._visits.album_page(visit, after, ROWS)
+            items, more = await self._visits.list_album_page(visit, after, PAGE_SIZE)
         else:
             page, more = await self._files.list(
-                visit.link.guest, folder.folder_id, ROWS, after, with_trash=False, is_natural=True
+                visit.link.guest, folder.folder_id, PAGE_SIZE, after, with_trash=False, is_natural=True
             )
             entries: list[File | Folder] = [*page.folders, *page.files]
-            items = [Item(entry.name, entry) for entry in entries]
-        found: dict[str, list[Item]] = {"folders": [], "tiles": [], "files": []}
-        for item in await self._visits.given(visit, items):
+            items = [LinkItem(entry.name, entry) for entry in entries]
+        groups: dict[str, list[LinkItem]] = {"folders": [], "tiles": [], "files": []}
+        for item in await self._visits.filter_allowed(visit, items):
             if isinstance(item.entry, Folder):
-                found["folders"].append(item)
+                groups["folders"].append(item)
             elif has_tile(visit, item.entry):
-                found["tiles"].append(item)
+                groups["tiles"].append(item)
             else:
-                found["files"].append(item)
-        cover = await self._visits.cover(visit, found["tiles"])
-        return {**found, "cover": cover, "more": more, "is_whole": not (after or more)}
+                groups["files"].append(item)
+        cover = await self._visits.choose_cover(visit, groups["tiles"])
+        return {**groups, "cover": cover, "more": more, "is_whole": not (after or more)}
 
-    async def _of_file(self, visit: Visit, file: File) -> dict[str, Any]:
+    async def _file_context(self, visit: LinkVisit, file: File) -> dict[str, Any]:
         """Return the template context for a file's page.
 
         `is_given` is false if the link hides location data and it can't be removed from this file. `is_tile` means that
@@ -114,23 +114,23 @@ class LinkPages:
         the copy.
         """
         # A preview would use up a download, even if it's only a messaging app inspecting the link.
-        view = "" if visit.link.terms.max_downloads else _view(file)
+        view = "" if visit.link.terms.max_downloads else _viewer_kind(file)
         is_tile = has_tile(visit, file)
         # Location data can nearly always be stripped from a JPEG, and a gallery shouldn't read each one to find out.
-        is_given = (is_tile and file.mime_type == "image/jpeg") or await self._contents.is_given(visit, file)
-        is_whole = file.size_bytes <= TEXT_BYTES
-        start = await self._contents.beginning(visit, file, TEXT_BYTES) if is_given and view == "text" else b""
+        is_given = (is_tile and file.mime_type == "image/jpeg") or await self._contents.can_serve(visit, file)
+        is_whole = file.size_bytes <= TEXT_PREVIEW_BYTES
+        start = await self._contents.read_start(visit, file, TEXT_PREVIEW_BYTES) if is_given and view == "text" else b""
         conversions = self._contents.conversions
         return {
             "copy": await conversions.videos.state(file, is_played=True) if is_tile else "none",
-            "has_jpeg": is_tile and conversions.jpegs.is_offered(file),
+            "has_jpeg": is_tile and conversions.jpegs.can_convert(file),
             "view": view if is_given else "",
             "is_given": is_given,
             "is_tile": is_tile,
-            "text": _decoded(start, is_whole=is_whole),
+            "text": _decode_text(start, is_whole=is_whole),
             "is_cut": not is_whole,
-            "previous": is_tile and await self._visits.neighbour(visit, file, backwards=True),
-            "next": is_tile and await self._visits.neighbour(visit, file, backwards=False),
+            "previous": is_tile and await self._visits.find_neighbour(visit, file, backwards=True),
+            "next": is_tile and await self._visits.find_neighbour(visit, file, backwards=False),
         }
 
     def report(self, request: Request) -> Response:
@@ -141,39 +141,39 @@ class LinkPages:
         )
         return self._render(request, "report", mailto=mailto, is_sent=request.method == "POST")
 
-    def failure(self, request: Request, error: CloudError) -> Response:
+    def render_error(self, request: Request, error: CloudError) -> Response:
         """Return an error as a page, or as JSON for PUT and tus requests."""
-        words = of_error(error, locale_of(request))
-        usual = error_response(error)
+        message = describe_error(error, get_locale(request))
+        default = error_response(error)
         if request.method == "PUT" or "tus-resumable" in request.headers:
-            response: Response = JSONResponse({"error": error.code, "message": words})
+            response: Response = JSONResponse({"error": error.code, "message": message})
         elif isinstance(error, LinkLocked | LinkPasswordWrong | TooManyTries):
-            response = self._render(request, "locked", error="" if isinstance(error, LinkLocked) else words)
+            response = self._render(request, "locked", error="" if isinstance(error, LinkLocked) else message)
         else:
             is_over = isinstance(error, LinkEnded | LinkUsedUp | ContentTakenDown)
             arrived = getattr(request.state, "arrived", [])
-            response = self._render(request, "failed", error=words, is_over=is_over, arrived=arrived)
-        response.status_code = usual.status_code
+            response = self._render(request, "failed", error=message, is_over=is_over, arrived=arrived)
+        response.status_code = default.status_code
         response.headers.update(
-            {name: usual.headers[name] for name in ("retry-after", "connection") if name in usual.headers}
+            {name: default.headers[name] for name in ("retry-after", "connection") if name in default.headers}
         )
         return response
 
     def _render(self, request: Request, template: str, **facts: Any) -> Response:
-        locale = locale_of(request)
+        locale = get_locale(request)
         text = self._templates.get_template(f"{template}.html").render(
             locale=locale,
             tr=locale.tr,
             trn=locale.trn,
             languages=languages,
             site=request.state.site,
-            address=functools.partial(address_of, request),
+            address=functools.partial(link_url, request),
             has_report=hasattr(request.state, "link_id") and template != "report",
             **facts,
         )
         # These pages contain the link's token. Compressing them is still safe from BREACH, because a request can't
         # inject text into them to guess the token.
-        return Compressed(HTMLResponse(text)) if template in {"folder", "file"} else HTMLResponse(text)
+        return CompressedResponse(HTMLResponse(text)) if template in {"folder", "file"} else HTMLResponse(text)
 
     @functools.cached_property
     def _templates(self) -> Environment:
@@ -185,32 +185,32 @@ class LinkPages:
             loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
         )
         templates.globals["static"] = self._static.address
-        templates.filters |= {"icon": _icon, "duration": _duration, "shown": as_seen}
+        templates.filters |= {"icon": _icon, "duration": _format_duration, "shown": visible_form}
         return templates
 
 
-def address_of(request: Request, names: Sequence[str] = ()) -> str:
+def link_url(request: Request, names: Sequence[str] = ()) -> str:
     """Return the URL of the link, or of an entry inside it."""
     return PATH + "/".join(quote(name, safe="") for name in [request.path_params["token"], *names])
 
 
 def _icon(file: File) -> str:
-    return next((icon for part, icon in ICONS.items() if part in usual_type(file.mime_type)), "other")
+    return next((icon for part, icon in ICONS.items() if part in canonical_type(file.mime_type)), "other")
 
 
-def _duration(milliseconds: int) -> str:
+def _format_duration(milliseconds: int) -> str:
     minutes, seconds = divmod(round(milliseconds / 1000), 60)
     return f"{minutes}:{seconds:02}"
 
 
-def _view(file: File) -> str:
-    mime_type = usual_type(file.mime_type)
-    if mime_type.startswith(SHOWN_AS_TEXT):
+def _viewer_kind(file: File) -> str:
+    mime_type = canonical_type(file.mime_type)
+    if mime_type.startswith(TEXT_TYPE_PREFIXES):
         return "text"
-    return _icon(file) if mime_type in SHOWN else ""
+    return _icon(file) if mime_type in INLINE_TYPES else ""
 
 
-def _decoded(content: bytes, *, is_whole: bool) -> str:
+def _decode_text(content: bytes, *, is_whole: bool) -> str:
     if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return content.decode("utf-16", errors="replace")
     try:

@@ -7,7 +7,7 @@ import time
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.retries import Stopped
-from cloudgrpc.core.transfers.tickets import ONWARD_S, READ, REQUEST_MS, TICKET_MS, WRITE
+from cloudgrpc.core.transfers.tickets import ONWARD_S, READ, REQUEST_TIMEOUT_MS, TICKET_LIFETIME_MS, WRITE
 from cloudgrpc.network.chunk_http import PATH, ChunkConnection
 
 if TYPE_CHECKING:
@@ -18,19 +18,19 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 # Tickets older than this are replaced before use.
-FRESH_S = TICKET_MS / 2000
+MAX_TICKET_AGE_S = TICKET_LIFETIME_MS / 2000
 
 # These timeouts are short because only clients on fast connections download directly.
-FETCH_S = 15.0
-FETCH_SILENCE_S = 3.0
-SEND_S = REQUEST_MS / 1000
+FETCH_TIMEOUT_S = 15.0
+FETCH_IDLE_TIMEOUT_S = 3.0
+SEND_TIMEOUT_S = REQUEST_TIMEOUT_MS / 1000
 SEND_SILENCE_S = 5.0
 
 # How long an idle connection can be reused. The node closes it one second later.
-IDLE_S = 4.0
+MAX_IDLE_S = 4.0
 
 
-class Reach(Protocol):
+class NodeConnector(Protocol):
     """Connects to nodes and tracks which ones have failed."""
 
     def is_usable(self, node: pb.DirectNode) -> bool: ...
@@ -40,18 +40,18 @@ class Reach(Protocol):
     def connect(self, node: pb.DirectNode) -> ChunkConnection: ...
 
 
-class Refused(OSError):
+class NodeRequestRejected(OSError):
     """A node responded with an error."""
 
 
-class CopyAbsent(Refused):
+class CopyAbsent(NodeRequestRejected):
     """A node can't read its copy of a chunk."""
 
 
 class NodeConnections:
     """A thread-safe pool of node connections. Requests raise OSError, or Stopped after `cancel`."""
 
-    def __init__(self, reach: Reach) -> None:
+    def __init__(self, reach: NodeConnector) -> None:
         self._reach = reach
         self._lock = threading.Lock()
         # The values say to which node each connection leads, and since when it is idle.
@@ -63,9 +63,9 @@ class NodeConnections:
         """Fill `buffer` with an encrypted chunk, which the caller must verify."""
 
         def request(connection: ChunkConnection) -> None:
-            connection.allow(FETCH_S, FETCH_SILENCE_S)
-            _ask(connection, READ, ticket, chunk_id, 0)
-            _answer(connection, len(buffer))
+            connection.set_timeouts(FETCH_TIMEOUT_S, FETCH_IDLE_TIMEOUT_S)
+            _send_request_head(connection, READ, ticket, chunk_id, 0)
+            _read_response_head(connection, len(buffer))
             connection.read_body(buffer)
 
         self._run(ticket.node, request)
@@ -78,7 +78,7 @@ class NodeConnections:
         checksum: str,
         *,
         on_sent: Callable[[int], None] = lambda _: None,
-        within_s: float = SEND_S,
+        within_s: float = SEND_TIMEOUT_S,
     ) -> dict[str, str]:
         """Store an encrypted chunk on the ticket's node and return the acknowledgements, keyed by node ID.
 
@@ -87,30 +87,30 @@ class NodeConnections:
         exist. `on_sent` is called with the number of bytes sent so far. `within_s` is the timeout for the whole
         request.
         """
-        ends_at = time.monotonic() + within_s
+        deadline = time.monotonic() + within_s
 
         def request(connection: ChunkConnection) -> dict[str, str]:
-            began = time.monotonic()
+            started_at = time.monotonic()
             sent_bytes = 0
 
             def allow_pause(seconds: float) -> None:
                 """Set the idle timeout to `seconds` plus the elapsed time, as slow connections drain buffers late."""
-                moment = time.monotonic()
-                connection.allow(ends_at - moment, seconds + moment - began)
+                now = time.monotonic()
+                connection.set_timeouts(deadline - now, seconds + now - started_at)
 
-            def note(more: int) -> None:
+            def record_sent(count: int) -> None:
                 nonlocal sent_bytes
-                sent_bytes += more
+                sent_bytes += count
                 on_sent(sent_bytes)
                 allow_pause(SEND_SILENCE_S)
 
             allow_pause(SEND_SILENCE_S)
-            _ask(connection, WRITE, ticket, chunk_id, len(data), checksum=checksum, onward=ticket.onward)
-            connection.send(data, note)
+            _send_request_head(connection, WRITE, ticket, chunk_id, len(data), checksum=checksum, onward=ticket.onward)
+            connection.send(data, record_sent)
             allow_pause(SEND_SILENCE_S + ONWARD_S)
-            headers = _answer(connection, 0)
-            further = (word.partition("=") for word in headers.get("onward-receipts", "").split())
-            return {ticket.node.node_id: headers.get("receipt", ""), **{node: text for node, _, text in further}}
+            headers = _read_response_head(connection, 0)
+            onward_acks = (word.partition("=") for word in headers.get("onward-receipts", "").split())
+            return {ticket.node.node_id: headers.get("receipt", ""), **{node: text for node, _, text in onward_acks}}
 
         return self._run(ticket.node, request)
 
@@ -136,8 +136,8 @@ class NodeConnections:
         while self._reach.is_usable(node):
             reused = self._take_idle(node.node_id)
             try:
-                return self._use(reused or self._reach.connect(node), node.node_id, request)
-            except Refused:
+                return self._run_on_connection(reused or self._reach.connect(node), node.node_id, request)
+            except NodeRequestRejected:
                 raise
             except OSError as error:
                 self.check_running()
@@ -152,16 +152,18 @@ class NodeConnections:
         """Take an idle connection to the node from the pool, or return None. Close any expired ones found."""
         with self._lock:
             self.check_running()
-            for connection, (its_node_id, since) in list(self._idle.items()):
-                if time.monotonic() - since > IDLE_S:
+            for connection, (idle_node_id, since) in list(self._idle.items()):
+                if time.monotonic() - since > MAX_IDLE_S:
                     del self._idle[connection]
                     connection.close()
-                elif its_node_id == node_id:
+                elif idle_node_id == node_id:
                     del self._idle[connection]
                     return connection
         return None
 
-    def _use(self, connection: ChunkConnection, node_id: str, request: Callable[[ChunkConnection], T]) -> T:
+    def _run_on_connection(
+        self, connection: ChunkConnection, node_id: str, request: Callable[[ChunkConnection], T]
+    ) -> T:
         """Run a request so that `cancel` can interrupt it. Return the connection to the pool only on success."""
         is_reusable = False
         try:
@@ -180,7 +182,7 @@ class NodeConnections:
                     connection.close()
 
 
-def _ask(
+def _send_request_head(
     connection: ChunkConnection, method: str, ticket: pb.NodeTicket, chunk_id: str, length: int, **headers: str
 ) -> None:
     host = ticket.node.certificate_name
@@ -189,10 +191,10 @@ def _ask(
     connection.send_head(f"{method} {PATH}{chunk_id} HTTP/1.1", length, host=host, ticket=ticket.ticket, **headers)
 
 
-def _answer(connection: ChunkConnection, length: int) -> dict[str, str]:
+def _read_response_head(connection: ChunkConnection, length: int) -> dict[str, str]:
     (_, status, _), headers = connection.read_head()
     if status != "200":
-        raise CopyAbsent if status == "404" else Refused(status)
+        raise CopyAbsent if status == "404" else NodeRequestRejected(status)
     if headers.get("content-length") != str(length):
         raise ConnectionError("the response has an unexpected length")
     return headers

@@ -12,13 +12,13 @@ from contextlib import closing, suppress
 from itertools import cycle
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.direct.connections import FRESH_S, CopyAbsent, NodeConnections
-from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, CopyAbsent, NodeConnections
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
-from cloudgrpc.system.console import result_of
+from cloudgrpc.system.console import wait_for_result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
@@ -27,10 +27,10 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 # Includes the chunk that is currently being written.
-CHUNKS_AT_ONCE = 3
+MAX_CONCURRENT_CHUNKS = 3
 
 # The number of bad copies of one file after which a node is no longer used.
-MAX_DOUBTS = 3
+MAX_BAD_COPIES = 3
 
 
 class DirectDownload:
@@ -50,43 +50,43 @@ class DirectDownload:
         self._connections = NodeConnections(self._reach)
         self._doubts = Counter[str]()
 
-    def pieces(self, calls: Calls, at: int, end: int, piece_bytes: int) -> Generator[memoryview, None, int]:
-        """Yield verified bytes starting at offset `at`, and return the offset reached.
+    def iter_pieces(self, calls: Calls, offset: int, end: int, piece_bytes: int) -> Generator[memoryview, None, int]:
+        """Yield verified bytes starting at offset `offset`, and return the offset reached.
 
         Each piece is only valid until the next one is requested. If the returned offset is less than `end`, the rest
         must be downloaded through the gateway.
 
         Raises: any error from the gateway; Stopped.
         """
-        threads = ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="fetch")
+        threads = ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="fetch")
         try:
             with calls.under_way(self._connections):
-                for chunk in self._chunks(threads, at, end):
-                    wanted = chunk[at % CHUNK_BYTES :][: end - at]
+                for chunk in self._iter_chunks(threads, offset, end):
+                    wanted = chunk[offset % CHUNK_BYTES :][: end - offset]
                     for start in range(0, len(wanted), piece_bytes):
                         self._connections.check_running()
                         yield wanted[start : start + piece_bytes]
-                    at += len(wanted)
+                    offset += len(wanted)
         finally:
             threads.shutdown(wait=False, cancel_futures=True)
-        return at
+        return offset
 
-    def _chunks(self, threads: ThreadPoolExecutor, start: int, end: int) -> Iterator[memoryview]:
+    def _iter_chunks(self, threads: ThreadPoolExecutor, start: int, end: int) -> Iterator[memoryview]:
         """Yield the decrypted chunks covering bytes `start` to `end` in order, fetching them concurrently.
 
         The buffers are reused, so a chunk is only valid until the next one is requested. Each buffer has space for both
         the encrypted and the decrypted chunk.
         """
-        buffers = cycle(memoryview(LargeBuffer(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(CHUNKS_AT_ONCE))
+        buffers = cycle(memoryview(LargeBuffer(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(MAX_CONCURRENT_CHUNKS))
         running = deque[Future[memoryview]]()
-        for seal, chunk in self._tickets(start, end):
+        for seal, chunk in self._iter_tickets(start, end):
             running.append(threads.submit(self._fetch, seal, chunk, next(buffers)))
-            if len(running) == CHUNKS_AT_ONCE:
-                yield result_of(running.popleft())
+            if len(running) == MAX_CONCURRENT_CHUNKS:
+                yield wait_for_result(running.popleft())
         while running:
-            yield result_of(running.popleft())
+            yield wait_for_result(running.popleft())
 
-    def _tickets(self, start: int, end: int) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
+    def _iter_tickets(self, start: int, end: int) -> Iterator[tuple[ContentCipher, pb.ChunkTickets]]:
         """Yield the cipher and tickets for each chunk covering bytes `start` to `end`.
 
         A ticket is a short-lived permission from the gateway to read a chunk from one node. Tickets are fetched in
@@ -94,71 +94,71 @@ class DirectDownload:
         gateway doesn't issue a ticket. The caller then downloads the rest through the gateway.
         """
         page = deque[pb.ChunkTickets]()
-        seal = Seal(b"")
-        asked_at = 0.0
+        seal = ContentCipher(b"")
+        requested_at = 0.0
         for position in range(start // CHUNK_BYTES, chunk_count(end)):
             if not self._reach.share:
                 return
-            if not page or time.monotonic() - asked_at > FRESH_S:
+            if not page or time.monotonic() - requested_at > MAX_TICKET_AGE_S:
                 offset = max(start, position * CHUNK_BYTES)
-                asked_at = time.monotonic()
+                requested_at = time.monotonic()
                 try:
-                    reply = self._ask(offset, end - offset)
+                    reply = self._request_tickets(offset, end - offset)
                 except NotOffered:
                     # An older gateway has taken over.
                     return
                 page = deque(reply.chunks)
-                seal = Seal(reply.data_key)
+                seal = ContentCipher(reply.data_key)
             if not page or page[0].position != position:
                 return
             yield seal, page.popleft()
 
-    def _fetch(self, seal: Seal, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
+    def _fetch(self, seal: ContentCipher, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
         """Fetch and decrypt one chunk into `buffer`, and return the plaintext.
 
         Uses the first node that delivers the chunk intact, and falls back to the gateway. `seal.open` both decrypts and
-        authenticates the chunk. `_doubt` reports a damaged or missing copy to the gateway.
+        authenticates the chunk. `_report_bad_copy` reports a damaged or missing copy to the gateway.
         """
         offset = chunk.position * CHUNK_BYTES
         length = min(CHUNK_BYTES, self._info.file_size - offset)
-        plain = buffer[:length]
-        sealed = buffer[length : 2 * length + TAG_BYTES]
+        plaintext = buffer[:length]
+        ciphertext = buffer[length : 2 * length + TAG_BYTES]
         for ticket in chunk.tickets:
             try:
-                self._connections.fetch(ticket, chunk.chunk_id, sealed)
-                seal.open(chunk.chunk_id, chunk.position, sealed, plain)
+                self._connections.fetch(ticket, chunk.chunk_id, ciphertext)
+                seal.open(chunk.chunk_id, chunk.position, ciphertext, plaintext)
             except (ChunkCorrupt, CopyAbsent):
-                self._doubt(ticket.node, offset)
+                self._report_bad_copy(ticket.node, offset)
             except OSError:
                 continue
             else:
-                return plain
-        self._fill_through_gateway(offset, plain)
-        return plain
+                return plaintext
+        self._fill_through_gateway(offset, plaintext)
+        return plaintext
 
-    def _fill_through_gateway(self, offset: int, left: memoryview) -> None:
-        """Fill the buffer `left` with the file's bytes, starting at `offset`.
+    def _fill_through_gateway(self, offset: int, remaining: memoryview) -> None:
+        """Fill the buffer `remaining` with the file's bytes, starting at `offset`.
 
         Raises: ContentDiffers if the gateway sends the wrong number of bytes.
         """
-        with closing(self._relayed(offset, len(left))) as pieces:
+        with closing(self._relayed(offset, len(remaining))) as pieces:
             for piece in pieces:
                 self._connections.check_running()
-                if len(piece) > len(left):
+                if len(piece) > len(remaining):
                     raise ContentDiffers(name=self._info.filename)
-                left[: len(piece)] = piece
-                left = left[len(piece) :]
-        if left:
+                remaining[: len(piece)] = piece
+                remaining = remaining[len(piece) :]
+        if remaining:
             raise ContentDiffers(name=self._info.filename)
 
-    def _doubt(self, node: pb.DirectNode, offset: int) -> None:
+    def _report_bad_copy(self, node: pb.DirectNode, offset: int) -> None:
         self._doubts[node.node_id] += 1
-        if self._doubts[node.node_id] >= MAX_DOUBTS:
+        if self._doubts[node.node_id] >= MAX_BAD_COPIES:
             self._reach.leave_out(node)
         with suppress(CloudError):
-            self._ask(offset, 0, node.node_id)
+            self._request_tickets(offset, 0, node.node_id)
 
-    def _ask(self, offset: int, length: int, doubted_node_id: str = "") -> pb.GetDownloadTicketsResponse:
+    def _request_tickets(self, offset: int, length: int, doubted_node_id: str = "") -> pb.GetDownloadTicketsResponse:
         """Request tickets for a byte range of the file.
 
         If `doubted_node_id` is set, the gateway returns no tickets. Instead, it asks that node to verify its copy of

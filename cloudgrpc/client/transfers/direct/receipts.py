@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 # Kept short because, if the client is killed, it has to resend any chunks whose acknowledgements weren't forwarded.
-EVERY_S = 0.3
+SEND_INTERVAL_S = 0.3
 
 
-class Receipts:
+class AcknowledgementBatcher:
     """Batches acknowledgements for one upload. Its methods raise any error from the gateway."""
 
     def __init__(self, session: Session, upload_id: str) -> None:
@@ -62,13 +62,13 @@ class Receipts:
                 session_token=self._session.token,
                 upload_id=self._upload_id,
                 chunks=self._waiting,
-                avoided_node_ids=self._session.gateway.node_reach.avoided,
+                avoided_node_ids=self._session.gateway.node_reach.skipped_node_ids,
             )
             # No deadline, because nodes may be replicating the chunks over slow connections. Pings detect a dead
             # gateway.
             self._call = self._session.gateway.direct.RecordReceipts.future(request)
             self._waiting = []
-            self._due_at = time.monotonic() + EVERY_S
+            self._due_at = time.monotonic() + SEND_INTERVAL_S
 
     def _wait(self) -> None:
         if self._call is None:

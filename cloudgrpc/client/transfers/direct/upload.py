@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 
 import xxhash
 
-from cloudgrpc.client.transfers.direct.connections import FRESH_S, NodeConnections
-from cloudgrpc.client.transfers.direct.receipts import Receipts
+from cloudgrpc.client.transfers.direct.connections import MAX_TICKET_AGE_S, NodeConnections
+from cloudgrpc.client.transfers.direct.receipts import AcknowledgementBatcher
 from cloudgrpc.client.transfers.local_files import local_fault
-from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ContentCipher
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import NotOffered
@@ -32,16 +32,16 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.file_source import OnProgress, Source
     from cloudgrpc.client.transfers.retries import Calls
 
-CHUNKS_AT_ONCE = 4
+MAX_CONCURRENT_CHUNKS = 4
 
 # If a chunk takes longer than this, chunks are sent one at a time so that an interruption loses little work.
-SLOW_S = 4.0
+SLOW_CHUNK_S = 4.0
 
-PROGRESS_S = 0.1
+PROGRESS_INTERVAL_S = 0.1
 
 
 @dataclass
-class _Sending:
+class _OutgoingChunk:
     chunk: pb.ChunkTickets
     buffer: memoryview
     # The length before encryption.
@@ -50,7 +50,7 @@ class _Sending:
     reported_bytes: int = 0
     began: float = field(default_factory=time.monotonic)
 
-    def note(self, sent_bytes: int) -> None:
+    def record_sent(self, sent_bytes: int) -> None:
         self.sent_bytes = max(self.sent_bytes, min(sent_bytes, self.length))
 
 
@@ -65,8 +65,8 @@ class DirectUpload:
         self._upload_id = upload_id
         self._on_progress = on_progress
         self._connections = NodeConnections(session.gateway.node_reach)
-        self._receipts = Receipts(session, upload_id)
-        self._running: dict[Future[pb.ChunkReceipts], _Sending] = {}
+        self._receipts = AcknowledgementBatcher(session, upload_id)
+        self._running: dict[Future[pb.ChunkReceipts], _OutgoingChunk] = {}
         self._plain = memoryview(LargeBuffer(CHUNK_BYTES))
         self._buffers: list[memoryview] = []
         self._at_once = 1
@@ -82,11 +82,11 @@ class DirectUpload:
         with (
             # NotOffered means that an older gateway has taken over.
             suppress(NotOffered),
-            ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="send") as threads,
+            ThreadPoolExecutor(MAX_CONCURRENT_CHUNKS, thread_name_prefix="send") as threads,
             calls.under_way(self._connections),
             calls.under_way(self._receipts),
         ):
-            for seal, chunk in self._tickets(positions):
+            for seal, chunk in self._iter_tickets(positions):
                 sending = self._encrypt(seal, chunk)
                 self._running[threads.submit(self._send, sending)] = sending
                 while len(self._running) >= self._at_once:
@@ -97,7 +97,7 @@ class DirectUpload:
             return len(self.chunk_ids) == len(positions) and not self._receipts.has_failed
         return False
 
-    def _tickets(self, positions: range) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
+    def _iter_tickets(self, positions: range) -> Iterator[tuple[ContentCipher, pb.ChunkTickets]]:
         """Yield the cipher and tickets for each chunk position.
 
         A ticket is a short-lived permission from the gateway to write a chunk to one node. Tickets are fetched in pages
@@ -105,41 +105,41 @@ class DirectUpload:
         Iteration stops early if a chunk has failed or the gateway doesn't issue a ticket.
         """
         page = deque[pb.ChunkTickets]()
-        seal = Seal(b"")
-        asked_at = 0.0
+        seal = ContentCipher(b"")
+        requested_at = 0.0
         for position in positions:
             if self._receipts.has_failed:
                 return
-            if not page or time.monotonic() - asked_at > FRESH_S:
-                asked_at = time.monotonic()
+            if not page or time.monotonic() - requested_at > MAX_TICKET_AGE_S:
+                requested_at = time.monotonic()
                 request = pb.GetUploadTicketsRequest(
                     session_token=self._session.token,
                     upload_id=self._upload_id,
                     first=position,
-                    count=min(PAGE_CHUNKS if self._at_once > 1 else CHUNKS_AT_ONCE, positions.stop - position),
-                    avoided_node_ids=self._session.gateway.node_reach.avoided,
+                    count=min(PAGE_CHUNKS if self._at_once > 1 else MAX_CONCURRENT_CHUNKS, positions.stop - position),
+                    avoided_node_ids=self._session.gateway.node_reach.skipped_node_ids,
                 )
                 reply = self._session.gateway.call(self._session.gateway.direct.GetUploadTickets, request)
                 page = deque(reply.chunks)
-                seal = Seal(reply.data_key)
+                seal = ContentCipher(reply.data_key)
             if not page or page[0].position != position:
                 return
             yield seal, page.popleft()
 
-    def _encrypt(self, seal: Seal, chunk: pb.ChunkTickets) -> _Sending:
+    def _encrypt(self, seal: ContentCipher, chunk: pb.ChunkTickets) -> _OutgoingChunk:
         """Read and hash a chunk of the file, then encrypt it (`seal.close`) into a reusable buffer."""
         start = chunk.position * CHUNK_BYTES
-        plain = self._plain[: self._source.size - start]
+        plaintext = self._plain[: self._source.size - start]
         try:
-            self._source.read(start, plain)
+            self._source.read(start, plaintext)
         except OSError as error:
             raise local_fault(error, self._source.path) from error
         buffer = self._buffers.pop() if self._buffers else memoryview(LargeBuffer(CHUNK_BYTES + TAG_BYTES))
-        seal.close(chunk.chunk_id, chunk.position, [plain], buffer[: len(plain) + TAG_BYTES])
+        seal.close(chunk.chunk_id, chunk.position, [plaintext], buffer[: len(plaintext) + TAG_BYTES])
         self.chunk_ids.append(chunk.chunk_id)
-        return _Sending(chunk, buffer, len(plain))
+        return _OutgoingChunk(chunk, buffer, len(plaintext))
 
-    def _send(self, sending: _Sending) -> pb.ChunkReceipts:
+    def _send(self, sending: _OutgoingChunk) -> pb.ChunkReceipts:
         """Send a chunk to the first node that accepts it, and return the acknowledgements.
 
         The result contains no acknowledgements if every node fails.
@@ -149,22 +149,24 @@ class DirectUpload:
         # One node is enough, because the nodes replicate the chunk themselves.
         for ticket in sending.chunk.tickets:
             with suppress(OSError):
-                receipts = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.note)
+                receipts = self._connections.send(
+                    ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.record_sent
+                )
                 sent.receipts.extend(pb.NodeReceipt(node_id=node, receipt=text) for node, text in receipts.items())
                 break
         return sent
 
     def _collect(self) -> None:
         """Wait briefly for chunks to finish, report progress and forward their acknowledgements."""
-        done, _ = wait(self._running, PROGRESS_S, FIRST_COMPLETED)
+        done, _ = wait(self._running, PROGRESS_INTERVAL_S, FIRST_COMPLETED)
         self._connections.check_running()
         for sending in self._running.values():
-            if more := sending.sent_bytes - sending.reported_bytes:
-                sending.reported_bytes += more
-                self._on_progress(more)
+            if new_bytes := sending.sent_bytes - sending.reported_bytes:
+                sending.reported_bytes += new_bytes
+                self._on_progress(new_bytes)
         for future in done:
             sending = self._running.pop(future)
             self._buffers.append(sending.buffer)
-            self._at_once = CHUNKS_AT_ONCE if time.monotonic() - sending.began < SLOW_S else 1
+            self._at_once = MAX_CONCURRENT_CHUNKS if time.monotonic() - sending.began < SLOW_CHUNK_S else 1
             self._receipts.add(future.result())
         self._receipts.send_if_due()

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from msgspec import Struct, field
 
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.payments.statements.entries import Kind
+from cloudgrpc.core.payments.statements.entries import StatementEntryKind
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -28,10 +28,15 @@ MAX_WAITING_STEPS = 200
 REORDERING_US = 300 * SECOND_US
 
 # A reversal can undo a payment in either direction. An unclear SMS could be about a deposit or a purchase.
-SIGNS = {Kind.RECEIVED: (1,), Kind.PAID_OUT: (-1,), Kind.REVERSAL: (-1, 1), Kind.UNCLEAR: (-1, 1)}
+SIGNS = {
+    StatementEntryKind.RECEIVED: (1,),
+    StatementEntryKind.PAID_OUT: (-1,),
+    StatementEntryKind.REVERSAL: (-1, 1),
+    StatementEntryKind.UNCLEAR: (-1, 1),
+}
 
 
-class Step(Struct, frozen=True):
+class BalanceChange(Struct, frozen=True):
     """A change in the balance. `before` has each possible opening balance, as an SMS doesn't say who paid the fee."""
 
     before: frozenset[Decimal]
@@ -41,12 +46,14 @@ class Step(Struct, frozen=True):
     transaction_key: str
 
 
-def step_of(entry: Entry, sent_at: int) -> Step | None:
+def step_from_entry(entry: Entry, sent_at: int) -> BalanceChange | None:
     """Return the balance change that an SMS reports, or None if it doesn't report one."""
     if entry.amount is None or entry.balance is None or entry.kind not in SIGNS:
         return None
     before = {entry.balance - sign * entry.amount + fee for sign in SIGNS[entry.kind] for fee in (0, entry.fee)}
-    return Step(frozenset(before), entry.balance, sent_at, entry.key if entry.kind == Kind.RECEIVED else "")
+    return BalanceChange(
+        frozenset(before), entry.balance, sent_at, entry.key if entry.kind == StatementEntryKind.RECEIVED else ""
+    )
 
 
 class RunningBalance(Struct):
@@ -55,23 +62,23 @@ class RunningBalance(Struct):
     Both public methods return the keys of the newly verified transactions.
     """
 
-    trusted: Step | None = None
-    waiting: list[Step] = field(default_factory=list)
+    trusted: BalanceChange | None = None
+    waiting: list[BalanceChange] = field(default_factory=list)
 
-    def add(self, step: Step) -> list[str]:
+    def add(self, step: BalanceChange) -> list[str]:
         if step != self.trusted and step not in self.waiting:
-            self.waiting = sorted([*self.waiting, step], key=lambda one: one.sent_at)[-MAX_WAITING_STEPS:]
-        return self._follow(self.trusted) if self.trusted else []
+            self.waiting = sorted([*self.waiting, step], key=lambda item: item.sent_at)[-MAX_WAITING_STEPS:]
+        return self._extend_chain(self.trusted) if self.trusted else []
 
     def vouch_for(self, transaction_keys: Collection[str]) -> list[str]:
-        fitting_keys = []
+        verified_keys = []
         for step in list(self.waiting):
             if step.transaction_key in transaction_keys and step in self.waiting:
                 self.waiting.remove(step)
-                fitting_keys += [step.transaction_key, *self._follow(step)]
-        return fitting_keys
+                verified_keys += [step.transaction_key, *self._extend_chain(step)]
+        return verified_keys
 
-    def _follow(self, start: Step) -> list[str]:
+    def _extend_chain(self, start: BalanceChange) -> list[str]:
         """Consume the waiting steps that follow on from `start`. Trust the last, unless a later step is trusted."""
         chain = [start]
         while following := self._next_after(chain[-1]):
@@ -81,6 +88,6 @@ class RunningBalance(Struct):
             self.trusted = chain[-1]
         return [step.transaction_key for step in chain[1:] if step.transaction_key]
 
-    def _next_after(self, last: Step) -> Step | None:
+    def _next_after(self, last: BalanceChange) -> BalanceChange | None:
         earliest_at = last.sent_at - REORDERING_US
         return next((step for step in self.waiting if last.after in step.before and step.sent_at >= earliest_at), None)

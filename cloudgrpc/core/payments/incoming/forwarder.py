@@ -9,18 +9,18 @@ from enum import StrEnum
 
 from msgspec import Struct
 
-from cloudgrpc.core import faults
+from cloudgrpc.core import field_errors
 from cloudgrpc.core.clock import SECOND_US
-from cloudgrpc.core.payments.incoming.transactions import Hold
+from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.text.letters import is_one_line
+from cloudgrpc.text.invisible_characters import is_one_line
 
 # The key is appended to this path, because the app only asks for a URL.
 PATH = "/forwarder/"
 
 MAX_SENDERS = 10
-SENDER_LETTERS = 30
+MAX_SENDER_LENGTH = 30
 
 # Limits how much data someone with a stolen key can store.
 DELIVERIES_PER_DAY = 2000
@@ -32,7 +32,7 @@ DEFAULT_PAYMENTS_PER_DAY = 20
 SILENCE_US = 1800 * SECOND_US
 
 
-class Outcome(StrEnum):
+class ForwardedSmsOutcome(StrEnum):
     """How the server classified a forwarded SMS."""
 
     RECEIPT = "receipt"
@@ -43,7 +43,7 @@ class Outcome(StrEnum):
 
 
 @dataclass(frozen=True)
-class Envelope:
+class SmsEnvelope:
     """The metadata that the phone sends with an SMS. `sent_at` is 0 if the phone didn't provide it."""
 
     sender: str
@@ -51,7 +51,7 @@ class Envelope:
     sent_at: int = 0
 
 
-class Rules(Struct, frozen=True):
+class ForwarderRules(Struct, frozen=True):
     """The admin's forwarder settings. The caps are in whole units of `currency`."""
 
     senders: tuple[str, ...] = ()
@@ -64,30 +64,30 @@ class Rules(Struct, frozen=True):
     def check(self) -> None:
         """Validate new rules. Raises: InvalidField."""
         if not 1 <= len(self.senders) <= MAX_SENDERS:
-            raise InvalidField(field="senders", reason=faults.NotInRange(minimum=1, maximum=MAX_SENDERS))
-        if not all(0 < len(sender) <= SENDER_LETTERS and is_one_line(sender) for sender in self.senders):
-            raise InvalidField(field="senders", reason=faults.BadText(maximum=SENDER_LETTERS))
+            raise InvalidField(field="senders", reason=field_errors.NotInRange(minimum=1, maximum=MAX_SENDERS))
+        if not all(0 < len(sender) <= MAX_SENDER_LENGTH and is_one_line(sender) for sender in self.senders):
+            raise InvalidField(field="senders", reason=field_errors.BadText(maximum=MAX_SENDER_LENGTH))
         minimum = 1 if self.confirms else 0
         for name, cap in (("max_payment", self.max_payment), ("max_day", self.max_day)):
             if not minimum <= cap <= MAX_PRICE_XAF:
-                raise InvalidField(field=name, reason=faults.NotInRange(minimum=1, maximum=MAX_PRICE_XAF))
+                raise InvalidField(field=name, reason=field_errors.NotInRange(minimum=1, maximum=MAX_PRICE_XAF))
 
-    def exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> Hold | None:
+    def exceeded_cap(self, amount: int, currency: str, confirmed_today: int) -> TransactionHoldReason | None:
         """Return the cap that one more payment would exceed, if any. A payment in another currency always does."""
         if currency != self.currency or amount > self.max_payment:
-            return Hold.PAYMENT_CAP
-        return Hold.DAILY_CAP if confirmed_today + amount > self.max_day else None
+            return TransactionHoldReason.PAYMENT_CAP
+        return TransactionHoldReason.DAILY_CAP if confirmed_today + amount > self.max_day else None
 
 
-class Forwarder(Struct, frozen=True):
+class ForwarderSettings(Struct, frozen=True):
     """The stored forwarder settings. `key_digest` is empty while no phone is connected."""
 
-    rules: Rules = Rules()
+    rules: ForwarderRules = ForwarderRules()
     key_digest: str = ""
 
     def accepts(self, key: str) -> bool:
-        return hmac.compare_digest(self.key_digest, digest_of(key))
+        return hmac.compare_digest(self.key_digest, hash_key(key))
 
 
-def digest_of(key: str) -> str:
+def hash_key(key: str) -> str:
     return hashlib.sha256(key.encode()).hexdigest()

@@ -13,23 +13,23 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.incoming import reports
-from cloudgrpc.core.payments.incoming.transactions import Hold, Source, same_name
-from cloudgrpc.core.payments.statements.entries import Kind
-from cloudgrpc.core.payments.statements.parties import same_number
+from cloudgrpc.core.payments.incoming.transactions import TransactionHoldReason, TransactionSource, is_same_name
+from cloudgrpc.core.payments.statements.entries import StatementEntryKind
+from cloudgrpc.core.payments.statements.parties import is_same_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
-    from cloudgrpc.core.payments.incoming.transactions import Transaction
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
 
 # How long before ordering a customer may pay. Regular customers already know the payment number.
-PAID_AHEAD_US = 7 * DAY_US
+MAX_PREPAYMENT_US = 7 * DAY_US
 
 MAX_PROPOSALS = 3
 
 
-class Verdict(StrEnum):
+class MatchVerdict(StrEnum):
     MATCHED = "matched"
     # The money has arrived, but more than one customer is claiming it.
     CONTESTED = "contested"
@@ -50,10 +50,10 @@ class Verdict(StrEnum):
 
 # Why an ID isn't an incoming transaction, by entry kind. The first kind listed here that the ID has is used.
 EXPLANATIONS = {
-    Kind.REVERSAL: Verdict.REVERSED,
-    Kind.FAILED: Verdict.FAILED,
-    Kind.UNCLEAR: Verdict.UNCLEAR,
-    Kind.PAID_OUT: Verdict.PAID_OUT,
+    StatementEntryKind.REVERSAL: MatchVerdict.REVERSED,
+    StatementEntryKind.FAILED: MatchVerdict.FAILED,
+    StatementEntryKind.UNCLEAR: MatchVerdict.UNCLEAR,
+    StatementEntryKind.PAID_OUT: MatchVerdict.PAID_OUT,
 }
 
 
@@ -68,7 +68,7 @@ class UnlistedConfirmation:
 
 
 @dataclass(frozen=True)
-class Claimed:
+class ClaimedPayment:
     """What a customer says they paid. `key` is the transaction ID, normalised by `transaction_ids.key`."""
 
     key: str
@@ -91,35 +91,39 @@ class Claimed:
 
 
 @dataclass(frozen=True)
-class Finding:
+class ClaimMatch:
     """The verdict on a claim, and the entry it's based on."""
 
-    verdict: Verdict
+    verdict: MatchVerdict
     entry: Entry | None = None
 
 
-def judge(claim: Claimed, transaction: Transaction | None) -> Verdict:
+def evaluate_claim(claim: ClaimedPayment, transaction: ReportedTransaction | None) -> MatchVerdict:
     """Compare a claim with the transaction that has the claimed ID."""
     if transaction is None:
-        return Verdict.NOT_FOUND
+        return MatchVerdict.NOT_FOUND
     # After a currency change, an amount without a currency could be in either the old or the new currency.
     lacks_currency = claim.is_in_former_currency and not transaction.currency
-    may_be_counted = any(_may_have_used(one, claim, transaction) for one in claim.unlisted_confirmations)
-    has_failed_check = transaction.hold in {Hold.UNKNOWN_LAYOUT, Hold.BALANCE, Hold.REFUSED}
-    doubts = {
-        Verdict.REVERSED: transaction.is_reversed,
-        Verdict.OTHER_CURRENCY: transaction.currency not in {"", claim.currency},
-        Verdict.AMBIGUOUS_AMOUNT: transaction.amount is None or lacks_currency,
-        Verdict.TOO_OLD: _is_too_old(claim, transaction),
-        Verdict.OTHER_AMOUNT: transaction.amount != claim.amount,
-        Verdict.MAYBE_COUNTED: claim.resembles_used_id or may_be_counted or bool(transaction.payment_id),
-        Verdict.CONTESTED: claim.has_rivals,
-        Verdict.UNVERIFIED: has_failed_check and transaction.source != Source.STATEMENT,
+    may_be_counted = any(_may_have_used(item, claim, transaction) for item in claim.unlisted_confirmations)
+    has_failed_check = transaction.hold in {
+        TransactionHoldReason.UNKNOWN_LAYOUT,
+        TransactionHoldReason.BALANCE,
+        TransactionHoldReason.REFUSED,
     }
-    return next((verdict for verdict, applies in doubts.items() if applies), Verdict.MATCHED)
+    doubts = {
+        MatchVerdict.REVERSED: transaction.is_reversed,
+        MatchVerdict.OTHER_CURRENCY: transaction.currency not in {"", claim.currency},
+        MatchVerdict.AMBIGUOUS_AMOUNT: transaction.amount is None or lacks_currency,
+        MatchVerdict.TOO_OLD: _is_too_old(claim, transaction),
+        MatchVerdict.OTHER_AMOUNT: transaction.amount != claim.amount,
+        MatchVerdict.MAYBE_COUNTED: claim.resembles_used_id or may_be_counted or bool(transaction.payment_id),
+        MatchVerdict.CONTESTED: claim.has_rivals,
+        MatchVerdict.UNVERIFIED: has_failed_check and transaction.source != TransactionSource.STATEMENT,
+    }
+    return next((verdict for verdict, applies in doubts.items() if applies), MatchVerdict.MATCHED)
 
 
-def _may_have_used(confirmation: UnlistedConfirmation, claim: Claimed, transaction: Transaction) -> bool:
+def _may_have_used(confirmation: UnlistedConfirmation, claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
     """Return whether the admin may have meant this transaction when confirming a different ID."""
     if not transaction.has_arrived_before(confirmation.confirmed_at):
         return False
@@ -131,62 +135,70 @@ def _may_have_used(confirmation: UnlistedConfirmation, claim: Claimed, transacti
     return was_unclaimed or _is_from(confirmation.payer, transaction)
 
 
-def propose(claim: Claimed, unused: Iterable[Transaction]) -> list[Transaction]:
+def propose(claim: ClaimedPayment, unused: Iterable[ReportedTransaction]) -> list[ReportedTransaction]:
     """Return the transactions that could belong to the claim, most likely first.
 
     These are the payer's transactions or, if there are none, transactions for the same amount at around the same time.
     """
-    possible = [
-        one
-        for one in unused
-        if not one.is_reversed and one.currency in {"", claim.currency} and not _is_too_old(claim, one)
+    candidates = [
+        item
+        for item in unused
+        if not item.is_reversed and item.currency in {"", claim.currency} and not _is_too_old(claim, item)
     ]
-    possible.sort(key=lambda one: (one.amount != claim.amount, abs(one.moment - claim.claimed_at)))
-    of_payer = [one for one in possible if is_of_payer(claim, one)]
+    candidates.sort(key=lambda item: (item.amount != claim.amount, abs(item.moment - claim.claimed_at)))
+    from_payer = [item for item in candidates if is_from_payer(claim, item)]
     around_claim = range(claim.ordered_at - DAY_US, claim.claimed_at + DAY_US)
-    of_amount = [one for one in possible if one.amount == claim.amount and one.moment in around_claim]
-    return (of_payer or of_amount)[:MAX_PROPOSALS]
+    same_amount = [item for item in candidates if item.amount == claim.amount and item.moment in around_claim]
+    return (from_payer or same_amount)[:MAX_PROPOSALS]
 
 
-def is_of_payer(claim: Claimed, transaction: Transaction) -> bool:
+def is_from_payer(claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
     if transaction.other_key == claim.key:
         return True
     return _is_from(claim.payer, transaction) or _is_from(claim.full_name, transaction)
 
 
-def _is_from(name_or_number: str, transaction: Transaction) -> bool:
-    return same_number(name_or_number, transaction.payer_number) or same_name(name_or_number, transaction.payer_name)
+def _is_from(name_or_number: str, transaction: ReportedTransaction) -> bool:
+    return is_same_number(name_or_number, transaction.payer_number) or is_same_name(
+        name_or_number, transaction.payer_name
+    )
 
 
-def _is_too_old(claim: Claimed, transaction: Transaction) -> bool:
-    return transaction.moment < claim.ordered_at - PAID_AHEAD_US
+def _is_too_old(claim: ClaimedPayment, transaction: ReportedTransaction) -> bool:
+    return transaction.moment < claim.ordered_at - MAX_PREPAYMENT_US
 
 
-def reconcile(entries: Sequence[Entry], claims: Sequence[Claimed], now: int = 0) -> list[Finding]:
+def reconcile(entries: Sequence[Entry], claims: Sequence[ClaimedPayment], now: int = 0) -> list[ClaimMatch]:
     """Evaluate each claim against a single statement.
 
     This also explains IDs that appear in the statement, but not as money received.
     """
-    report = reports.of_entries(entries, now)
-    received = {one.transaction_key: one for one in report.transactions}
+    report = reports.from_entries(entries, now)
+    received = {transaction.transaction_key: transaction for transaction in report.transactions}
     for reversal in report.reversals:
-        for undone in reversal.undone(report.transactions):
+        for undone in reversal.find_reversed(report.transactions):
             received[undone.transaction_key] = undone.as_reversed()
 
     claimed_keys = {claim.key for claim in claims}
-    naming: dict[str, list[Entry]] = defaultdict(list)
+    mentions: dict[str, list[Entry]] = defaultdict(list)
     for entry in entries:
         for key in {entry.key, *entry.named_keys} & claimed_keys:
-            naming[key].append(entry)
-    return [_finding(claim, received.get(claim.key), naming[claim.key]) for claim in claims]
+            mentions[key].append(entry)
+    return [_build_finding(claim, received.get(claim.key), mentions[claim.key]) for claim in claims]
 
 
-def _finding(claim: Claimed, transaction: Transaction | None, naming: list[Entry]) -> Finding:
-    """Return the finding for a claim. `naming` lists the entries that mention its ID anywhere in their text."""
-    own = {entry.kind: entry for entry in reversed(naming) if entry.key == claim.key or entry.kind == Kind.REVERSAL}
+def _build_finding(claim: ClaimedPayment, transaction: ReportedTransaction | None, mentions: list[Entry]) -> ClaimMatch:
+    """Return the finding for a claim. `mentions` lists the entries that mention its ID anywhere in their text."""
+    own = {
+        entry.kind: entry
+        for entry in reversed(mentions)
+        if entry.key == claim.key or entry.kind == StatementEntryKind.REVERSAL
+    }
     if transaction:
-        return Finding(judge(claim, transaction), own.get(Kind.REVERSAL) or own[Kind.RECEIVED])
+        return ClaimMatch(
+            evaluate_claim(claim, transaction), own.get(StatementEntryKind.REVERSAL) or own[StatementEntryKind.RECEIVED]
+        )
     for kind, verdict in EXPLANATIONS.items():
         if kind in own:
-            return Finding(verdict, own[kind])
-    return Finding(Verdict.UNCLEAR, naming[0]) if naming else Finding(Verdict.NOT_FOUND)
+            return ClaimMatch(verdict, own[kind])
+    return ClaimMatch(MatchVerdict.UNCLEAR, mentions[0]) if mentions else ClaimMatch(MatchVerdict.NOT_FOUND)

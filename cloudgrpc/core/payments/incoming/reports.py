@@ -13,61 +13,74 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import DAY_US, SECOND_US
 from cloudgrpc.core.payments import transaction_ids
-from cloudgrpc.core.payments.incoming.transactions import MINUTE_US, Reversal, Source, Transaction
-from cloudgrpc.core.payments.statements.entries import PENDING, REVERSAL, Kind, words_of
+from cloudgrpc.core.payments.incoming.transactions import (
+    MINUTE_US,
+    ReportedReversal,
+    ReportedTransaction,
+    TransactionSource,
+)
+from cloudgrpc.core.payments.statements.entries import PENDING, REVERSAL, StatementEntryKind, normalise_words
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from cloudgrpc.core.payments.statements.entries import Entry
 
-FIELD_LETTERS = 60
+MAX_FIELD_LENGTH = 60
 MAX_NAMED_KEYS = 30
 
 
 @dataclass(frozen=True)
-class Report:
+class TransactionReport:
     """The data extracted from one pasted text, file or forwarded SMS."""
 
-    transactions: list[Transaction]
-    reversals: list[Reversal]
+    transactions: list[ReportedTransaction]
+    reversals: list[ReportedReversal]
     # The time range that a statement covers, from the midnight before its first row to its last row. Empty for SMS
     # messages.
     period: range = range(0)
     # Keys that the statement lists as failed or cancelled, regardless of what an earlier report said.
     failed_keys: frozenset[str] = frozenset()
 
-    def lacking(self, unchecked: Collection[Transaction], senders: Collection[str]) -> list[Transaction]:
+    def find_missing(
+        self, unchecked: Collection[ReportedTransaction], senders: Collection[str]
+    ) -> list[ReportedTransaction]:
         """Return the transactions in `unchecked` that should have appeared in the statement.
 
         `senders` are the SMS senders that reported some of the statement's rows. They show which of the admin's
         accounts the statement is for.
         """
-        in_period = [one for one in unchecked if one.moment in self.period]
+        in_period = [transaction for transaction in unchecked if transaction.moment in self.period]
         if senders:
-            return [one for one in in_period if one.sender in senders]
-        networks = {one.network for one in self.transactions} - {""}
-        return [one for one in in_period if not networks or one.network in networks]
+            return [transaction for transaction in in_period if transaction.sender in senders]
+        networks = {transaction.network for transaction in self.transactions} - {""}
+        return [transaction for transaction in in_period if not networks or transaction.network in networks]
 
 
-def of_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> Report:
+def from_entries(entries: Sequence[Entry], now: int, utc_offset_s: int = 0) -> TransactionReport:
     """Build a report from entries whose local times have the given UTC offset."""
     offset_us = utc_offset_s * SECOND_US
     by_key: dict[str, list[Entry]] = defaultdict(list)
     for entry in entries:
-        if entry.key and len(entry.transaction_id) <= transaction_ids.MAX_ID_LETTERS:
+        if entry.key and len(entry.transaction_id) <= transaction_ids.MAX_ID_LENGTH:
             by_key[entry.key].append(entry)
 
     received = {}
-    for key, own in by_key.items():
-        kinds = {entry.kind for entry in own}
-        if Kind.RECEIVED in kinds and kinds.isdisjoint({Kind.FAILED, Kind.UNCLEAR}):
-            received[key] = _transaction([entry for entry in own if entry.kind == Kind.RECEIVED], now, offset_us)
+    for key, group in by_key.items():
+        kinds = {entry.kind for entry in group}
+        if StatementEntryKind.RECEIVED in kinds and kinds.isdisjoint(
+            {StatementEntryKind.FAILED, StatementEntryKind.UNCLEAR}
+        ):
+            received[key] = _build_transaction(
+                [entry for entry in group if entry.kind == StatementEntryKind.RECEIVED], now, offset_us
+            )
 
-    undoing = [entry for entry in entries if entry.kind == Kind.REVERSAL or _takes_back(entry, received)]
-    reversals = [_reversal(entry, now, offset_us) for entry in undoing]
-    failed_keys = frozenset(key for key, own in by_key.items() if any(map(_has_failed_permanently, own)))
-    return Report(list(received.values()), reversals, _period(entries, offset_us), failed_keys)
+    reversing = [
+        entry for entry in entries if entry.kind == StatementEntryKind.REVERSAL or _is_reversing_debit(entry, received)
+    ]
+    reversals = [_build_reversal(entry, now, offset_us) for entry in reversing]
+    failed_keys = frozenset(key for key, group in by_key.items() if any(map(_has_failed_permanently, group)))
+    return TransactionReport(list(received.values()), reversals, _covered_period(entries, offset_us), failed_keys)
 
 
 def _has_failed_permanently(entry: Entry) -> bool:
@@ -75,40 +88,40 @@ def _has_failed_permanently(entry: Entry) -> bool:
 
     A failed reversal doesn't count, because it leaves the money in the account.
     """
-    if not entry.is_row or entry.kind != Kind.FAILED:
+    if not entry.is_row or entry.kind != StatementEntryKind.FAILED:
         return False
-    words = words_of(entry.text)
+    words = normalise_words(entry.text)
     return not PENDING.search(words) and not REVERSAL.search(words)
 
 
-def _transaction(receipts: list[Entry], now: int, offset_us: int) -> Transaction:
+def _build_transaction(receipts: list[Entry], now: int, offset_us: int) -> ReportedTransaction:
     first = receipts[0]
     # Overlapping statements list a transaction twice, which is harmless as long as they agree.
-    is_agreed = len({entry.amount for entry in receipts}) == 1
-    return Transaction(
+    amounts_agree = len({entry.amount for entry in receipts}) == 1
+    return ReportedTransaction(
         transaction_key=first.key,
-        transaction_id=_field(first.transaction_id),
-        source=Source.STATEMENT if first.is_row else Source.SMS,
-        amount=first.amount if is_agreed else None,
-        currency=_field(first.currency),
+        transaction_id=_clean_field(first.transaction_id),
+        source=TransactionSource.STATEMENT if first.is_row else TransactionSource.SMS,
+        amount=first.amount if amounts_agree else None,
+        currency=_clean_field(first.currency),
         other_key=next(filter(_is_key, map(transaction_ids.key, first.other_ids)), ""),
-        payer_number=_field(first.party_number),
-        payer_name=_field(first.party_name),
+        payer_number=_clean_field(first.party_number),
+        payer_name=_clean_field(first.party_name),
         network=first.network,
-        occurred_at=_moment(first, offset_us),
+        occurred_at=_timestamp(first, offset_us),
         created_at=now,
     )
 
 
-def _takes_back(entry: Entry, received: dict[str, Transaction]) -> bool:
+def _is_reversing_debit(entry: Entry, received: dict[str, ReportedTransaction]) -> bool:
     """Return whether an entry is a debit that mentions an incoming payment and is too large to be its fee."""
-    if entry.kind != Kind.PAID_OUT:
+    if entry.kind != StatementEntryKind.PAID_OUT:
         return False
     amounts = [received[key].amount for key in {entry.key, *entry.named_keys} if key in received]
     return any(entry.amount is None or entry.amount >= amount for amount in amounts if amount is not None)
 
 
-def _reversal(entry: Entry, now: int, offset_us: int) -> Reversal:
+def _build_reversal(entry: Entry, now: int, offset_us: int) -> ReportedReversal:
     named_ids = [entry.transaction_id, *entry.other_ids, *transaction_ids.possible_ids(entry.text)]
     keys = dict.fromkeys(map(transaction_ids.key, named_ids))
     named_keys = " ".join(list(filter(_is_key, keys))[:MAX_NAMED_KEYS])
@@ -116,22 +129,26 @@ def _reversal(entry: Entry, now: int, offset_us: int) -> Reversal:
     reversal_id = hashlib.sha256(facts.encode()).hexdigest()
 
     has_time_of_day = entry.local_time is not None and entry.local_time.time() != time.min
-    latest_at = (_moment(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
+    latest_at = (_timestamp(entry, offset_us) or now) + (MINUTE_US if has_time_of_day else DAY_US)
     if entry.other_ids:
-        return Reversal(reversal_id, named_keys, latest_at)
-    payer_number = _field(entry.party_number)
-    return Reversal(reversal_id, named_keys, latest_at, entry.amount, payer_number, _field(entry.party_name))
+        return ReportedReversal(reversal_id, named_keys, latest_at)
+    payer_number = _clean_field(entry.party_number)
+    return ReportedReversal(
+        reversal_id, named_keys, latest_at, entry.amount, payer_number, _clean_field(entry.party_name)
+    )
 
 
-def _period(entries: Sequence[Entry], offset_us: int) -> range:
-    local_moments = list(filter(None, (_moment(entry, offset_us=0) for entry in entries if entry.is_row and entry.key)))
-    if not local_moments:
+def _covered_period(entries: Sequence[Entry], offset_us: int) -> range:
+    local_times = list(
+        filter(None, (_timestamp(entry, offset_us=0) for entry in entries if entry.is_row and entry.key))
+    )
+    if not local_times:
         return range(0)
-    midnight = min(local_moments) // DAY_US * DAY_US
-    return range(midnight - offset_us, max(local_moments) - offset_us)
+    midnight = min(local_times) // DAY_US * DAY_US
+    return range(midnight - offset_us, max(local_times) - offset_us)
 
 
-def _moment(entry: Entry, offset_us: int) -> int | None:
+def _timestamp(entry: Entry, offset_us: int) -> int | None:
     if entry.local_time is None:
         return None
     # A date before 1970 would give a timestamp that is treated as missing, or that can't be displayed.
@@ -139,8 +156,8 @@ def _moment(entry: Entry, offset_us: int) -> int | None:
 
 
 def _is_key(key: str) -> bool:
-    return transaction_ids.MIN_KEY_LETTERS <= len(key) <= transaction_ids.MAX_ID_LETTERS
+    return transaction_ids.MIN_KEY_LENGTH <= len(key) <= transaction_ids.MAX_ID_LENGTH
 
 
-def _field(text: str) -> str:
-    return "".join(filter(str.isprintable, text[:FIELD_LETTERS]))
+def _clean_field(text: str) -> str:
+    return "".join(filter(str.isprintable, text[:MAX_FIELD_LENGTH]))

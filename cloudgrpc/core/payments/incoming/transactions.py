@@ -10,7 +10,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from cloudgrpc.core.clock import DAY_US, SECOND_US
-from cloudgrpc.core.payments.statements.parties import same_number
+from cloudgrpc.core.payments.statements.parties import is_same_number
 from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
@@ -20,19 +20,19 @@ if TYPE_CHECKING:
 MINUTE_US = 60 * SECOND_US
 
 # How long a transaction is kept: twice as long as an order can be claimed.
-KEPT_US = 60 * DAY_US
+RETENTION_US = 60 * DAY_US
 
 # How long a used transaction is kept if it has an alarm or is still waiting for its statement.
-KEPT_IN_DOUBT_US = 365 * DAY_US
+UNRESOLVED_RETENTION_US = 365 * DAY_US
 
 # How far back to look for the target of a reversal without an ID. All of the payer's transactions in the shorter window
 # are put in doubt. If there are none, only the latest transaction in the longer window is reversed. This leaves the
 # previous month's renewal alone.
-USUAL_REVERSAL_US = 7 * DAY_US
-LATEST_REVERSAL_US = 35 * DAY_US
+USUAL_REVERSAL_WINDOW_US = 7 * DAY_US
+MAX_REVERSAL_WINDOW_US = 35 * DAY_US
 
 
-class Source(StrEnum):
+class TransactionSource(StrEnum):
     """Where a transaction's details came from. Each source overrides those listed before it."""
 
     # The admin confirmed a payment whose transaction wasn't in the list.
@@ -41,7 +41,7 @@ class Source(StrEnum):
     STATEMENT = "statement"
 
 
-class Hold(StrEnum):
+class TransactionHoldReason(StrEnum):
     """Why a forwarded transaction is held for the admin to review."""
 
     UNKNOWN_LAYOUT = "unknown_layout"
@@ -52,7 +52,7 @@ class Hold(StrEnum):
     DAILY_CAP = "daily_cap"
 
 
-class Alarm(StrEnum):
+class PaymentAlarm(StrEnum):
     """Why the money for a confirmed payment may be gone."""
 
     REVERSED = "reversed"
@@ -60,7 +60,7 @@ class Alarm(StrEnum):
     MISSING = "missing"
 
 
-class Transaction(Struct, frozen=True):
+class ReportedTransaction(Struct, frozen=True):
     """Money that was reported as received. Keys are normalised by `transaction_ids.key`."""
 
     transaction_key: str
@@ -98,15 +98,15 @@ class Transaction(Struct, frozen=True):
         # With the wrong time zone, a transaction can appear to have happened after it was added to the list.
         return min(self.moment + MINUTE_US, self.created_at) < moment
 
-    def as_reversed(self) -> Transaction:
-        return replace(self, is_reversed=True).with_alarm(Alarm.REVERSED)
+    def as_reversed(self) -> ReportedTransaction:
+        return replace(self, is_reversed=True).with_alarm(PaymentAlarm.REVERSED)
 
-    def with_alarm(self, alarm: Alarm) -> Transaction:
+    def with_alarm(self, alarm: PaymentAlarm) -> ReportedTransaction:
         """Return the transaction with `alarm` set, unless it's unused or the admin has dismissed that alarm."""
         return replace(self, alarm=alarm) if self.payment_id and alarm != self.dismissed_alarm else self
 
 
-class Reversal(Struct, frozen=True):
+class ReportedReversal(Struct, frozen=True):
     """Money that was returned to the payer. It may be reported before the transaction that it reverses."""
 
     reversal_id: str
@@ -119,30 +119,30 @@ class Reversal(Struct, frozen=True):
     payer_number: str = ""
     payer_name: str = ""
 
-    def names(self, transaction: Transaction) -> bool:
+    def names(self, transaction: ReportedTransaction) -> bool:
         return f" {transaction.transaction_key} " in f" {self.named_keys} "
 
-    def resembles(self, transaction: Transaction) -> bool:
+    def resembles(self, transaction: ReportedTransaction) -> bool:
         """Return whether a transaction has this reversal's amount and payer, and arrived in the weeks before it."""
         if self.amount is None or self.amount != transaction.amount:
             return False
         is_later = (transaction.occurred_at or 0) > self.latest_at
-        if is_later or transaction.moment < self.latest_at - LATEST_REVERSAL_US:
+        if is_later or transaction.moment < self.latest_at - MAX_REVERSAL_WINDOW_US:
             return False
         if self.payer_number and transaction.payer_number:
-            return same_number(self.payer_number, transaction.payer_number)
-        return same_name(self.payer_name, transaction.payer_name)
+            return is_same_number(self.payer_number, transaction.payer_number)
+        return is_same_name(self.payer_name, transaction.payer_name)
 
-    def undone(self, transactions: Collection[Transaction]) -> list[Transaction]:
+    def find_reversed(self, transactions: Collection[ReportedTransaction]) -> list[ReportedTransaction]:
         """Return the transactions that this reversal applies to, or may apply to."""
         if named := list(filter(self.names, transactions)):
             return named
-        similar = sorted(filter(self.resembles, transactions), key=lambda one: one.moment)
-        recent = [one for one in similar if one.moment >= self.latest_at - USUAL_REVERSAL_US]
+        similar = sorted(filter(self.resembles, transactions), key=lambda item: item.moment)
+        recent = [item for item in similar if item.moment >= self.latest_at - USUAL_REVERSAL_WINDOW_US]
         return recent or similar[-1:]
 
 
-def same_name(first: str, second: str) -> bool:
+def is_same_name(first: str, second: str) -> bool:
     """Return whether one name contains every word of the other, in any order.
 
     Mobile networks often add a middle name.
@@ -151,12 +151,12 @@ def same_name(first: str, second: str) -> bool:
     return bool(shorter) and shorter <= longer
 
 
-def merged(known: Transaction, reported: Transaction) -> Transaction:
+def merge(known: ReportedTransaction, reported: ReportedTransaction) -> ReportedTransaction:
     """Return a known transaction, updated with the details from a new report."""
     is_contradicted = not _agree(known, reported)
-    if known.source == Source.STATEMENT and reported.source != Source.STATEMENT:
+    if known.source == TransactionSource.STATEMENT and reported.source != TransactionSource.STATEMENT:
         return known
-    if known.source == Source.SMS == reported.source:
+    if known.source == TransactionSource.SMS == reported.source:
         return replace(known, amount=None) if is_contradicted and not known.payment_id else known
 
     corrected = replace(
@@ -168,13 +168,13 @@ def merged(known: Transaction, reported: Transaction) -> Transaction:
         payer_number=known.payer_number or reported.payer_number,
         payer_name=known.payer_name or reported.payer_name,
     )
-    if known.source != Source.SMS:
+    if known.source != TransactionSource.SMS:
         return corrected
     if is_contradicted:
-        return corrected.with_alarm(Alarm.MISSING)
-    return replace(corrected, alarm="") if known.alarm == Alarm.MISSING else corrected
+        return corrected.with_alarm(PaymentAlarm.MISSING)
+    return replace(corrected, alarm="") if known.alarm == PaymentAlarm.MISSING else corrected
 
 
-def _agree(first: Transaction, second: Transaction) -> bool:
+def _agree(first: ReportedTransaction, second: ReportedTransaction) -> bool:
     currencies = {first.currency, second.currency} - {""}
     return first.amount == second.amount and len(currencies) <= 1

@@ -13,7 +13,7 @@ from decimal import Decimal
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments import money
-from cloudgrpc.text.letters import plain_number
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 DECIMAL_MARKS = frozenset(".,")
 
 # No real amount is longer, even including its currency. The limit keeps the patterns below fast.
-MAX_LETTERS = 40
+MAX_LENGTH = 40
 
 # Digits with separators between them, and an optional currency or sign on either side.
 _AMOUNT = re.compile(r"(?P<before>\D*)(?P<digits>\d(?:[\d ',.]*\d)?)(?P<after>\D*)")
@@ -80,7 +80,7 @@ _MAX_CURRENCY_LETTERS = 6
 
 
 @dataclass(frozen=True)
-class Amount:
+class StatementAmount:
     """An amount as written. `digits` still includes separators. `currency_name` is upper case, or empty."""
 
     digits: str
@@ -93,7 +93,7 @@ class Amount:
 
 
 @dataclass(frozen=True)
-class Notation:
+class AmountNotation:
     """What is known about a statement's number format.
 
     `decimal_marks` contains the decimal separator if the statement's amounts reveal it, and both candidates otherwise.
@@ -103,39 +103,39 @@ class Notation:
     decimal_marks: frozenset[str]
     has_cents: bool
 
-    def value(self, amount: Amount) -> Decimal | None:
+    def value(self, amount: StatementAmount) -> Decimal | None:
         """Return the absolute value of an amount, or None if it's invalid or ambiguous."""
-        readings = _readings(amount.digits)
-        if len(set(readings.values())) == 1:
-            return next(iter(readings.values()))
-        if not readings:
+        candidates = _possible_values(amount.digits)
+        if len(set(candidates.values())) == 1:
+            return next(iter(candidates.values()))
+        if not candidates:
             return None
         if len(self.decimal_marks) == 1:
             (mark,) = self.decimal_marks
-            return readings[mark]
+            return candidates[mark]
         # No one writes three decimal places for a currency that has none, so this must be a thousands separator.
-        return None if self.has_cents else max(readings.values())
+        return None if self.has_cents else max(candidates.values())
 
 
-def parse(text: str) -> Amount | None:
+def parse(text: str) -> StatementAmount | None:
     """Parse a cell as an amount, or return None if it contains anything else."""
-    written = plain_number(text).replace("\N{RIGHT SINGLE QUOTATION MARK}", "'").upper()
+    cleaned = clean_number(text).replace("\N{RIGHT SINGLE QUOTATION MARK}", "'").upper()
     # In East Africa, "500/-" and "500/=" mean 500 shillings, so this dash isn't a minus sign.
-    written = written.removesuffix("/-").removesuffix("/=")
-    found = _AMOUNT.fullmatch(written) if len(written) <= MAX_LETTERS else None
-    if found is None:
+    cleaned = cleaned.removesuffix("/-").removesuffix("/=")
+    match = _AMOUNT.fullmatch(cleaned) if len(cleaned) <= MAX_LENGTH else None
+    if match is None:
         return None
     # ".50" is half a unit, but the dot in "Ksh.50" is part of the currency name.
-    if re.fullmatch(r"\W*[.,]", found["before"]):
+    if re.fullmatch(r"\W*[.,]", match["before"]):
         return None
-    surroundings = f"{found['before']} {found['after']}"
+    surroundings = f"{match['before']} {match['after']}"
     currency_name = _NOT_CURRENCY.sub("", surroundings)
     if len(currency_name) > _MAX_CURRENCY_LETTERS or "%" in surroundings:
         return None
-    return Amount(found["digits"], bool(_DEBIT_SIGN.search(surroundings)), currency_name)
+    return StatementAmount(match["digits"], bool(_DEBIT_SIGN.search(surroundings)), currency_name)
 
 
-def in_message(text: str, currency: str) -> Decimal | None:
+def parse_sms(text: str, currency: str) -> Decimal | None:
     """Parse an amount from an SMS.
 
     A separator followed by three digits marks thousands, unless the currency has three decimal places.
@@ -143,29 +143,29 @@ def in_message(text: str, currency: str) -> Decimal | None:
     amount = parse(text)
     if amount is None:
         return None
-    values = _readings(amount.digits).values()
-    has_three_decimals = money.decimals(currency) >= _GROUP_DIGITS
+    values = _possible_values(amount.digits).values()
+    has_three_decimals = money.decimal_places(currency) >= _GROUP_DIGITS
     return min(values, default=None) if has_three_decimals else max(values, default=None)
 
 
-def typed(text: str, currency: str) -> Decimal | None:
+def parse_typed(text: str, currency: str) -> Decimal | None:
     """Parse an amount typed by a person. Return None unless it's unambiguous in this currency.
 
     "2.000" is 2000 francs, but could be 2 or 2000 cedis. The web app's `typedAmount` follows the same rules.
     """
     amount = parse(text)
-    value = in_message(text, currency)
-    if amount is None or value is None or amount.is_negative or currency_of(text, currency) not in ("", currency):
+    value = parse_sms(text, currency)
+    if amount is None or value is None or amount.is_negative or parse_currency(text, currency) not in ("", currency):
         return None
-    decimals = money.decimals(currency)
-    has_two_readings = len(set(_readings(amount.digits).values())) > 1
-    if has_two_readings and "." in amount.digits and 0 < decimals < _GROUP_DIGITS:
+    decimals = money.decimal_places(currency)
+    is_ambiguous = len(set(_possible_values(amount.digits).values())) > 1
+    if is_ambiguous and "." in amount.digits and 0 < decimals < _GROUP_DIGITS:
         return None
     smallest_units = value.scaleb(decimals)
     return value if smallest_units == int(smallest_units) else None
 
 
-def currency_of(text: str, expected: str) -> str:
+def parse_currency(text: str, expected: str) -> str:
     """Return the currency written next to an amount, converted by `iso_code`."""
     amount = parse(text)
     return iso_code(amount.currency_name, expected) if amount else ""
@@ -186,22 +186,22 @@ def is_currency_name(name: str) -> bool:
     return letters in _LOCAL_NAMES or len(letters) == _ISO_CODE_LETTERS
 
 
-def notation_of(amounts: Iterable[Amount], *, has_cents: bool) -> Notation:
+def detect_notation(amounts: Iterable[StatementAmount], *, has_cents: bool) -> AmountNotation:
     """Detect a statement's decimal separator from the amounts that are only valid with one of the two."""
     proven: set[str] = set()
     for amount in amounts:
-        readings = _readings(amount.digits)
-        if len(readings) == 1:
-            proven |= readings.keys()
-    return Notation(frozenset(proven) or DECIMAL_MARKS, has_cents)
+        candidates = _possible_values(amount.digits)
+        if len(candidates) == 1:
+            proven |= candidates.keys()
+    return AmountNotation(frozenset(proven) or DECIMAL_MARKS, has_cents)
 
 
-def _readings(digits: str) -> dict[str, Decimal]:
+def _possible_values(digits: str) -> dict[str, Decimal]:
     """Return the value of the digits under each decimal separator that gives a valid number."""
-    readings = {}
+    candidates = {}
     for mark in DECIMAL_MARKS:
         whole, _, fraction = digits.partition(mark)
         if _WHOLE.fullmatch(whole) and (fraction.isdecimal() or not fraction):
             plain_whole = re.sub(r"\D", "", whole)
-            readings[mark] = Decimal(f"{plain_whole}.{fraction or 0}")
-    return readings
+            candidates[mark] = Decimal(f"{plain_whole}.{fraction or 0}")
+    return candidates

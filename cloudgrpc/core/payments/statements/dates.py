@@ -9,7 +9,7 @@ import re
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.payments.statements.entries import simplified
+from cloudgrpc.core.payments.statements.entries import simplify
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -24,8 +24,8 @@ _DATE = (
 )
 _BEFORE_TIME = r"(?:,? (?:at |a |saa ?)?|t)"
 
-# Matches text returned by `simplified`. It has no capturing groups, so it can be embedded in other patterns.
-MOMENT = rf"{_DATE}(?:{_BEFORE_TIME}\d\d?[:h]\d\d(?::\d\d)?(?: ?[ap]m)?)?"
+# Matches text returned by `simplify`. It has no capturing groups, so it can be embedded in other patterns.
+DATETIME = rf"{_DATE}(?:{_BEFORE_TIME}\d\d?[:h]\d\d(?::\d\d)?(?: ?[ap]m)?)?"
 _PARTS = re.compile(rf"({_DATE})(?:{_BEFORE_TIME}(\d\d?)[:h](\d\d)(?::(\d\d))?(?: ?([ap])m)?)?")
 
 # Orange and Airtel IDs contain the date and time, as in PP261228.0912.B40517.
@@ -43,23 +43,23 @@ def find(text: str, *, is_month_first: bool = False) -> datetime | None:
     if _SERIAL_DAYS.fullmatch(text):
         since_epoch = timedelta(days=float(text.replace(",", ".")))
         return _SPREADSHEET_EPOCH + timedelta(seconds=round(since_epoch.total_seconds()))
-    found = _PARTS.search(simplified(text))
-    if found is None:
+    match = _PARTS.search(simplify(text))
+    if match is None:
         return None
-    year, month, day = _year_month_day(found[1], is_month_first=is_month_first)
-    hour, minute, second = (int(part or 0) for part in found.group(2, 3, 4))
-    if half_of_day := found[5]:
+    year, month, day = _split_date(match[1], is_month_first=is_month_first)
+    hour, minute, second = (int(part or 0) for part in match.group(2, 3, 4))
+    if half_of_day := match[5]:
         hour = hour % 12 + (12 if half_of_day == "p" else 0)
     try:
-        moment = datetime(year, month, day, hour, minute, second)  # noqa: DTZ001 - the zone is not known
+        parsed = datetime(year, month, day, hour, minute, second)  # noqa: DTZ001 - the zone is not known
     except ValueError:
         return None
-    return moment if year in _CENTURY else None
+    return parsed if year in _CENTURY else None
 
 
-def in_id(transaction_id: str) -> datetime | None:
-    found = _DATED_ID.fullmatch(transaction_id)
-    return find(found.expand(r"20\1-\2-\3 \4:\5")) if found else None
+def from_transaction_id(transaction_id: str) -> datetime | None:
+    match = _DATED_ID.fullmatch(transaction_id)
+    return find(match.expand(r"20\1-\2-\3 \4:\5")) if match else None
 
 
 def are_month_first(cells: Iterable[str]) -> bool:
@@ -67,17 +67,17 @@ def are_month_first(cells: Iterable[str]) -> bool:
     return any(not find(cell) and find(cell, is_month_first=True) for cell in cells)
 
 
-def _year_month_day(date: str, *, is_month_first: bool) -> tuple[int, int, int]:
+def _split_date(date: str, *, is_month_first: bool) -> tuple[int, int, int]:
     first, second, third = re.findall(r"\w+", date)
     if first.isdecimal() and int(first) in _CENTURY:
-        return int(first), _month(second), int(third)
+        return int(first), _parse_month(second), int(third)
     year = int(third) if third[2:] else _CENTURY.start + int(third)
     if first.isalpha() or (is_month_first and second.isdecimal()):
-        return year, _month(first), int(second)
-    return year, _month(second), int(first)
+        return year, _parse_month(first), int(second)
+    return year, _parse_month(second), int(first)
 
 
-def _month(written: str) -> int:
-    if written.isdecimal():
-        return int(written)
-    return next(number for number, names in enumerate(_MONTHS, 1) if re.match(names, written))
+def _parse_month(text: str) -> int:
+    if text.isdecimal():
+        return int(text)
+    return next(number for number, names in enumerate(_MONTHS, 1) if re.match(names, text))

@@ -1,6 +1,6 @@
 """Define a statement entry, and the English and French keywords that identify its kind.
 
-The patterns match text returned by `words_of`: lower case, without accents or punctuation.
+The patterns match text returned by `normalise_words`: lower case, without accents or punctuation.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.payments import transaction_ids
 from cloudgrpc.text.collation import fold
-from cloudgrpc.text.letters import plain_number
+from cloudgrpc.text.invisible_characters import clean_number
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 _WORD = re.compile(transaction_ids.ID_IN_SENTENCE, re.IGNORECASE)
 
 
-class Kind(StrEnum):
+class StatementEntryKind(StrEnum):
     RECEIVED = "received"
     PAID_OUT = "paid_out"
     # The transaction failed or is still pending.
@@ -39,7 +39,7 @@ class Entry:
     line_number: int
     text: str
     transaction_id: str = ""
-    kind: Kind = Kind.UNCLEAR
+    kind: StatementEntryKind = StatementEntryKind.UNCLEAR
     # Unsigned, because `kind` gives the direction.
     amount: Decimal | None = None
     # An ISO code, or the name as written if it isn't recognised.
@@ -47,7 +47,8 @@ class Entry:
     # IDs that the network gives alongside its own: the ID on the payer's network, or the ID of the reversed
     # transaction.
     other_ids: tuple[str, ...] = ()
-    # The other party: the payer, or the recipient of an outgoing payment. Compare numbers with `parties.same_number`.
+    # The other party: the payer, or the recipient of an outgoing payment. Compare numbers with
+    # `parties.is_same_number`.
     party_number: str = ""
     party_name: str = ""
     # A naive local time, or midnight if only the date is known.
@@ -100,16 +101,16 @@ OUTGOING = re.compile(
 LOAN = re.compile(r"\boverdraft\b")
 
 
-def simplified(text: str) -> str:
+def simplify(text: str) -> str:
     """Convert text to lower case, collapse whitespace, and remove accents and invisible characters."""
-    visible = text if text.isascii() else plain_number(text)
+    visible = text if text.isascii() else clean_number(text)
     return " ".join(fold(visible).split())
 
 
-def without_account(details: str) -> str:
+def strip_account(details: str) -> str:
     """Remove the account number, which the payer typed, from an M-Pesa transaction description."""
     return re.split(r"(?i) acc\.", details)[0]
 
 
-def words_of(text: str) -> str:
+def normalise_words(text: str) -> str:
     return " ".join(re.findall(r"[^\W_]+", fold(text)))

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 from cloudgrpc.core.payments.statements import entries, wording
 from cloudgrpc.core.payments.statements.amounts import MONEY, MONEY_WITH_CURRENCY
-from cloudgrpc.core.payments.statements.dates import MOMENT
+from cloudgrpc.core.payments.statements.dates import DATETIME
 
 TEMPLATES = {
     "M-Pesa": (
@@ -113,7 +113,7 @@ _FIELDS = {
     "fee": rf"(?P<fee>{MONEY})",
     "money": MONEY,
     "digits": r"\d+",
-    "time": rf"(?P<time>{MOMENT})",
+    "time": rf"(?P<time>{DATETIME})",
     "payer": r"(?P<payer>[^:]{1,120}?)",
     "payee": r"\d{8,13}\b[^:]{0,80}?",
     "note": r"(?P<note>.{0,160}?)",
@@ -125,7 +125,7 @@ _GAP = r"[ .,:]{0,4}+"
 
 
 @dataclass(frozen=True)
-class Receipt:
+class PaymentSms:
     """The raw fields of a payment SMS with a known layout. Missing fields are empty."""
 
     network: str
@@ -140,16 +140,16 @@ class Receipt:
     advertisement: str = ""
 
 
-def find(message: str) -> Receipt | None:
+def find(message: str) -> PaymentSms | None:
     """Return the fields of a simplified message, or None unless it unambiguously matches a known layout."""
     for network, pattern in _patterns():
-        if found := pattern.match(message):
-            receipt = Receipt(network, **found.groupdict(""))
-            return None if _is_doubtful(receipt) else receipt
+        if match := pattern.match(message):
+            receipt = PaymentSms(network, **match.groupdict(""))
+            return None if _is_suspicious(receipt) else receipt
     return None
 
 
-def _is_doubtful(receipt: Receipt) -> bool:
+def _is_suspicious(receipt: PaymentSms) -> bool:
     """Return whether the free text imitates the network's own fields, or casts doubt on the payment.
 
     If a payer's note imitates the rest of the layout, the real fields end up in `advertisement`.
@@ -157,8 +157,10 @@ def _is_doubtful(receipt: Receipt) -> bool:
     free_text = f"{receipt.payer} | {receipt.note} | {receipt.advertisement}"
     if wording.LABELLED_ID.search(free_text) or wording.BALANCE.search(free_text):
         return True
-    words = entries.words_of(f"{receipt.payer} {receipt.advertisement}")
-    return wording.names_transaction(free_text) or bool(entries.FAILURE.search(words) or entries.REVERSAL.search(words))
+    words = entries.normalise_words(f"{receipt.payer} {receipt.advertisement}")
+    return wording.mentions_transaction(free_text) or bool(
+        entries.FAILURE.search(words) or entries.REVERSAL.search(words)
+    )
 
 
 @functools.cache

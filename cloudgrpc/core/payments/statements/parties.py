@@ -16,44 +16,44 @@ MIN_MOBILE_DIGITS = 7
 # MTN Rwanda shows only this many digits of a payer's number.
 MIN_VISIBLE_DIGITS = 3
 
-MAX_NAME_LETTERS = 60
+MAX_NAME_LENGTH = 60
 
 # A number is written either without spaces or in groups, as in "77 123 45 67".
 _NUMBER = re.compile(r"(?<![\w*])(?:[0-9*][0-9*xX]{5,13}[0-9]|[0-9]{2,4}(?: [0-9*]{2,4}){2,4})(?![\w*])")
 _NAME = re.compile(r"[^\W\d_]+(?:[ '-][^\W\d_]+)*")
 
 
-def number_in(text: str) -> str:
+def find_number(text: str) -> str:
     """Return the first phone number in the text, or "". Hidden digits are replaced with `MASK`."""
-    found = _NUMBER.search(text)
-    return found[0].replace(" ", "").lower().replace("x", MASK) if found else ""
+    match = _NUMBER.search(text)
+    return match[0].replace(" ", "").lower().replace("x", MASK) if match else ""
 
 
-def name_in(text: str) -> str:
+def find_name(text: str) -> str:
     """Return the name that comes before or after a number, in upper case, or ""."""
-    found = _NAME.search(_NUMBER.sub("|", text))
-    return found[0].upper()[:MAX_NAME_LETTERS] if found else ""
+    match = _NAME.search(_NUMBER.sub("|", text))
+    return match[0].upper()[:MAX_NAME_LENGTH] if match else ""
 
 
-def in_details(details: str) -> str:
+def from_details(details: str) -> str:
     """Return a description such as "Funds received from - 0712***678 JANE" from the number onwards."""
-    found = _NUMBER.search(details)
-    return details[found.start() :] if found else ""
+    match = _NUMBER.search(details)
+    return details[match.start() :] if match else ""
 
 
-def same_number(one: str, other: str) -> bool:
+def is_same_number(first: str, second: str) -> bool:
     """Return whether two numbers could be the same. Either may be masked or have no country code."""
-    shorter, longer = sorted((_significant(one), _significant(other)), key=len)
+    shorter, longer = sorted((_significant_digits(first), _significant_digits(second)), key=len)
     if len(shorter) < MIN_MOBILE_DIGITS:
         return bool(shorter) and shorter == longer
     pairs = [pair for pair in zip(reversed(shorter), reversed(longer), strict=False) if MASK not in pair]
     return len(pairs) >= MIN_VISIBLE_DIGITS and all(left == right for left, right in pairs)
 
 
-def is_among(number: str, own_numbers: Iterable[str]) -> bool:
+def is_own_number(number: str, own_numbers: Iterable[str]) -> bool:
     """Return whether a number is definitely one of the admin's. A masked number could be someone else's."""
-    return MASK not in number and any(same_number(number, own) for own in own_numbers)
+    return MASK not in number and any(is_same_number(number, own) for own in own_numbers)
 
 
-def _significant(number: str) -> str:
+def _significant_digits(number: str) -> str:
     return re.sub(r"[^0-9*]", "", number).lstrip("0")

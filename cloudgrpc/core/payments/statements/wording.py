@@ -1,6 +1,6 @@
 """Patterns for phrases that are common to the mobile networks' SMS messages, in English, French and Swahili.
 
-The patterns match text returned by `entries.simplified`. Only the start of a message determines its direction, because
+The patterns match text returned by `entries.simplify`. Only the start of a message determines its direction, because
 later words may be a note typed by the payer.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 
 from cloudgrpc.core.payments.statements.amounts import MONEY, MONEY_WITH_CURRENCY
-from cloudgrpc.core.payments.statements.dates import MOMENT
+from cloudgrpc.core.payments.statements.dates import DATETIME
 from cloudgrpc.core.payments.transaction_ids import ID_IN_SENTENCE
 
 # An ID either contains a digit or has the length of an M-Pesa or Wave ID.
@@ -24,7 +24,7 @@ _ID_LABEL = (
 LABELLED_ID = re.compile(rf"(?<!external )(?<!external transaction )\b{_ID_LABEL}(?:[ :.]{{1,3}}|(?=\d{{9}}))({ID})")
 
 # A statement row starts with a date, or with its ID and a date. No known SMS has either after the ID label.
-ROW_AFTER_LABEL = re.compile(rf"\b{_ID_LABEL}[ :.]{{1,3}}(?={ID})(?:{ID}[ ,;|])?{MOMENT}")
+ROW_AFTER_LABEL = re.compile(rf"\b{_ID_LABEL}[ :.]{{1,3}}(?={ID})(?:{ID}[ ,;|])?{DATETIME}")
 
 # Text that can come before the sentence describing the transaction. MTN Rwanda wraps some messages in "*165*S*".
 _CONFIRMED = r"(?:confirmed|confirme|imethibitishwa)\b"
@@ -32,7 +32,7 @@ _CONFIRMED_ID = re.compile(rf"\b{ID} {_CONFIRMED}")
 _PREFACE = re.compile(
     r"(?:\*\d{3}\*(?:[a-z]\*)?)?(?:(?:y'?ello|dear customer|cher client)[.,! ]{0,2})?"
     rf"(?:(?P<confirmed>{ID}) {_CONFIRMED}|(?:tid|txid|trans\.? id)[: ]{{0,2}}(?P<labelled>{ID})(?:\*s\*)?"
-    rf"|(?P<bare>[a-z0-9]{{11}})\.(?= (?:ksh|you have))|{_CONFIRMED})?[., ]{{0,2}}(?:on {MOMENT}[., ]{{0,2}})?"
+    rf"|(?P<bare>[a-z0-9]{{11}})\.(?= (?:ksh|you have))|{_CONFIRMED})?[., ]{{0,2}}(?:on {DATETIME}[., ]{{0,2}})?"
 )
 
 # A number without a currency could be points or megabytes, so it only counts if the payer comes right after it.
@@ -93,16 +93,16 @@ def leading_id(message: str) -> str:
     return preface[preface.lastgroup] if preface and preface.lastgroup else ""
 
 
-def body_of(message: str) -> str:
+def strip_preface(message: str) -> str:
     """Return a message without its leading greeting, ID and time, if it has any."""
     return _PREFACE.sub("", message, count=1)
 
 
-def begins_message(line: str) -> bool:
+def is_message_start(line: str) -> bool:
     preface = _PREFACE.match(line)
     if preface and preface.lastgroup in ("confirmed", "bare"):
         return True
-    body = body_of(line)
+    body = strip_preface(line)
     return any(pattern.match(body) for pattern in (RECEIVED, PAID_OUT, _OTHER_BEGINNING))
 
 
@@ -114,7 +114,7 @@ def ends_in_note(message: str) -> bool:
     return not (LABELLED_ID.search(message) and BALANCE.search(message))
 
 
-def names_transaction(text: str) -> bool:
+def mentions_transaction(text: str) -> bool:
     """Return whether any part of the text looks like an incoming or outgoing payment."""
     if _CONFIRMED_ID.search(text):
         return True

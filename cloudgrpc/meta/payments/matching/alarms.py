@@ -7,46 +7,56 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.monitoring.concerns import Concern, ForwarderSilent, MoneyMissing
-from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, Outcome
+from cloudgrpc.core.monitoring.admin_warnings import AdminWarning, ForwarderSilent, MoneyMissing
+from cloudgrpc.core.payments.incoming.forwarder import SILENCE_US, ForwardedSmsOutcome
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import claims, payment_changes, payments
 from cloudgrpc.meta.payments.incoming import forwarder, transactions
 from cloudgrpc.meta.payments.models import IncomingTransaction, Payment
 
 if TYPE_CHECKING:
-    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.core.nodes.peers import PeerInfo
 
 
-def concerns() -> list[Concern]:
-    found: list[Concern] = []
-    if alarms := transactions.with_alarms():
+def get_warnings() -> list[AdminWarning]:
+    warnings: list[AdminWarning] = []
+    if alarms := transactions.list_with_alarms():
         latest_at = max(transaction.changed_at for transaction, _ in alarms)
-        found.append(MoneyMissing(count=len(alarms), latest_at=latest_at))
+        warnings.append(MoneyMissing(count=len(alarms), latest_at=latest_at))
     if is_forwarder_silent():
-        found.append(ForwarderSilent())
-    return found
+        warnings.append(ForwarderSilent())
+    return warnings
 
 
 def is_forwarder_silent() -> bool:
     """Return whether a claim's payment SMS is overdue and none at all has arrived since its order."""
-    if not forwarder.stored().key_digest:
+    if not forwarder.load().key_digest:
         return False
-    receipts = [one for one in forwarder.last_deliveries() if one.outcome in {Outcome.RECEIPT, Outcome.UNKNOWN_LAYOUT}]
-    heard_at = receipts[0].delivered_at if receipts else 0
-    is_overdue = (Payment.created_at > heard_at) & (Payment.claimed_at < now() - SILENCE_US)
-    keys = {one.transaction_key or "" for one in Payment.select().where(claims.IS_OPEN_CLAIM & is_overdue)}
-    return len(transactions.by_key(keys)) < len(keys)
+    deliveries = [
+        row
+        for row in forwarder.get_last_deliveries()
+        if row.outcome in {ForwardedSmsOutcome.RECEIPT, ForwardedSmsOutcome.UNKNOWN_LAYOUT}
+    ]
+    last_sms_at = deliveries[0].delivered_at if deliveries else 0
+    is_overdue = (Payment.created_at > last_sms_at) & (Payment.claimed_at < now() - SILENCE_US)
+    keys = {row.transaction_key or "" for row in Payment.select().where(claims.IS_OPEN_CLAIM & is_overdue)}
+    return len(transactions.get_by_keys(keys)) < len(keys)
 
 
-def dismiss(payment_id: str, visitor: Visitor, operator: str) -> None:
+def dismiss(payment_id: str, visitor: PeerInfo, operator: str) -> None:
     """Dismiss the alarm for a payment that the admin decides to keep.
 
     Raises: PaymentUnknown, DriveRestored.
     """
     claims.lock_decisions()
-    payment = payments.known(payment_id)
-    alarmed = [one for one in transactions.select(IncomingTransaction.payment_id == payment_id) if one.alarm]
+    payment = payments.get_payment(payment_id)
+    alarmed = [
+        transaction
+        for transaction in transactions.select(IncomingTransaction.payment_id == payment_id)
+        if transaction.alarm
+    ]
     if alarmed:
-        transactions.save([replace(one, alarm="", dismissed_alarm=one.alarm) for one in alarmed])
+        transactions.save(
+            [replace(transaction, alarm="", dismissed_alarm=transaction.alarm) for transaction in alarmed]
+        )
         payment_changes.record(payment, kinds.PaymentKept, visitor=visitor, operator=operator)

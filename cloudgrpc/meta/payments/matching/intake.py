@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from cloudgrpc.core import event_kinds as kinds
-from cloudgrpc.core.accounts.rate_limit import in_seconds, per_day
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_day
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.incoming import balances, reports
-from cloudgrpc.core.payments.incoming.forwarder import DELIVERIES_PER_DAY, Outcome
-from cloudgrpc.core.payments.incoming.reports import Report
-from cloudgrpc.core.payments.incoming.transactions import Alarm, Hold, Source, merged
+from cloudgrpc.core.payments.incoming.forwarder import DELIVERIES_PER_DAY, ForwardedSmsOutcome
+from cloudgrpc.core.payments.incoming.reports import TransactionReport
+from cloudgrpc.core.payments.incoming.transactions import PaymentAlarm, TransactionHoldReason, TransactionSource, merge
 from cloudgrpc.errors import ForwarderKeyWrong, TooManyDeliveries
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.db import now
@@ -20,95 +20,111 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster
 from cloudgrpc.meta.payments import claims
 from cloudgrpc.meta.payments.incoming import forwarder, reversals, transactions, wallets
-from cloudgrpc.meta.payments.matching import automatic
+from cloudgrpc.meta.payments.matching import auto_confirm
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.core.payments.incoming.forwarder import Envelope
-    from cloudgrpc.core.payments.incoming.transactions import Transaction
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.core.payments.incoming.forwarder import SmsEnvelope
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
     from cloudgrpc.core.payments.statements.entries import Entry
 
 
-def import_entries(entries: Sequence[Entry], visitor: Visitor, operator: str) -> int:
+def import_entries(entries: Sequence[Entry], visitor: PeerInfo, operator: str) -> int:
     """Store the entries that the admin pasted or uploaded, and return the number of new transactions.
 
     Raises: DriveRestored.
     """
-    report = reports.of_entries(entries, now(), Cluster.get().utc_offset_s)
+    report = reports.from_entries(entries, now(), Cluster.get().utc_offset_s)
     claims.lock_decisions()
     known = _store(report)
 
-    rows = [one for one in report.transactions if one.source == Source.STATEMENT and one.transaction_key in known]
+    rows = [
+        item
+        for item in report.transactions
+        if item.source == TransactionSource.STATEMENT and item.transaction_key in known
+    ]
     senders = {known[row.transaction_key].sender for row in rows} - {""}
-    unchecked = [transaction for transaction, _ in transactions.unchecked()]
-    transactions.save([one.with_alarm(Alarm.MISSING) for one in report.lacking(unchecked, senders)])
+    unchecked = [transaction for transaction, _ in transactions.list_unchecked()]
+    transactions.save([item.with_alarm(PaymentAlarm.MISSING) for item in report.find_missing(unchecked, senders)])
 
     verified_keys = {row.transaction_key for row in rows if row.amount == known[row.transaction_key].amount}
-    automatic.confirm_matches(wallets.vouch_for(verified_keys))
+    auto_confirm.confirm_matches(wallets.vouch_for(verified_keys))
     added = len(report.transactions) - len(known)
     events.record(kinds.TransactionsImported(count=added), visitor=visitor, operator=operator)
     return added
 
 
-def deliver(key: str, envelope: Envelope, entry: Entry) -> None:
+def deliver(key: str, envelope: SmsEnvelope, entry: Entry) -> None:
     """Store the financial details from a forwarded SMS, and confirm the claims that it settles.
 
     Raises: ForwarderKeyWrong, TooManyDeliveries, DriveRestored.
     """
     claims.lock_decisions()
-    settings = forwarder.stored()
+    settings = forwarder.load()
     if not settings.accepts(key):
         raise ForwarderKeyWrong
     if envelope.sender not in settings.rules.senders:
-        forwarder.note_delivery(Outcome.UNLISTED_SENDER if entry.is_known_layout else Outcome.OTHER, envelope.sender)
+        forwarder.record_delivery(
+            ForwardedSmsOutcome.UNLISTED_SENDER if entry.is_known_layout else ForwardedSmsOutcome.OTHER, envelope.sender
+        )
         return
     if wait_us := rate_limits.take([per_day("forwarded SMS", DELIVERIES_PER_DAY)]):
-        raise TooManyDeliveries(seconds=in_seconds(wait_us))
+        raise TooManyDeliveries(seconds=ceil_seconds(wait_us))
 
-    moment = now()
-    sent_at = envelope.sent_at if 0 < envelope.sent_at < moment else moment
-    report = reports.of_entries([entry], moment, Cluster.get().utc_offset_s)
-    receipts = [_as_forwarded(one, envelope, entry, sent_at) for one in report.transactions]
-    known = _store(Report(receipts, report.reversals))
-    forwarder.note_delivery(_outcome(receipts), envelope.sender)
+    current_time = now()
+    sent_at = envelope.sent_at if 0 < envelope.sent_at < current_time else current_time
+    report = reports.from_entries([entry], current_time, Cluster.get().utc_offset_s)
+    forwarded = [_as_forwarded(item, envelope, entry, sent_at) for item in report.transactions]
+    known = _store(TransactionReport(forwarded, report.reversals))
+    forwarder.record_delivery(_classify_delivery(forwarded), envelope.sender)
 
     # A second SMS with a known ID must not introduce a different balance, which the admin would then be vouching for.
-    is_repeated = any(one.sender for one in known.values())
-    step = balances.step_of(entry, sent_at)
-    if step and not is_repeated:
-        automatic.confirm_matches(wallets.add_step(envelope.sender, envelope.sim, step))
+    is_duplicate = any(item.sender for item in known.values())
+    step = balances.step_from_entry(entry, sent_at)
+    if step and not is_duplicate:
+        auto_confirm.confirm_matches(wallets.add_step(envelope.sender, envelope.sim, step))
 
 
-def _as_forwarded(receipt: Transaction, envelope: Envelope, entry: Entry, sent_at: int) -> Transaction:
+def _as_forwarded(
+    receipt: ReportedTransaction, envelope: SmsEnvelope, entry: Entry, sent_at: int
+) -> ReportedTransaction:
     """Return the transaction with its SMS sender set, on hold until its balance is consistent."""
     # A future date would keep a forged SMS outside the period covered by any statement.
-    is_dated = receipt.occurred_at is not None and receipt.occurred_at < sent_at + DAY_US
+    has_valid_date = receipt.occurred_at is not None and receipt.occurred_at < sent_at + DAY_US
     return replace(
         receipt,
         sender=envelope.sender,
-        occurred_at=receipt.occurred_at if is_dated else sent_at,
-        hold=Hold.BALANCE if entry.is_known_layout and receipt.currency else Hold.UNKNOWN_LAYOUT,
+        occurred_at=receipt.occurred_at if has_valid_date else sent_at,
+        hold=TransactionHoldReason.BALANCE
+        if entry.is_known_layout and receipt.currency
+        else TransactionHoldReason.UNKNOWN_LAYOUT,
     )
 
 
-def _outcome(receipts: list[Transaction]) -> Outcome:
-    if not receipts:
-        return Outcome.OTHER
-    return Outcome.UNKNOWN_LAYOUT if receipts[0].hold == Hold.UNKNOWN_LAYOUT else Outcome.RECEIPT
+def _classify_delivery(forwarded: list[ReportedTransaction]) -> ForwardedSmsOutcome:
+    if not forwarded:
+        return ForwardedSmsOutcome.OTHER
+    return (
+        ForwardedSmsOutcome.UNKNOWN_LAYOUT
+        if forwarded[0].hold == TransactionHoldReason.UNKNOWN_LAYOUT
+        else ForwardedSmsOutcome.RECEIPT
+    )
 
 
-def _store(report: Report) -> dict[str, Transaction]:
+def _store(report: TransactionReport) -> dict[str, ReportedTransaction]:
     """Merge a report into the stored transactions, and return the prior state of any already stored."""
-    known = transactions.by_key(one.transaction_key for one in report.transactions)
-    users = transactions.users_of({key for one in report.transactions for key in (one.transaction_key, one.other_key)})
-    erased_ids = transactions.of_removed_buyers(users.values())
+    known = transactions.get_by_keys(item.transaction_key for item in report.transactions)
+    used_by = transactions.find_payment_ids(
+        {key for item in report.transactions for key in (item.transaction_key, item.other_key)}
+    )
+    erased_ids = transactions.filter_by_removed_account(used_by.values())
     changed = []
     for reported in report.transactions:
         key = reported.transaction_key
-        transaction = merged(known[key], reported) if key in known else reported
-        payment_id = users.get(key) or users.get(reported.other_key)
+        transaction = merge(known[key], reported) if key in known else reported
+        payment_id = used_by.get(key) or used_by.get(reported.other_key)
         if payment_id:
             transaction = replace(transaction, payment_id=payment_id)
         if payment_id in erased_ids:
@@ -117,7 +133,9 @@ def _store(report: Report) -> dict[str, Transaction]:
             transactions.add_aliases(payment_id, {key, reported.other_key})
         if transaction != known.get(key):
             changed.append(transaction)
-    failed = [one.as_reversed() for one in transactions.by_key(report.failed_keys).values() if not one.is_reversed]
+    failed = [
+        item.as_reversed() for item in transactions.get_by_keys(report.failed_keys).values() if not item.is_reversed
+    ]
     transactions.save([*changed, *failed])
     reversals.apply(report.reversals, changed)
     return known

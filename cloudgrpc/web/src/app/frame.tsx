@@ -4,32 +4,32 @@ import { useLayoutEffect, useRef } from "preact/hooks";
 import { isOnline, isReadOnly } from "../lib/api.ts";
 import { size, time } from "../lib/format.ts";
 import { t, translate } from "../lib/language.ts";
-import { address, go, pathTo } from "../lib/router.ts";
+import { address, navigate, pathTo } from "../lib/router.ts";
 import { account, isSelling, storage } from "../lib/session.ts";
 import { Brand } from "../ui/brand.tsx";
 import { Dialogs, Toasts } from "../ui/dialogs.tsx";
-import { submitted } from "../ui/forms.ts";
+import { submitHandler } from "../ui/forms.ts";
 import { LanguageSwitch } from "../ui/language_switch.tsx";
 import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
-import { FullNote } from "../features/accounts/index.ts";
+import { StorageBanner } from "../features/accounts/index.ts";
 import { confirmedAt } from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
-import { UnsentNote } from "../features/backup/index.ts";
-import { announcement, Bell } from "../features/notices/index.ts";
-import { CutOffNote, openAddMenu, Queue } from "../features/transfers/index.ts";
+import { BackupReminder } from "../features/backup/index.ts";
+import { announcement, NotificationsButton } from "../features/notifications/index.ts";
+import { InterruptedUploadsBanner, openAddMenu, Queue } from "../features/transfers/index.ts";
 import { currentRoute, ROUTES } from "./routes.tsx";
 
-const Asking = lazyView<typeof import("./later.ts")>("AskingPage");
-const Closed = lazyView<typeof import("./later.ts")>("ClosedPage");
+const AnnouncementsAndTerms = lazyView<typeof import("./later.ts")>("AskingPage");
+const ClosedAccount = lazyView<typeof import("./later.ts")>("ClosedPage");
 const MassChanges = lazyView<typeof import("./later.ts")>("MassChangePage");
 
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
   const { frame } = currentRoute();
   const closesAt = account.value?.closesAt;
-  const content = closesAt && !["account", "help", "notices", "terms"].includes(place) ? <Closed /> : children;
+  const content = closesAt && !["account", "help", "notices", "terms"].includes(place) ? <ClosedAccount /> : children;
   const lastPlace = useRef(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;
@@ -38,13 +38,13 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
   }, [place]);
   return (
     <>
-      {frame === "none" ? children : frame === "purchase" ? <Purchase>{content}</Purchase> : (
+      {frame === "none" ? children : frame === "purchase" ? <PurchaseFrame>{content}</PurchaseFrame> : (
         <>
           <a class="skip" href="#main">{t("Skip to content")}</a>
           <TopBar />
-          <Places />
+          <Navigation />
           <main class="page" id="main" tabIndex={-1}>
-            <Notes />
+            <Banners />
             {content}
           </main>
         </>
@@ -77,7 +77,7 @@ function focusHeading(): () => void {
   return () => observer.disconnect();
 }
 
-function Purchase({ children }: { children: ComponentChildren }): JSX.Element {
+function PurchaseFrame({ children }: { children: ComponentChildren }): JSX.Element {
   return (
     <>
       <header class="top">
@@ -95,7 +95,7 @@ function Purchase({ children }: { children: ComponentChildren }): JSX.Element {
 
 function TopBar(): JSX.Element {
   const words = address.value.place === "search" ? address.value.query.get("q") ?? "" : "";
-  const search = submitted(({ q }) => q.trim() && go(`/search?q=${encodeURIComponent(q.trim())}`));
+  const search = submitHandler(({ q }) => q.trim() && navigate(`/search?q=${encodeURIComponent(q.trim())}`));
   return (
     <header class="top">
       <Brand />
@@ -111,13 +111,13 @@ function TopBar(): JSX.Element {
           defaultValue={words}
         />
       </form>
-      <Bell />
+      <NotificationsButton />
       <LanguageSwitch />
     </header>
   );
 }
 
-function Places(): JSX.Element {
+function Navigation(): JSX.Element {
   return (
     // Translators: The screen reader label for the main menu.
     <nav class="places" aria-label={t("Main menu")}>
@@ -185,7 +185,7 @@ function Used(): JSX.Element | null {
   );
 }
 
-function Notes(): JSX.Element {
+function Banners(): JSX.Element {
   const at = ["files", "shared"].includes(address.value.place) && confirmedAt();
   return (
     <div role="status">
@@ -200,10 +200,10 @@ function Notes(): JSX.Element {
         <Note icon="info">{t("The server is currently read-only. You can still view and download files.")}</Note>
       )}
       {!!storage.value?.massDeletions.length && <MassChanges />}
-      {(announcement.value || account.value?.termsDue) && <Asking />}
-      <CutOffNote />
-      <FullNote />
-      <UnsentNote />
+      {(announcement.value || account.value?.termsDue) && <AnnouncementsAndTerms />}
+      <InterruptedUploadsBanner />
+      <StorageBanner />
+      <BackupReminder />
       {address.value.place === "files" && <PasskeyOffer />}
     </div>
   );

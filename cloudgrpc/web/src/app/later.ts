@@ -6,7 +6,7 @@ export * from "../features/cleanup/later.ts";
 export * from "../features/files/later.ts";
 export * from "../features/help/later.ts";
 export * from "../features/links/later.ts";
-export * from "../features/notices/later.ts";
+export * from "../features/notifications/later.ts";
 export * from "../features/on_this_day/later.ts";
 export * from "../features/payments/later.ts";
 export * from "../features/photos/later.ts";

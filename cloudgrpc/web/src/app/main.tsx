@@ -1,24 +1,24 @@
 /** The web app's entry point. The views are listed in routes.tsx. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
+import { isOnline, setSignInPrompt, watchConnection } from "../lib/api.ts";
 import { language, loadMessages, t, translate } from "../lib/language.ts";
-import { withoutMarks } from "../lib/marks.ts";
-import { forgetAnswers, installPage, watchOwner } from "../lib/offline.ts";
+import { withoutMarks } from "../lib/direction_marks.ts";
+import { clearCachedResponses, installPage, watchCacheOwner } from "../lib/offline.ts";
 import { adaptToBrowser } from "../lib/old_browsers.ts";
-import { address, followHistory } from "../lib/router.ts";
-import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "../lib/session.ts";
+import { address, startRouter } from "../lib/router.ts";
+import { account, isSignedIn, refreshAccount, refreshOffer, refreshStorage } from "../lib/session.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
-import { signInByDialog, SignInPage } from "../features/accounts/index.ts";
+import { SignInPage, signInWithDialog } from "../features/accounts/index.ts";
 import { importOrUpload, resumeBackup } from "../features/backup/index.ts";
-import { offerSharing, refresh, watchListing, watchSharedAddresses } from "../features/files/index.ts";
+import { refresh, registerSharingActions, watchListing, watchSharedUrls } from "../features/files/index.ts";
 import { sharingActions } from "../features/links/index.ts";
-import { screenUploads } from "../features/transfers/index.ts";
+import { setUploadInterceptor } from "../features/transfers/index.ts";
 import { Frame } from "./frame.tsx";
 import { currentRoute, ROUTES } from "./routes.tsx";
 
-const LOOK_AGAIN_MS = 5000;
-const INSTALL_MS = 2000; // so the first view doesn't compete for bandwidth
+const RETRY_MS = 5000;
+const INSTALL_DELAY_MS = 2000; // so the first view doesn't compete for bandwidth
 
 function App(): JSX.Element {
   const Page = currentRoute().view;
@@ -31,32 +31,32 @@ function App(): JSX.Element {
 }
 
 /** Check again who is signed in, since another tab may have switched accounts. */
-async function look(): Promise<void> {
+async function refreshSession(): Promise<void> {
   const before = account.value?.userId;
   await refreshAccount();
   if (before && before !== account.value?.userId) return location.reload();
   if (!before) {
     resumeBackup();
     // Use an effect so that this runs again when the language changes.
-    setTimeout(() => effect(() => installPage(Object.keys(ROUTES))), INSTALL_MS);
+    setTimeout(() => effect(() => installPage(Object.keys(ROUTES))), INSTALL_DELAY_MS);
   }
-  if (!account.value?.closesAt) await Promise.all([refreshStorage(), refreshSelling()]);
+  if (!account.value?.closesAt) await Promise.all([refreshStorage(), refreshOffer()]);
 }
 
-function lookUntilKnown(): void {
-  look().catch(() => isSignedIn.value && setTimeout(lookUntilKnown, LOOK_AGAIN_MS));
+function refreshSessionWithRetry(): void {
+  refreshSession().catch(() => isSignedIn.value && setTimeout(refreshSessionWithRetry, RETRY_MS));
 }
 
 adaptToBrowser();
-askForSignInBy(() => forgetAnswers().then(signInByDialog));
-offerSharing(sharingActions);
-screenUploads(importOrUpload);
+setSignInPrompt(() => clearCachedResponses().then(signInWithDialog));
+registerSharingActions(sharingActions);
+setUploadInterceptor(importOrUpload);
 showLogoInTab();
-followHistory(Object.keys(ROUTES));
+startRouter(Object.keys(ROUTES));
 watchConnection();
-watchOwner();
+watchCacheOwner();
 watchListing();
-watchSharedAddresses();
+watchSharedUrls();
 effect(() => {
   document.documentElement.lang = language.value;
 });
@@ -64,8 +64,8 @@ effect(() => {
   document.body.className = isSignedIn.value && !currentRoute().frame ? "app" : "";
 });
 effect(() => {
-  if (isSignedIn.value) untracked(lookUntilKnown);
-  else forgetAnswers();
+  if (isSignedIn.value) untracked(refreshSessionWithRetry);
+  else clearCachedResponses();
 });
 effect(() => {
   const { place, parts } = address.value;
@@ -77,9 +77,9 @@ effect(() => {
   if (!isOnline.value || !account.peek()) return;
   loadMessages("first");
   untracked(refresh);
-  untracked(look).catch(() => {});
+  untracked(refreshSession).catch(() => {});
 });
 document.addEventListener("visibilitychange", () => {
-  if (!document.hidden && isSignedIn.value) look().catch(() => {});
+  if (!document.hidden && isSignedIn.value) refreshSession().catch(() => {});
 });
 loadMessages("first").then(() => render(<App />, document.body));

@@ -4,7 +4,7 @@
  * It only handles the web app's own views and assets. API calls, downloads, public links, WebDAV and the admin console
  * bypass it.
  */
-import { CACHED, DOWNLOAD } from "../lib/addresses.ts";
+import { CACHED_SUFFIX, DOWNLOAD_PATH } from "../lib/urls.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
 import { randomId } from "../lib/random.ts";
 
@@ -41,15 +41,15 @@ const FILES = [
   "/static/wordmark.svg",
   ...MESSAGES.map((file) => `/static/${file}`),
 ];
-const PREFIX = "page ";
-const CACHE = PREFIX + [...FILES, "/static/index.html"].map((address) => address.slice(-8)).join("");
-const PLACES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
-const PATIENCE_MS = 6000; // for connections that are up but stalled, e.g. when prepaid data runs out
+const CACHE_PREFIX = "page ";
+const CACHE = CACHE_PREFIX + [...FILES, "/static/index.html"].map((address) => address.slice(-8)).join("");
+const ROUTE_NAMES = ["", ...OPTIONS.get("places")?.split(",") ?? []];
+const NETWORK_TIMEOUT_MS = 6000; // for connections that are up but stalled, e.g. when prepaid data runs out
 
 worker.addEventListener("install", (event) => event.waitUntil(install()));
-worker.addEventListener("activate", (event) => event.waitUntil(forgetOtherReleases()));
+worker.addEventListener("activate", (event) => event.waitUntil(deleteOldCaches()));
 worker.addEventListener("fetch", (event) => {
-  const answer = answerTo(event.request);
+  const answer = handleRequest(event.request);
   if (answer) event.respondWith(answer);
 });
 
@@ -62,46 +62,48 @@ async function install(): Promise<void> {
   await worker.skipWaiting();
 }
 
-async function forgetOtherReleases(): Promise<void> {
-  for (const name of await caches.keys()) if (name.startsWith(PREFIX) && name !== CACHE) await caches.delete(name);
+async function deleteOldCaches(): Promise<void> {
+  for (const name of await caches.keys()) {
+    if (name.startsWith(CACHE_PREFIX) && name !== CACHE) await caches.delete(name);
+  }
 }
 
-function answerTo(request: Request): Promise<Response> | undefined {
+function handleRequest(request: Request): Promise<Response> | undefined {
   const { origin, pathname, search } = new URL(request.url);
   if (origin !== location.origin) return;
-  if (request.method === "POST" && pathname === "/share") return receive(request);
+  if (request.method === "POST" && pathname === "/share") return receiveSharedFiles(request);
   if (request.method !== "GET") return;
   if (request.mode === "navigate") {
-    return PLACES.includes(pathname.split("/")[1]) && !DOWNLOAD.test(pathname) ? page(request) : undefined;
+    return ROUTE_NAMES.includes(pathname.split("/")[1]) && !DOWNLOAD_PATH.test(pathname) ? page(request) : undefined;
   }
-  if (search.endsWith(CACHED)) return picture(pathname + search.slice(0, -CACHED.length));
+  if (search.endsWith(CACHED_SUFFIX)) return fetchImage(pathname + search.slice(0, -CACHED_SUFFIX.length));
   const file = FILES.find((address) => search ? address === pathname + search : address.startsWith(`${pathname}?`));
   if (!file) return;
   // A URL with a digest always has the same content. Without a digest, the content may have changed in a new release.
   return search
-    ? cached(file).then((kept) => kept ?? fetch(request))
-    : fetch(request).catch(async () => await cached(file) ?? Response.error());
+    ? readCache(file).then((kept) => kept ?? fetch(request))
+    : fetch(request).catch(async () => await readCache(file) ?? Response.error());
 }
 
 /** Fetch the page from the gateway so that a new release appears immediately, falling back to the cache. */
 async function page(request: Request): Promise<Response> {
   const fresh = fetch(request);
-  const late = new Promise<undefined>((resolve) => setTimeout(resolve, PATIENCE_MS));
+  const late = new Promise<undefined>((resolve) => setTimeout(resolve, NETWORK_TIMEOUT_MS));
   const answer = await Promise.race([fresh, late]).catch(() => undefined);
-  return answer && answer.status < 500 ? answer : await cached("/") ?? fresh;
+  return answer && answer.status < 500 ? answer : await readCache("/") ?? fresh;
 }
 
 /** Fetch an image from the browser's cache if possible, without the usual revalidation with the gateway. */
-function picture(address: string): Promise<Response> {
+function fetchImage(address: string): Promise<Response> {
   return fetch(address, { cache: "force-cache" });
 }
 
-function cached(address: string): Promise<Response | undefined> {
+function readCache(address: string): Promise<Response | undefined> {
   return caches.match(address, { cacheName: CACHE, ignoreVary: true });
 }
 
 /** Store shared files for the web app. It asks before uploading them, because any site can post this form. */
-async function receive(request: Request): Promise<Response> {
+async function receiveSharedFiles(request: Request): Promise<Response> {
   const form = await request.formData().catch(() => undefined);
   const files = form?.getAll("files").filter((each) => each instanceof File) ?? [];
   const kept = files.map((file): KeptFile => ({ key: randomId(), file, path: file.name, isConfirmed: false }));

@@ -2,7 +2,7 @@
  * Short descriptions of account events, written for the account's owner. The admin console also uses their
  * translations.
  */
-import { worded } from "./catalogue.ts";
+import { renderTemplate } from "./catalogue.ts";
 import { type Message, msg, textOf } from "./language.ts";
 import type { AccountEvents, Coded } from "./rpc_types.ts";
 
@@ -90,5 +90,5 @@ const EVENTS: Record<keyof AccountEvents, Message> = {
 export function accountEventText(coded: Coded): string | undefined {
   const message = EVENTS[coded.code as keyof AccountEvents];
   const facts = JSON.parse(coded.facts || "{}");
-  return message && worded(textOf(message, facts), facts);
+  return message && renderTemplate(textOf(message, facts), facts);
 }

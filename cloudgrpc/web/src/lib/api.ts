@@ -29,8 +29,8 @@ export const isOnline = signal(true);
 /** Whether the gateway is currently rejecting changes. */
 export const isReadOnly = signal(false);
 
-const LOST = "The server did not answer. Your files are unharmed.";
-const RETRIES_MS = [300, 1000, 3000];
+const NO_RESPONSE_MESSAGE = "The server did not answer. Your files are unharmed.";
+const RETRY_DELAYS_MS = [300, 1000, 3000];
 
 /** Call an RPC. Reads are retried on connection errors. If the session has ended, the user signs in first. */
 export function call<M extends Method>(
@@ -39,24 +39,24 @@ export function call<M extends Method>(
   { isPatient = true } = {},
 ): Promise<Answers[M]> {
   const options = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(request) };
-  return answerOf(() => send(`/api/${method}`, options), isPatient && READS.includes(method));
+  return requestJson(() => send(`/api/${method}`, options), isPatient && READS.includes(method));
 }
 
 /** Send a request and return its JSON response. If `isRepeatable` is set, retry on connection errors. */
-export async function answerOf<T>(request: () => Promise<Response>, isRepeatable: boolean): Promise<T> {
+export async function requestJson<T>(request: () => Promise<Response>, isRepeatable: boolean): Promise<T> {
   for (let tries = 0;; tries++) {
     try {
-      return await bodyOf<T>(await request());
+      return await readJson<T>(await request());
     } catch (error) {
       const isLost = error instanceof ApiError && error.isOffline;
-      if (!isLost || !isRepeatable || tries >= RETRIES_MS.length) throw error;
-      await new Promise((resolve) => setTimeout(resolve, RETRIES_MS[tries]));
+      if (!isLost || !isRepeatable || tries >= RETRY_DELAYS_MS.length) throw error;
+      await new Promise((resolve) => setTimeout(resolve, RETRY_DELAYS_MS[tries]));
     }
   }
 }
 
 /** Iterate over the pages of a paginated list. */
-export async function* pages<T extends { nextPageToken?: string }>(
+export async function* paginate<T extends { nextPageToken?: string }>(
   read: (pageToken: string) => Promise<T>,
 ): AsyncGenerator<T> {
   for (let token = "";;) {
@@ -70,9 +70,9 @@ export async function* pages<T extends { nextPageToken?: string }>(
 /** Wrap `fetch` for all gateway requests: throw ApiError, retry on overload, and renew an ended session. */
 export async function send(url: string, options: RequestInit = {}): Promise<Response> {
   for (let tries = 1;; tries++) {
-    const answer = await reach(url, options);
+    const answer = await fetchAndTrackOnline(url, options);
     if (answer.ok) return answer;
-    const error = await errorOf(answer);
+    const error = await readError(answer);
     if (error.code === "session_ended") await signInAgain();
     else if (error.code !== "overloaded" || tries >= OVERLOAD_TRIES) throw error;
     else await new Promise((resolve) => setTimeout(resolve, error.retryAfterS * 1000));
@@ -86,50 +86,50 @@ const PROBE_MS = 3000;
 export function watchConnection(): void {
   addEventListener("offline", () => isOnline.value = false);
   const probe = () =>
-    isOnline.value || document.hidden || reach("/static/mark.svg", { method: "HEAD" }).catch(() => {});
+    isOnline.value || document.hidden || fetchAndTrackOnline("/static/mark.svg", { method: "HEAD" }).catch(() => {});
   addEventListener("online", probe);
   setInterval(probe, PROBE_MS);
 }
 
-async function reach(url: string, options: RequestInit): Promise<Response> {
+async function fetchAndTrackOnline(url: string, options: RequestInit): Promise<Response> {
   try {
     const answer = await fetch(url, options);
-    isOnline.value = !isOfProxy(answer);
+    isOnline.value = !isProxyError(answer);
     return answer;
   } catch (error) {
     if (options.signal?.aborted) throw error;
     isOnline.value = false;
-    throw lostLine();
+    throw connectionError();
   }
 }
 
-export function lostLine(): ApiError {
-  return new ApiError("gateway_unreachable", LOST, {}, 0, true);
+export function connectionError(): ApiError {
+  return new ApiError("gateway_unreachable", NO_RESPONSE_MESSAGE, {}, 0, true);
 }
 
 /** Return a response's JSON body. The connection can also drop while the body is being read. */
-export function bodyOf<T>(answer: Response): Promise<T> {
-  return answer.json().catch(() => Promise.reject(lostLine()));
+export function readJson<T>(answer: Response): Promise<T> {
+  return answer.json().catch(() => Promise.reject(connectionError()));
 }
 
 /** Fetch a URL from the gateway as bytes. */
-export async function bytesAt(url: string, options: RequestInit = {}): Promise<Uint8Array<ArrayBuffer>> {
+export async function fetchBytes(url: string, options: RequestInit = {}): Promise<Uint8Array<ArrayBuffer>> {
   const answer = await send(url, options);
-  return answer.arrayBuffer().then((buffer) => new Uint8Array(buffer), () => Promise.reject(lostLine()));
+  return answer.arrayBuffer().then((buffer) => new Uint8Array(buffer), () => Promise.reject(connectionError()));
 }
 
 /** Check whether a proxy responded because the gateway is down. The gateway's own errors are JSON. */
-function isOfProxy({ status, headers }: Response): boolean {
+function isProxyError({ status, headers }: Response): boolean {
   return status >= 502 && headers.get("Content-Type") !== "application/json";
 }
 
 /** Convert an error response to an `ApiError`. */
-export async function errorOf(answer: Response): Promise<ApiError> {
+export async function readError(answer: Response): Promise<ApiError> {
   const body = await answer.json().catch(() => ({}));
   if (body.error === "drive_restored" || body.error === "drive_moving") isReadOnly.value = true;
   if (body.error) await loadMessages("errors");
   const retryAfterS = Number(answer.headers.get("Retry-After") ?? 0);
-  if (!body.error && answer.status >= 502) return lostLine();
+  if (!body.error && answer.status >= 502) return connectionError();
   return new ApiError(
     body.error ?? `http_${answer.status}`,
     body.message ?? answer.statusText,
@@ -138,16 +138,16 @@ export async function errorOf(answer: Response): Promise<ApiError> {
   );
 }
 
-let asked: Promise<void> | undefined;
-let ask: () => Promise<void> = () => Promise.reject(new ApiError("session_ended", "Your session has ended."));
+let pendingSignIn: Promise<void> | undefined;
+let promptSignIn: () => Promise<void> = () => Promise.reject(new ApiError("session_ended", "Your session has ended."));
 
 /** Set the function that prompts the user to sign in again. */
-export function askForSignInBy(way: () => Promise<void>): void {
-  ask = way;
+export function setSignInPrompt(way: () => Promise<void>): void {
+  promptSignIn = way;
 }
 
 /** Prompt the user to sign in without leaving the page. All waiting requests share one prompt. */
 export function signInAgain(): Promise<void> {
-  asked ??= ask().finally(() => asked = undefined);
-  return asked;
+  pendingSignIn ??= promptSignIn().finally(() => pendingSignIn = undefined);
+  return pendingSignIn;
 }

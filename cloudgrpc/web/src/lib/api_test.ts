@@ -2,7 +2,7 @@ import { call } from "./api.ts";
 import { assertEquals } from "./testing.ts";
 
 /** Return how many times a request is sent when its first response is lost. */
-async function sendings(calling: () => Promise<unknown>): Promise<number> {
+async function countAttempts(calling: () => Promise<unknown>): Promise<number> {
   const real = globalThis.fetch;
   let count = 0;
   globalThis.fetch = () => ++count === 1 ? Promise.reject(new TypeError("lost")) : Promise.resolve(Response.json({}));
@@ -11,7 +11,7 @@ async function sendings(calling: () => Promise<unknown>): Promise<number> {
   return count;
 }
 
-Deno.test("after a lost answer, a read is repeated and a change is not", async () => {
-  assertEquals(await sendings(() => call("SharingService/OpenAlbum", {})), 2);
-  assertEquals(await sendings(() => call("UploadService/CheckBackup", {})), 1);
+Deno.test("API client retries a read after a lost response, but not a write", async () => {
+  assertEquals(await countAttempts(() => call("SharingService/OpenAlbum", {})), 2);
+  assertEquals(await countAttempts(() => call("UploadService/CheckBackup", {})), 1);
 });

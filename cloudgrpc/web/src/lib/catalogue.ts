@@ -1,7 +1,7 @@
 /**
  * Translate the server's codes and facts into the user's language. See cloudgrpc/catalogue.py for the template syntax.
  */
-import { day, duration, listed, moment, money, size } from "./format.ts";
+import { day, duration, formatList, money, shortDateTime, size } from "./format.ts";
 import { fill, translationOf } from "./language.ts";
 import type { Coded } from "./rpc_types.ts";
 
@@ -10,59 +10,60 @@ type Catalogue = "error" | "fault" | "concern" | "problem" | "event" | "payment"
 type EntryFacts = Record<string, unknown>;
 
 /** For each catalogue, where to look up facts that are themselves catalogue entries. */
-const NESTED: Partial<Record<Catalogue, Catalogue[]>> = {
+const NESTED_CATALOGUES: Partial<Record<Catalogue, Catalogue[]>> = {
   error: ["fault"],
   concern: ["problem"],
   event: ["problem", "concern", "payment"],
   payment: ["payment"],
 };
 
-const PLACE = /\{(\w+)(?::([^{}]+))?\}/g;
+const PLACEHOLDER = /\{(\w+)(?::([^{}]+))?\}/g;
 const OPTIONAL_PART = /\[([^\[\]]*\{[^\[\]]*)\]/g;
 const CONDITION = /^(if$|unless$|=)/;
 const FORMATS: Record<string, (fact: never, facts: EntryFacts) => string> = {
-  list: (items: unknown[]) => listed(items.map(String)),
+  list: (items: unknown[]) => formatList(items.map(String)),
   size,
   money: (amount: number, { currency }) => money(amount, currency as string | undefined),
   duration,
   day: (micros: number) => day(new Date(micros / 1000)),
-  minute: (micros: number) => moment(new Date(micros / 1000)),
-  time: (text: string) => moment(new Date(text)),
+  minute: (micros: number) => shortDateTime(new Date(micros / 1000)),
+  time: (text: string) => shortDateTime(new Date(text)),
   date: (text: string) => day(`${text}T12:00`),
 };
 
 /** Translate an entry's message or hint. If there's no translation, the caller shows the server's English. */
-export function say(
+export function translateCoded(
   catalogue: Catalogue,
   coded: Coded | undefined,
   field: "words" | "hint" = "words",
 ): string | undefined {
-  const sayNested = (entry: Coded) => NESTED[catalogue]?.map((nested) => say(nested, entry)).find(Boolean);
+  const sayNested = (entry: Coded) =>
+    NESTED_CATALOGUES[catalogue]?.map((nested) => translateCoded(nested, entry)).find(Boolean);
   const facts = JSON.parse(coded?.facts || "{}", (name, fact) => name && fact?.code ? sayNested(fact) : fact);
   const template = translationOf(`${field}:${catalogue}:${coded?.code}`, facts);
-  return template && worded(template, facts);
+  return template && renderTemplate(template, facts);
 }
 
 /** Fill a template with facts. Returns undefined if a fact is missing, as in events from older releases. */
-export function worded(template: string, facts: EntryFacts): string | undefined {
-  const applies = (part: string) => placesOf(part).every(([name, form]) => holds(facts[name], form));
+export function renderTemplate(template: string, facts: EntryFacts): string | undefined {
+  const applies = (part: string) => findPlaceholders(part).every(([name, form]) => isConditionMet(facts[name], form));
   const text = template.replace(OPTIONAL_PART, (_, part) => applies(part) ? part : "");
-  if (!placesOf(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
+  if (!findPlaceholders(text).every(([name, form]) => name in facts || form === "unless")) return undefined;
 
   // Insert the facts last and in a single pass, so that user input is never treated as a placeholder.
-  return text.replace(PLACE, (_, name, form = "") => {
+  return text.replace(PLACEHOLDER, (_, name, form = "") => {
     if (CONDITION.test(form)) return "";
     return FORMATS[form]?.(facts[name] as never, facts) ?? fill(`{${name}}`, facts);
   });
 }
 
 /** Check whether a placeholder's condition allows its optional part to be shown. */
-function holds(fact: unknown, form = ""): boolean {
+function isConditionMet(fact: unknown, form = ""): boolean {
   if (form.startsWith("=")) return String(fact) === form.slice(1);
   const isEmpty = Array.isArray(fact) ? !fact.length : !fact;
   return isEmpty === (form === "unless");
 }
 
-function placesOf(text: string): string[][] {
-  return [...text.matchAll(PLACE)].map((place) => place.slice(1));
+function findPlaceholders(text: string): string[][] {
+  return [...text.matchAll(PLACEHOLDER)].map((place) => place.slice(1));
 }

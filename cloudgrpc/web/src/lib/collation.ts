@@ -4,7 +4,7 @@
  * This is a port of cloudgrpc/text/collation.py, which explains the rules. A test checks that the two agree.
  */
 
-const ALIKE: Record<string, string> = {
+const CHARACTER_VARIANTS: Record<string, string> = {
   "'": "`‘’‚‛′ʹʻʼꞌ",
   '"': "«»“”„",
   "-": "‐‒–—−",
@@ -25,15 +25,17 @@ const ALIKE: Record<string, string> = {
   y: "ƴ",
   σ: "ς",
 };
-const PLAIN = new Map(Object.entries(ALIKE).flatMap(([plain, letters]) => [...letters].map((one) => [one, plain])));
+const PLAIN_FORMS = new Map(
+  Object.entries(CHARACTER_VARIANTS).flatMap(([plain, letters]) => [...letters].map((one) => [one, plain])),
+);
 const IGNORED =
   /[\u0300-\u036f\xad\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u061c\u0640\u064b-\u065f\u0670\u1dc0-\u1dff\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufe00-\ufe0f\ufeff]/g;
-const SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$";
+const PUNCTUATION_ORDER = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$";
 
 /** Normalise text to ignore differences in case, accents, ligatures, and types of space and apostrophe. */
 export function fold(text: string): string {
   return text.replace(/´/g, "'").replace(/\ufdfa/g, "\u0635\u0644\u0639\u0645").normalize("NFKD").toLowerCase()
-    .replace(/[^ -_a-~]/g, (letter) => PLAIN.get(letter) ?? letter).replace(IGNORED, "").normalize();
+    .replace(/[^ -_a-~]/g, (letter) => PLAIN_FORMS.get(letter) ?? letter).replace(IGNORED, "").normalize();
 }
 
 /** Return a comparator for natural sort order. It caches sort keys, so create a new one for each list. */
@@ -44,20 +46,20 @@ export function naturalOrder(): (one: string, other: string) => number {
 }
 
 /** Return the items sorted naturally by name, with folders first. */
-export function byName<T>(items: readonly T[], nameOf: (item: T) => string | undefined): T[] {
+export function sortByName<T>(items: readonly T[], nameOf: (item: T) => string | undefined): T[] {
   const compare = naturalOrder();
   const rank = (item: T) => (item as { isFolder?: boolean }).isFolder ? 0 : 1;
   return [...items].sort((one, other) => rank(one) - rank(other) || compare(nameOf(one) ?? "", nameOf(other) ?? ""));
 }
 
 function sortKey(name: string): string {
-  const key = `${fold(name).replace(/\d+|[^\p{L}\p{M}\p{N}]/gu, ranked)} ${name.normalize()}`;
+  const key = `${fold(name).replace(/\d+|[^\p{L}\p{M}\p{N}]/gu, tokenSortKey)} ${name.normalize()}`;
   return key.replace(/[\ud800-\udbff]/g, "\uffff$&"); // JS compares UTF-16 units; the server, code points
 }
 
-function ranked(text: string): string {
+function tokenSortKey(text: string): string {
   const mark = (rank: number) => String.fromCharCode(33 + rank);
-  if (!/\d/.test(text)) return SIGNS.includes(text) ? mark(SIGNS.indexOf(text)) : `B${text}`;
+  if (!/\d/.test(text)) return PUNCTUATION_ORDER.includes(text) ? mark(PUNCTUATION_ORDER.indexOf(text)) : `B${text}`;
   const digits = text.replace(/^0+/, "");
   return `C${mark(digits.length)}${digits}`;
 }

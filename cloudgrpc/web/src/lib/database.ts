@@ -7,17 +7,17 @@ export type InStore = <T>(
 ) => Promise<T | undefined>;
 
 /** Uploads that can resume when the same files are added again. */
-export const inUploads = storeIn("cloudgrpc", "uploads");
+export const inUploads = defineStore("cloudgrpc", "uploads");
 /** Files waiting to be backed up. */
-export const inKeptFiles = storeIn("cloudgrpc-backup", "files");
+export const inKeptFiles = defineStore("cloudgrpc-backup", "files");
 /** Backed-up folders, each with the files it contained at its last backup. */
-export const inBackupFolders = storeIn("cloudgrpc-backup-folder", "folder");
+export const inBackupFolders = defineStore("cloudgrpc-backup-folder", "folder");
 /** Photos on this device that the user doesn't want, keyed by the photo's `mark`. */
-export const inUnwantedPhotos = storeIn("cloudgrpc-unwanted", "photos");
+export const inUnwantedPhotos = defineStore("cloudgrpc-unwanted", "photos");
 /** Unsaved text edits. */
-export const inDrafts = storeIn("cloudgrpc-drafts", "drafts");
+export const inDrafts = defineStore("cloudgrpc-drafts", "drafts");
 /** Thumbnail requests whose responses may be in the browser's HTTP cache. */
-export const inThumbnailBatches = storeIn("cloudgrpc-thumbnails", "batches");
+export const inThumbnailBatches = defineStore("cloudgrpc-thumbnails", "batches");
 
 export interface KeptFile {
   key: string;
@@ -28,11 +28,11 @@ export interface KeptFile {
   isConfirmed: boolean;
 }
 
-function storeIn(database: string, name: string): InStore {
+function defineStore(database: string, name: string): InStore {
   let opened: Promise<IDBDatabase> | undefined;
   return async <T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | void) => {
     try {
-      const transaction = (await (opened ??= open(database, name))).transaction(name, mode);
+      const transaction = (await (opened ??= openDatabase(database, name))).transaction(name, mode);
       const request = work(transaction.objectStore(name));
       return await new Promise<T | undefined>((resolve, reject) => {
         transaction.oncomplete = () => resolve(request ? request.result : undefined);
@@ -44,7 +44,7 @@ function storeIn(database: string, name: string): InStore {
   };
 }
 
-function open(database: string, store: string): Promise<IDBDatabase> {
+function openDatabase(database: string, store: string): Promise<IDBDatabase> {
   return new Promise((resolve, reject) => {
     const request = indexedDB.open(database, 1);
     request.onupgradeneeded = () => request.result.createObjectStore(store, { keyPath: "key" });

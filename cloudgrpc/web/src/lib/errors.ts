@@ -1,9 +1,9 @@
 /** User-facing error messages. */
 import { ApiError, type ErrorFacts } from "./api.ts";
-import { say } from "./catalogue.ts";
+import { translateCoded } from "./catalogue.ts";
 import { duration } from "./format.ts";
 import { type Message, msg, plural, t, translate } from "./language.ts";
-import { withoutMarks } from "./marks.ts";
+import { withoutMarks } from "./direction_marks.ts";
 import type { Coded, FieldFaults } from "./rpc_types.ts";
 
 /** Simpler wording for some errors, since the server's messages are also meant for programs. */
@@ -25,7 +25,7 @@ const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   drive_moving: () => t("The server is currently read-only. You can still view and download files."),
   drive_restored: () => t("The server is currently read-only. You can still view and download files."),
 };
-const PLAIN_FAULTS: Partial<Record<keyof FieldFaults, Message>> = {
+const FIELD_ERROR_MESSAGES: Partial<Record<keyof FieldFaults, Message>> = {
   code_mistyped: msg("This code is incomplete or has a typo."),
   not_six_digits: msg("Enter the 6-digit code."),
   not_email: msg("Enter a valid email address."),
@@ -50,12 +50,15 @@ export function errorText(error: unknown): string {
 /** Return the message for an error, or undefined if the web app has none. */
 export function knownErrorText({ code, facts, message }: ApiError): string | undefined {
   const fault = facts.field === "full_name" ? "name_unusable" : codedFact(facts, "reason")?.code ?? "";
-  const plain = PLAIN_FAULTS[fault as keyof FieldFaults];
+  const plain = FIELD_ERROR_MESSAGES[fault as keyof FieldFaults];
   if (plain) return translate(plain);
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
   if (code.startsWith("http_")) return undefined;
-  const translatedFacts = Object.keys(facts).map((name) => [name, say("fault", codedFact(facts, name)) ?? facts[name]]);
-  return say("error", { code, facts: JSON.stringify(Object.fromEntries(translatedFacts)) }) ?? withoutMarks(message);
+  const translatedFacts = Object.keys(facts).map((
+    name,
+  ) => [name, translateCoded("fault", codedFact(facts, name)) ?? facts[name]]);
+  return translateCoded("error", { code, facts: JSON.stringify(Object.fromEntries(translatedFacts)) }) ??
+    withoutMarks(message);
 }
 
 function codedFact(facts: Record<string, unknown>, name: string): Coded | undefined {

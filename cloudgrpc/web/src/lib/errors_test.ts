@@ -17,7 +17,7 @@ function inFrench(code: string, facts: object): string {
   }
 }
 
-Deno.test("a fault of a field is worded by its code, whatever its English says", () => {
+Deno.test("field errors are translated by error code, regardless of the English message", () => {
   const said = (code: string, facts = "{}") =>
     inFrench("invalid_field", { field: "x", reason: "own bytes /", reason_coded: { code, facts } });
   assertEquals(said("not_email"), "Ce n’est pas une adresse e-mail.");
@@ -25,7 +25,7 @@ Deno.test("a fault of a field is worded by its code, whatever its English says",
   assertEquals(inFrench("invalid_field", { field: "x", reason: "own" }), "Le serveur refuse cette valeur (x).");
 });
 
-Deno.test("sizes are written in French, but a file that is named like a size keeps its name", () => {
+Deno.test("error messages localise sizes to French, but not a file name that looks like a size", () => {
   const coded = { code: "size", facts: '{"size_bytes": 1572864}' };
   const sizes = ["needed", "left", "quota"].flatMap((name) => [[name, "1.5 MB"], [`${name}_coded`, coded]]);
   assertEquals(

@@ -1,7 +1,7 @@
 import { canChooseFolder } from "./folder_choice.ts";
 import { assertEquals } from "./testing.ts";
 
-Deno.test("a whole folder is offered only where the browser can choose one", () => {
+Deno.test("folder picker is offered only in browsers that support it", () => {
   const agents: [agent: string, touchPoints: number, can: boolean][] = [
     ["(Linux; Android 10; K) Chrome/131.0.0.0 Mobile Safari/537.36", 5, false],
     ["(Linux; Android 10; K) Chrome/132.0.0.0 Mobile Safari/537.36", 5, true],

@@ -22,7 +22,7 @@ export function size(bytes: number | string | undefined): string {
   };
   let unit = 0;
   while (unit < UNITS.length - 1 && (unit < 2 ? roundTo(unit) >= 1024 : roundTo(unit) > 1000)) unit++;
-  const format = once("size", () => new Intl.NumberFormat(language.value, { useGrouping: false }));
+  const format = cachedFormat("size", () => new Intl.NumberFormat(language.value, { useGrouping: false }));
   return `${format.format(Math.sign(value) * roundTo(unit))}\u00a0${translate(UNITS[unit])}`;
 }
 
@@ -43,18 +43,18 @@ export function currencyName(currency = "XAF"): string {
 }
 
 /** Format how long a tier lasts, such as "forever", "1 month", "1 year" or "90 days". */
-export function lasting(days = 0): string {
+export function planLength(days = 0): string {
   if (!days) return t("forever");
   const unit = days === 30 ? "month" : days === 365 ? "year" : "day";
   return (unit === "day" ? days : 1).toLocaleString(language.value, { style: "unit", unit, unitDisplay: "long" });
 }
 
 /** Format a date as "Today 14:20" or "11 Dec", adding the year if it isn't the current one. */
-export function when(date: Date | string | undefined, now = new Date()): string {
+export function shortDate(date: Date | string | undefined, now = new Date()): string {
   const day = new Date(date ?? "");
   if (isNaN(day.getTime())) return "";
   if (day.toDateString() === now.toDateString()) return t("Today {time}", { time: time(day) });
-  return written(day, {
+  return formatDate(day, {
     day: "numeric",
     month: "short",
     ...(day.getFullYear() !== now.getFullYear() && { year: "numeric" }),
@@ -62,13 +62,13 @@ export function when(date: Date | string | undefined, now = new Date()): string 
 }
 
 /** Format a date and time as "Today 14:20" or "11 Dec 19:40". */
-export function moment(date: Date): string {
-  return date.toDateString() === new Date().toDateString() ? when(date) : `${when(date)} ${time(date)}`;
+export function shortDateTime(date: Date): string {
+  return date.toDateString() === new Date().toDateString() ? shortDate(date) : `${shortDate(date)} ${time(date)}`;
 }
 
 /** Format a date in full, such as "11 December 2026". Use this for dates that we promise to the user. */
 export function day(date: Date | string): string {
-  return written(new Date(date), { day: "numeric", month: "long", year: "numeric" });
+  return formatDate(new Date(date), { day: "numeric", month: "long", year: "numeric" });
 }
 
 /** Format a timestamp as the value of a datetime-local input. */
@@ -78,20 +78,20 @@ export function localInput(ms: number): string {
 
 /** Format a time, such as "14:20". */
 export function time(date: Date): string {
-  return written(date, { hour: "2-digit", minute: "2-digit" });
+  return formatDate(date, { hour: "2-digit", minute: "2-digit" });
 }
 
 /** Format a date in the user's language. */
-export function written(date: Date, options: Intl.DateTimeFormatOptions): string {
+export function formatDate(date: Date, options: Intl.DateTimeFormatOptions): string {
   return dateFormat(options).format(date);
 }
 
 export function dateFormat(options: Intl.DateTimeFormatOptions): Intl.DateTimeFormat {
-  return once(options, () => new Intl.DateTimeFormat(locale(), options));
+  return cachedFormat(options, () => new Intl.DateTimeFormat(locale(), options));
 }
 
 /** Format a list, such as "a, b and c". */
-export function listed(items: string[]): string {
+export function formatList(items: string[]): string {
   return new Intl.ListFormat(locale()).format(items);
 }
 
@@ -107,7 +107,7 @@ const formats = new Map<string, unknown>();
  *
  * Creating a formatter is much slower than using one, and a scrolling list formats hundreds of values a second.
  */
-function once<T>(options: unknown, create: () => T): T {
+function cachedFormat<T>(options: unknown, create: () => T): T {
   const key = language.value + JSON.stringify(options);
   if (!formats.has(key)) formats.set(key, create());
   return formats.get(key) as T;
@@ -126,7 +126,7 @@ export function daysBetween(from: string | undefined, to: string | undefined): n
 export function countdown(seconds: number): string {
   const left = Math.max(0, Math.ceil(seconds));
   const [h, m, s] = [Math.floor(left / 3600), Math.floor(left / 60) % 60, left % 60];
-  return h ? `${h}:${two(m)}:${two(s)}` : `${m}:${two(s)}`;
+  return h ? `${h}:${twoDigits(m)}:${twoDigits(s)}` : `${m}:${twoDigits(s)}`;
 }
 
 /** Format an approximate duration, such as "40 s", "6 min" or "3 h". */
@@ -142,6 +142,6 @@ export function duration(seconds: number): string {
     .format(Math.max(1, Math.round(value)));
 }
 
-function two(value: number): string {
+function twoDigits(value: number): string {
   return String(value).padStart(2, "0");
 }

@@ -3,7 +3,7 @@ import { MEDIA } from "./rpc_types.ts";
 
 export type Kind = "folder" | "picture" | "video" | "audio" | "pdf" | "text" | "sheet" | "archive" | "other";
 
-const ENDINGS: Partial<Record<Kind, string>> = {
+const EXTENSIONS: Partial<Record<Kind, string>> = {
   picture: `${MEDIA.picture} svg`,
   video: MEDIA.video,
   audio: "mp3 m4a ogg oga opus wav flac aac amr",
@@ -14,14 +14,14 @@ const ENDINGS: Partial<Record<Kind, string>> = {
 };
 
 /** Return a file's kind from its MIME type, falling back to its extension. */
-export function kindOf(name: string, mime = ""): Kind {
+export function fileKind(name: string, mime = ""): Kind {
   const [group, sub = ""] = mime.split("/");
   if (group === "image") return "picture";
   if (group === "video" || group === "audio") return group;
   if (sub === "pdf") return "pdf";
   if (/spreadsheet|ms-excel|csv/.test(mime)) return "sheet";
-  const ending = endingOf(name);
-  for (const [kind, endings] of Object.entries(ENDINGS)) {
+  const ending = lowercaseExtension(name);
+  for (const [kind, endings] of Object.entries(EXTENSIONS)) {
     if (ending && endings.split(" ").includes(ending)) return kind as Kind;
   }
   return group === "text" || /document|msword|presentation|powerpoint|json|xml/.test(sub)
@@ -34,9 +34,9 @@ export function kindOf(name: string, mime = ""): Kind {
 /** Check whether a file appears in Photos. */
 export function isPhoto({ name, type }: Pick<File, "name" | "type">): boolean {
   const known = `${MEDIA.picture} ${MEDIA.video}`.split(" ");
-  return known.includes(type) || known.includes(endingOf(name));
+  return known.includes(type) || known.includes(lowercaseExtension(name));
 }
 
-function endingOf(name: string): string {
+function lowercaseExtension(name: string): string {
   return name.toLowerCase().split(".").slice(1).pop() ?? "";
 }

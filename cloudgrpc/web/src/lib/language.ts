@@ -1,7 +1,7 @@
 /** Choose the user's language, load its translations in parts, and translate messages, falling back to English. */
 import { signal } from "@preact/signals";
 import { loadBundle } from "./bundles.ts";
-import { withoutMarks } from "./marks.ts";
+import { withoutMarks } from "./direction_marks.ts";
 import { keyOf, type Message, type Placeholders } from "./messages.ts";
 
 export { inContext, type Message, msg, plural } from "./messages.ts";

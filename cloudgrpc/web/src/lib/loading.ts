@@ -27,7 +27,9 @@ export function useLoaded<T>(load: () => Promise<T>, key: unknown = ""): Loaded<
   return { ...state.key === key && state, reload, set };
 }
 
-/** Like `useLoaded`, for data that others can change. It reloads when the tab regains focus or the connection returns. */
+/**
+ * Like `useLoaded`, for data that others can change. It reloads when the tab regains focus or the connection returns.
+ */
 export function useFresh<T>(load: () => Promise<T>, key: unknown = ""): Loaded<T> {
   const loaded = useLoaded(load, key);
   const reload = useRef(loaded.reload);

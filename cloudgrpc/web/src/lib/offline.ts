@@ -1,12 +1,12 @@
 /** Cache data in the browser so that the web app can start offline, and clear that data again. */
-import { CACHED } from "./addresses.ts";
+import { CACHED_SUFFIX } from "./urls.ts";
 import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
 import { inBackupFolders, inDrafts, inKeptFiles, inThumbnailBatches, inUnwantedPhotos, inUploads } from "./database.ts";
 import { language, messageFiles } from "./language.ts";
-import { workerAddress } from "./scripts.ts";
+import { trustedWorkerUrl } from "./scripts.ts";
 
 /** localStorage key: "no" if the user chose not to stay signed in, for example on someone else's computer. */
-export const STAYS = "stay-signed-in";
+export const STAY_SIGNED_IN = "stay-signed-in";
 /** localStorage key: the progress of an unfinished backup. */
 export const UNFINISHED_BACKUP = "unfinished-backup";
 /** localStorage key: set if the browser can reopen one of the backup's folders. */
@@ -18,20 +18,20 @@ export const BACKUP_FOLDER = "backup-folder";
 export const LAST_BACKUP = "last-backup";
 /** localStorage key: the step that's waiting for an emailed code. */
 export const CODE_STEP = "code-step";
-const OWNER = "cached-account";
-const ANSWERS = "answers";
-const MAX_ANSWERS = 300;
-const CLEARING_MS = 5000;
+const CACHE_OWNER = "cached-account";
+const RESPONSE_CACHE = "answers";
+const MAX_CACHED_RESPONSES = 300;
+const CLEAR_TIMEOUT_MS = 5000;
 
-let isForgotten = false;
+let isCleared = false;
 
 /** Fetch data for a view like `call`, but return the last response to the same request when offline. */
-export async function callOrRecall<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
+export async function callWithCache<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
   const key = `/${method}?${encodeURIComponent(JSON.stringify(request))}`;
-  const kept = await globalThis.caches?.match(key, { cacheName: ANSWERS }).catch(() => undefined);
+  const kept = await globalThis.caches?.match(key, { cacheName: RESPONSE_CACHE }).catch(() => undefined);
   try {
     const answer = await call(method, request, { isPatient: !kept });
-    keep(key, answer).catch(() => {}); // the device may be full
+    cacheResponse(key, answer).catch(() => {}); // the device may be full
     return answer;
   } catch (error) {
     if (!kept || !(error instanceof ApiError && error.isOffline)) throw error;
@@ -40,16 +40,16 @@ export async function callOrRecall<M extends Method>(method: M, request: Request
   }
 }
 
-async function keep(key: string, answer: unknown): Promise<void> {
-  if (!globalThis.caches || isForgotten || localStorage.getItem(STAYS) === "no") return;
-  const cache = await caches.open(ANSWERS);
+async function cacheResponse(key: string, answer: unknown): Promise<void> {
+  if (!globalThis.caches || isCleared || localStorage.getItem(STAY_SIGNED_IN) === "no") return;
+  const cache = await caches.open(RESPONSE_CACHE);
   await cache.put(key, new Response(JSON.stringify(answer)));
-  await Promise.all((await cache.keys()).slice(0, -MAX_ANSWERS).map((oldest) => cache.delete(oldest)));
+  await Promise.all((await cache.keys()).slice(0, -MAX_CACHED_RESPONSES).map((oldest) => cache.delete(oldest)));
 }
 
 /** Return a URL that can show an image offline, if the browser still has it cached. */
-export function orCached(address: string): string {
-  return !isOnline.value && navigator.serviceWorker?.controller ? address + CACHED : address;
+export function cachedUrlIfOffline(address: string): string {
+  return !isOnline.value && navigator.serviceWorker?.controller ? address + CACHED_SUFFIX : address;
 }
 
 /**
@@ -58,50 +58,50 @@ export function orCached(address: string): string {
  * `places` lists the first path segment of each of the web app's routes.
  */
 export function installPage(places: string[]): void {
-  if (isForgotten) return;
+  if (isCleared) return;
   const messages = encodeURIComponent(messageFiles(language.value, ["first", "later"]).join());
-  navigator.serviceWorker?.register(workerAddress(`/sw.js?places=${places}&messages=${messages}`)).catch(() => {});
+  navigator.serviceWorker?.register(trustedWorkerUrl(`/sw.js?places=${places}&messages=${messages}`)).catch(() => {});
 }
 
 /** Record which account owns the cached data. Returns whether another account's data had to be cleared. */
-export async function keepFor(userId: string): Promise<boolean> {
-  const isOther = (localStorage.getItem(OWNER) ?? userId) !== userId;
-  if (isOther) await forgetAccount();
-  localStorage.setItem(OWNER, userId);
+export async function setCacheOwner(userId: string): Promise<boolean> {
+  const isOther = (localStorage.getItem(CACHE_OWNER) ?? userId) !== userId;
+  if (isOther) await clearAccountData();
+  localStorage.setItem(CACHE_OWNER, userId);
   return isOther;
 }
 
 /** Reload when another tab signs out or switches account, so a pending backup can't go to the wrong drive. */
-export function watchOwner(): void {
+export function watchCacheOwner(): void {
   addEventListener("storage", ({ key, oldValue }) => {
-    if (key !== OWNER || !oldValue) return;
-    isForgotten = true;
+    if (key !== CACHE_OWNER || !oldValue) return;
+    isCleared = true;
     location.reload();
   });
 }
 
 /** Clear cached names and listings. Backup files are kept, so the backup resumes when the same user signs in. */
-export async function forgetAnswers(): Promise<void> {
-  await globalThis.caches?.delete(ANSWERS).catch(() => {});
+export async function clearCachedResponses(): Promise<void> {
+  await globalThis.caches?.delete(RESPONSE_CACHE).catch(() => {});
 }
 
 /** Clear all cached data, including the web app itself. */
-export async function forgetAll(): Promise<void> {
-  isForgotten = true;
+export async function clearOfflineData(): Promise<void> {
+  isCleared = true;
   await navigator.serviceWorker?.getRegistration().then((installed) => installed?.unregister()).catch(() => {});
-  await forgetAccount();
+  await clearAccountData();
   await globalThis.caches?.keys().then((names) => Promise.all(names.map((name) => caches.delete(name))), () => {});
-  localStorage.removeItem(OWNER);
+  localStorage.removeItem(CACHE_OWNER);
 }
 
-async function forgetAccount(): Promise<void> {
+async function clearAccountData(): Promise<void> {
   for (const key of [UNFINISHED_BACKUP, BACKUP_FOLDER, LAST_BACKUP, CODE_STEP]) localStorage.removeItem(key);
   await Promise.all([
-    forgetAnswers(),
+    clearCachedResponses(),
     ...[inUploads, inKeptFiles, inBackupFolders, inUnwantedPhotos, inDrafts, inThumbnailBatches].map((inStore) =>
       inStore("readwrite", (store) => store.clear())
     ),
     // Only a response header can clear the browser's HTTP cache, which contains the images.
-    fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEARING_MS) }).catch(() => {}),
+    fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEAR_TIMEOUT_MS) }).catch(() => {}),
   ]);
 }

@@ -1,6 +1,6 @@
 /** Polyfills for browsers from 2021 onwards. tests/support/script_level.ts lists the features they lack. */
 
-function supply(owner: object, name: string, value: unknown): void {
+function polyfill(owner: object, name: string, value: unknown): void {
   if (!(name in owner)) Object.defineProperty(owner, name, { value, writable: true, configurable: true });
 }
 
@@ -11,22 +11,22 @@ function at(this: ArrayLike<unknown>, index: number): unknown {
 }
 
 /** Polyfill the few newer functions that the web app and its workers use. */
-export function supplyFunctions(): void {
-  supply(Array.prototype, "at", at);
-  supply(String.prototype, "at", at);
-  supply(Array.prototype, "findLastIndex", function (this: unknown[], test: Test) {
+export function installPolyfills(): void {
+  polyfill(Array.prototype, "at", at);
+  polyfill(String.prototype, "at", at);
+  polyfill(Array.prototype, "findLastIndex", function (this: unknown[], test: Test) {
     let index = this.length - 1;
     while (index >= 0 && !test(this[index], index)) index--;
     return index;
   });
-  supply(Array.prototype, "findLast", function (this: unknown[], test: Test) {
+  polyfill(Array.prototype, "findLast", function (this: unknown[], test: Test) {
     return this[this.findLastIndex(test)];
   });
-  supply(Object, "hasOwn", (owner: object, key: string) => Object.prototype.hasOwnProperty.call(owner, key));
-  supply(AbortSignal.prototype, "throwIfAborted", function (this: AbortSignal) {
+  polyfill(Object, "hasOwn", (owner: object, key: string) => Object.prototype.hasOwnProperty.call(owner, key));
+  polyfill(AbortSignal.prototype, "throwIfAborted", function (this: AbortSignal) {
     if (this.aborted) throw this.reason ?? new DOMException("", "AbortError");
   });
-  supply(AbortSignal, "timeout", (ms: number) => {
+  polyfill(AbortSignal, "timeout", (ms: number) => {
     const controller = new AbortController();
     setTimeout(() => controller.abort(), ms);
     return controller.signal;
@@ -35,8 +35,8 @@ export function supplyFunctions(): void {
 
 /** Install the polyfills and remove the "browser too old" message. */
 export function adaptToBrowser(): void {
-  supplyFunctions();
-  supply(HTMLFormElement.prototype, "requestSubmit", function (this: HTMLFormElement) {
+  installPolyfills();
+  polyfill(HTMLFormElement.prototype, "requestSubmit", function (this: HTMLFormElement) {
     if (this.reportValidity()) this.dispatchEvent(new Event("submit", { bubbles: true, cancelable: true }));
   });
   document.querySelector(".too-old")?.remove();

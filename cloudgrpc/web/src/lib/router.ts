@@ -1,6 +1,6 @@
 /** Client-side routing: tracks the current URL and navigates without reloading the page. */
 import { signal } from "@preact/signals";
-import { DOWNLOAD } from "./addresses.ts";
+import { DOWNLOAD_PATH } from "./urls.ts";
 
 export interface Address {
   /** The route name, which is the first path segment. */
@@ -8,26 +8,26 @@ export interface Address {
   /** The remaining path segments, decoded: /files/Boutique/Notes gives ["Boutique", "Notes"]. */
   parts: string[];
   query: URLSearchParams;
-  /** The full path and query string, in the form that `go` accepts. */
+  /** The full path and query string, in the form that `navigate` accepts. */
   path: string;
 }
 
 /** Routes that show a single file on top of the list it was opened from. */
-const FILE_PLACES = ["preview", "edit"];
+const FILE_ROUTES = ["preview", "edit"];
 
-let places = ["files"];
+let routeNames = ["files"];
 let isGoingBack = false;
 
 export const address = signal<Address>(parse(globalThis.location ? location.pathname + location.search : "/"));
 
 export function parse(path: string): Address {
   const [pathname, search] = path.split(/\?(.*)/);
-  const [first = "files", ...parts] = pathname.split("/").filter(Boolean).map(decoded);
-  const place = places.includes(first) ? first : "files";
+  const [first = "files", ...parts] = pathname.split("/").filter(Boolean).map(decodeSegment);
+  const place = routeNames.includes(first) ? first : "files";
   return { place, parts: place === first ? parts : [], query: new URLSearchParams(search), path };
 }
 
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
@@ -38,14 +38,14 @@ function decoded(part: string): string {
 /** Build a folder's URL from its path segments. For a shared folder, use `pathTo(names, "/shared/ID")`. */
 export function pathTo(names: string[], base = "/files"): string {
   const path = [base, ...names.map(encodeURIComponent)].join("/");
-  return path === "/files" ? "/" : DOWNLOAD.test(path) ? `${path}/` : path;
+  return path === "/files" ? "/" : DOWNLOAD_PATH.test(path) ? `${path}/` : path;
 }
 
 /** Navigate to a path. With `replace`, no new browser history entry is added. */
-export function go(path: string, options: { replace?: boolean } = {}): void {
+export function navigate(path: string, options: { replace?: boolean } = {}): void {
   if (options.replace) history.replaceState(history.state, "", path);
   else if (path !== address.value.path) history.pushState({ stepsFromList: stepsFromList() }, "", path);
-  read();
+  syncAddress();
   if (!options.replace) scrollTo(0, 0);
 }
 
@@ -56,27 +56,27 @@ export function go(path: string, options: { replace?: boolean } = {}): void {
 export function closeFile(list: string): void {
   const steps = history.state?.stepsFromList;
   // Browsers drop the oldest entries from a long history.
-  if (!steps || steps >= history.length) return go(list, { replace: true });
+  if (!steps || steps >= history.length) return navigate(list, { replace: true });
   if (!isGoingBack) history.go(-steps);
   isGoingBack = true;
 }
 
 /** Return how many steps back the last list will be from a new history entry, or 0 if there is no list. */
 function stepsFromList(): number {
-  if (!FILE_PLACES.includes(address.value.place)) return 1;
+  if (!FILE_ROUTES.includes(address.value.place)) return 1;
   const steps = history.state?.stepsFromList;
   return steps ? steps + 1 : 0;
 }
 
-function read(): void {
+function syncAddress(): void {
   isGoingBack = false;
   address.value = parse(location.pathname + location.search);
 }
 
 /** Read the current URL and track the browser's Back and Forward buttons. `known` lists the route names. */
-export function followHistory(known = places): void {
-  places = known;
-  read();
+export function startRouter(known = routeNames): void {
+  routeNames = known;
+  syncAddress();
   history.scrollRestoration = "manual"; // lists restore their own scroll position once they have their height
-  addEventListener("popstate", read);
+  addEventListener("popstate", syncAddress);
 }

@@ -5,11 +5,13 @@ interface Policy {
 }
 
 const { trustedTypes } = globalThis as { trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } };
-const OWN = /^\/(sw|static\/(worker|word|sheets|slides))\.js(\?|$)/;
+const WORKER_URL_PATTERN = /^\/(sw|static\/(worker|word|sheets|slides))\.js(\?|$)/;
 
 let policy: Policy | undefined;
 
-export function workerAddress(address: string): string {
-  policy ??= trustedTypes?.createPolicy("workers", { createScriptURL: (given) => OWN.test(given) ? given : "" });
+export function trustedWorkerUrl(address: string): string {
+  policy ??= trustedTypes?.createPolicy("workers", {
+    createScriptURL: (given) => WORKER_URL_PATTERN.test(given) ? given : "",
+  });
   return policy?.createScriptURL(address) ?? address;
 }

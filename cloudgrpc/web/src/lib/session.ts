@@ -1,12 +1,12 @@
 /** Session state: the signed-in account and its storage usage. */
 import { computed, signal } from "@preact/signals";
 import { type Answers, call, isOnline } from "./api.ts";
-import { callOrRecall, forgetAll, keepFor } from "./offline.ts";
+import { callWithCache, clearOfflineData, setCacheOwner } from "./offline.ts";
 
-const NEARLY_FULL = 0.9;
+const NEARLY_FULL_RATIO = 0.9;
 
 /** An account with only a username is identified by an email address with this suffix. */
-export const NO_MAIL_ENDING = "@no-mail.invalid";
+export const NO_EMAIL_SUFFIX = "@no-mail.invalid";
 
 interface Storage {
   usedBytes: number;
@@ -36,28 +36,28 @@ interface Start {
 }
 
 /** Start-up data that the gateway embeds in index.html. */
-export const start: Start = JSON.parse(
+export const startupData: Start = JSON.parse(
   globalThis.document?.querySelector<HTMLMetaElement>("meta[name=cloudgrpc]")?.content || "{}",
 );
-export const isSignedIn = signal(start.isSignedIn ?? false);
+export const isSignedIn = signal(startupData.isSignedIn ?? false);
 export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
 export const storage = signal<Storage | undefined>(undefined);
 
 /** The prices, and this account's purchases. */
 export const offer = signal<Answers["PaymentService/GetStorageTiers"] | undefined>(undefined);
 /** Whether the admin has chosen not to sell storage. If so, the web app never mentions buying. */
-export const hasNoShop = computed(() => !!(offer.value ?? start.site)?.hasNoShop);
+export const hasNoShop = computed(() => !!(offer.value ?? startupData.site)?.hasNoShop);
 /** Whether storage is currently on sale. */
 export const isSelling = computed(() => !!offer.value?.mode && !!offer.value.tiers);
 const clockLagMs = signal(0);
 
 export async function refreshAccount(): Promise<void> {
-  const answer = await callOrRecall("AuthService/WhoAmI", {});
-  if (await keepFor(answer.userId ?? "")) return refreshAccount();
+  const answer = await callWithCache("AuthService/WhoAmI", {});
+  if (await setCacheOwner(answer.userId ?? "")) return refreshAccount();
   if (isOnline.peek()) clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
   account.value = answer;
   // A home network may have no time server, and the server won't free any space until another clock confirms its own.
-  if (start.isAtHome && !answer.closesAt) {
+  if (startupData.isAtHome && !answer.closesAt) {
     call("AuthService/ReportTime", { time: new Date().toISOString() }).catch(() => {});
   }
 }
@@ -67,25 +67,25 @@ export function serverNow(): number {
   return Date.now() + clockLagMs.value;
 }
 
-export async function refreshSelling(): Promise<void> {
-  offer.value = await callOrRecall("PaymentService/GetStorageTiers", {});
+export async function refreshOffer(): Promise<void> {
+  offer.value = await callWithCache("PaymentService/GetStorageTiers", {});
 }
 
 /** Reload the quota and purchases, which may have changed after a purchase or when a plan expired. */
 export async function refreshPurchases(): Promise<void> {
-  await Promise.allSettled([refreshStorage(), refreshSelling()]);
+  await Promise.allSettled([refreshStorage(), refreshOffer()]);
 }
 
 export function isNearlyFull(): boolean {
-  return !!storage.value && storage.value.keptBytes >= NEARLY_FULL * storage.value.quotaBytes;
+  return !!storage.value && storage.value.keptBytes >= NEARLY_FULL_RATIO * storage.value.quotaBytes;
 }
 
 /** Reload the storage usage. Call this after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
-  const info = await callOrRecall("StorageService/GetStorageInfo", {});
+  const info = await callWithCache("StorageService/GetStorageInfo", {});
   const before = storage.peek();
   // A changed quota may mean that a plan has expired.
-  if (before && before.quotaBytes !== Number(info.allocatedBytes ?? 0)) refreshSelling().catch(() => {});
+  if (before && before.quotaBytes !== Number(info.allocatedBytes ?? 0)) refreshOffer().catch(() => {});
   storage.value = {
     usedBytes: Number(info.usedBytes ?? 0),
     quotaBytes: Number(info.allocatedBytes ?? 0),
@@ -98,6 +98,6 @@ export async function refreshStorage(): Promise<void> {
 /** Sign out and clear all of the web app's local data. */
 export async function signOut(): Promise<void> {
   await call("AuthService/Logout", {});
-  await forgetAll();
+  await clearOfflineData();
   location.assign("/");
 }

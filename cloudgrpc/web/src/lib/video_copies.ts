@@ -2,7 +2,7 @@
 
 export type CopyState = "ready" | "waiting" | "none";
 
-const LOOK_MS = 4000;
+const POLL_INTERVAL_MS = 4000;
 
 /**
  * Poll the copy at `address` and report its state until it's no longer waiting. Returns a function that stops polling.
@@ -15,7 +15,7 @@ export function watchCopy(address: string, report: (state: CopyState) => void): 
     // Keep the previous state if the connection drops or the server is restarting.
     if (answer && answer.status < 500) state = (await answer.json().catch(() => ({}))).state ?? "none";
     if (!isStopped) report(state);
-    if (state === "waiting" || !answer) setTimeout(look, LOOK_MS);
+    if (state === "waiting" || !answer) setTimeout(look, POLL_INTERVAL_MS);
   };
   look();
   return () => void (isStopped = true);

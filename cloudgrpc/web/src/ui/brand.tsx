@@ -1,19 +1,19 @@
 /** The site's name, logo and contact details, which the admin can customise. */
 import type { JSX } from "preact";
 import { t } from "../lib/language.ts";
-import { start } from "../lib/session.ts";
+import { startupData } from "../lib/session.ts";
 import { Link } from "./link.tsx";
 
-export const siteName = start.site?.name || "CloudGrpc";
-const isBranded = !!(start.site?.name || start.site?.logo);
+export const siteName = startupData.site?.name || "CloudGrpc";
+const isBranded = !!(startupData.site?.name || startupData.site?.logo);
 
 /** The contents of `.brand`. Narrow screens show only the logo. */
 function BrandMarks(): JSX.Element {
   if (isBranded) {
     return (
       <>
-        <img src={start.site?.logo || "/static/mark.svg"} alt="" height="28" />
-        <bdi class="word">{start.site?.name}</bdi>
+        <img src={startupData.site?.logo || "/static/mark.svg"} alt="" height="28" />
+        <bdi class="word">{startupData.site?.name}</bdi>
       </>
     );
   }
@@ -27,20 +27,20 @@ function BrandMarks(): JSX.Element {
 
 export function showLogoInTab(): void {
   const icon = document.querySelector("link[rel=icon]");
-  if (!icon || !start.site?.logo) return;
+  if (!icon || !startupData.site?.logo) return;
   icon.removeAttribute("type");
-  icon.setAttribute("href", start.site.logo);
+  icon.setAttribute("href", startupData.site.logo);
 }
 
 export function Terms(): JSX.Element | null {
-  return start.site?.termsUrl
-    ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms and privacy")}</a>
+  return startupData.site?.termsUrl
+    ? <a href={startupData.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms and privacy")}</a>
     : null;
 }
 
 /** The admin's contact details. Renders nothing if none are set. */
 export function Contact(): JSX.Element | null {
-  const { email, phone, whatsapp } = start.site ?? {};
+  const { email, phone, whatsapp } = startupData.site ?? {};
   const digits = (number: string) => number.replace(/[^+\d]/g, "");
   if (!email && !phone && !whatsapp) return null;
   return (

@@ -17,9 +17,9 @@ interface Toast {
 
 const TOAST_MS = 8000;
 const dialogs = signal<Open[]>([]);
-const shown = signal<Toast | undefined>(undefined);
-let count = 0;
-let timer = 0;
+const currentToast = signal<Toast | undefined>(undefined);
+let lastDialogId = 0;
+let toastTimer = 0;
 
 /**
  * Show a dialog and resolve to its result, or to undefined if the user presses Escape. `render` returns the header,
@@ -27,7 +27,7 @@ let timer = 0;
  */
 export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Element): Promise<T | undefined> {
   return new Promise((resolve) => {
-    const id = ++count;
+    const id = ++lastDialogId;
     const close = (result?: unknown) => {
       dialogs.value = dialogs.value.filter((each) => each.id !== id);
       resolve(result as T | undefined);
@@ -37,7 +37,7 @@ export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Eleme
 }
 
 /** Ask the user to confirm a destructive action. `button` labels the action, and `back` labels the cancel button. */
-export async function ask(
+export async function confirmAction(
   { title, text = "", button, back = t("Cancel") }: { title: string; text?: string; button: string; back?: string },
 ): Promise<boolean> {
   const answer = await openDialog<boolean>((close) => (
@@ -64,17 +64,17 @@ export async function ask(
 
 /** Show a message for 8 seconds, with an Undo button if `undo` is given. */
 export function toast(text: string, undo?: () => Promise<void>): void {
-  shown.value = { text, undo };
-  leave();
+  currentToast.value = { text, undo };
+  startToastTimer();
 }
 
-function keep(): void {
-  clearTimeout(timer);
+function stopToastTimer(): void {
+  clearTimeout(toastTimer);
 }
 
-function leave(): void {
-  keep();
-  timer = setTimeout(() => shown.value = undefined, TOAST_MS);
+function startToastTimer(): void {
+  stopToastTimer();
+  toastTimer = setTimeout(() => currentToast.value = undefined, TOAST_MS);
 }
 
 export function Dialogs(): JSX.Element {
@@ -110,15 +110,21 @@ function Modal({ id, element, close }: Open): JSX.Element {
 }
 
 export function Toasts(): JSX.Element {
-  const now = shown.value;
+  const now = currentToast.value;
   const undo = () => {
-    shown.value = undefined;
+    currentToast.value = undefined;
     now?.undo?.().catch((error) => toast(errorText(error)));
   };
   return (
     <div role="status">
       {now && (
-        <div class="toast" onFocusIn={keep} onFocusOut={leave} onMouseEnter={keep} onMouseLeave={leave}>
+        <div
+          class="toast"
+          onFocusIn={stopToastTimer}
+          onFocusOut={startToastTimer}
+          onMouseEnter={stopToastTimer}
+          onMouseLeave={startToastTimer}
+        >
           <span>{now.text}</span>
           {now.undo ? <button type="button" class="button plain" onClick={undo}>{t("Undo")}</button> : <Fragment />}
         </div>

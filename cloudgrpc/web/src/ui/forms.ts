@@ -2,14 +2,14 @@
 import type { TargetedSubmitEvent } from "preact";
 import { useRef, useState } from "preact/hooks";
 
-export interface Work {
+export interface AsyncAction {
   isBusy: boolean;
   error: unknown;
   /** Run `work` unless a run is already in progress. Any failure is stored in `error`. */
   run: (work: () => Promise<unknown>) => void;
 }
 
-export function useWork(): Work {
+export function useAsyncAction(): AsyncAction {
   const [state, setState] = useState<{ isBusy: boolean; error?: unknown }>({ isBusy: false });
   const isBusy = useRef(false);
   const run = async (work: () => Promise<unknown>) => {
@@ -29,7 +29,7 @@ export function useWork(): Work {
 }
 
 /** Return a submit handler that passes the form's fields, keyed by name, to `handle`. */
-export function submitted(
+export function submitHandler(
   handle: (fields: Record<string, string>) => void,
 ): (event: TargetedSubmitEvent<HTMLFormElement>) => void {
   return (event) => {

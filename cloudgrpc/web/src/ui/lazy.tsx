@@ -6,7 +6,7 @@ import { errorText } from "../lib/errors.ts";
 import { loadMessages } from "../lib/language.ts";
 import { useLoaded } from "../lib/loading.ts";
 import { address } from "../lib/router.ts";
-import { Shown } from "./answers.tsx";
+import { Shown } from "./loading_states.tsx";
 import { toast } from "./dialogs.tsx";
 
 /** Everything the features export from their `later.ts`, plus the `address` signal that the loaded code uses. */
@@ -18,7 +18,7 @@ let styles: Promise<unknown> | undefined;
 
 async function load(): Promise<Later> {
   if (later.value) return later.value;
-  const content = addressOf("later");
+  const content = getAssetUrl("later");
   // Chrome caches failed imports, so each retry needs a different URL.
   const code: Promise<Later> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
     failures++;
@@ -32,7 +32,7 @@ async function load(): Promise<Later> {
 }
 
 function loadStyles(): Promise<unknown> {
-  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: addressOf("later-styles") });
+  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: getAssetUrl("later-styles") });
   return new Promise((resolve, reject) => {
     link.onload = resolve;
     link.onerror = () => {
@@ -44,7 +44,7 @@ function loadStyles(): Promise<unknown> {
   });
 }
 
-function addressOf(name: string): string {
+function getAssetUrl(name: string): string {
   return document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)!.content;
 }
 

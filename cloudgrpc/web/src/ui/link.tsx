@@ -1,6 +1,6 @@
 /** A link that navigates within the web app. */
 import type { JSX, TargetedMouseEvent } from "preact";
-import { go } from "../lib/router.ts";
+import { navigate } from "../lib/router.ts";
 
 /** Ctrl-click, Shift-click and middle-click keep their usual browser behaviour. */
 export function Link({ href, onClick, ...rest }: JSX.IntrinsicElements["a"] & { href: string }): JSX.Element {
@@ -10,7 +10,7 @@ export function Link({ href, onClick, ...rest }: JSX.IntrinsicElements["a"] & { 
       return;
     }
     event.preventDefault();
-    go(href);
+    navigate(href);
   };
   return <a href={href} onClick={follow} {...rest} />;
 }

@@ -2,7 +2,7 @@
 import { Fragment, type JSX, type TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import { fold } from "../lib/collation.ts";
-import { showAbove } from "./above.ts";
+import { showOverlay } from "./overlays.ts";
 import { Icon } from "./parts.tsx";
 
 export interface MenuItem {
@@ -19,23 +19,23 @@ export interface Point {
   y: number;
 }
 
-const EDGE = 8;
-let closeLast = () => {};
+const VIEWPORT_MARGIN = 8;
+let closeCurrentMenu = () => {};
 
 /** Open a menu at an element or a click position. On a phone, `title` is shown above the items. */
 export function openMenu(place: Element | Point, name: string, groups: MenuGroup[], title?: JSX.Element): void {
-  closeLast();
+  closeCurrentMenu();
   const before = document.activeElement as HTMLElement | null;
-  const remove = showAbove(
+  const remove = showOverlay(
     <Menu place={place} name={name} groups={groups.filter((each) => each.length)} title={title} close={close} />,
   );
   const closeUnasked = () => close();
   addEventListener("resize", closeUnasked);
   addEventListener("popstate", closeUnasked);
-  closeLast = closeUnasked;
+  closeCurrentMenu = closeUnasked;
 
   function close(run?: () => void): void {
-    closeLast = () => {};
+    closeCurrentMenu = () => {};
     removeEventListener("resize", closeUnasked);
     removeEventListener("popstate", closeUnasked);
     remove();
@@ -56,8 +56,8 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
   const menu = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     if (!menu.current) return;
-    put(menu.current, place);
-    itemsIn(menu.current)[0]?.focus({ preventScroll: true });
+    positionMenu(menu.current, place);
+    getMenuItems(menu.current)[0]?.focus({ preventScroll: true });
   }, []);
   return (
     <section aria-label={name}>
@@ -75,7 +75,7 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
         class="menu"
         role="menu"
         aria-label={name}
-        onKeyDown={(event) => pressed(event, close)}
+        onKeyDown={(event) => handleKeyDown(event, close)}
         onContextMenu={(event) => event.preventDefault()}
       >
         {title && <p role="presentation">{title}</p>}
@@ -102,12 +102,12 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
   );
 }
 
-function itemsIn(menu: HTMLElement): HTMLElement[] {
+function getMenuItems(menu: HTMLElement): HTMLElement[] {
   return [...menu.querySelectorAll<HTMLElement>("[role=menuitem]")];
 }
 
-function pressed(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): void {
-  const items = itemsIn(event.currentTarget);
+function handleKeyDown(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): void {
+  const items = getMenuItems(event.currentTarget);
   const at = items.indexOf(document.activeElement as HTMLElement);
   const steps: Record<string, number> = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: -1 };
   const letter = event.key.length === 1 && event.key !== " " ? fold(event.key) : "";
@@ -122,14 +122,14 @@ function pressed(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): 
 }
 
 /** Position the menu below the element or point, or above it if there isn't enough room. */
-function put(menu: HTMLElement, place: Element | Point): void {
+function positionMenu(menu: HTMLElement, place: Element | Point): void {
   const { width, height } = menu.getBoundingClientRect();
   const at = place instanceof Element
     ? place.getBoundingClientRect()
     : { left: place.x, right: place.x + width, top: place.y, bottom: place.y };
   // Near the right edge of the screen, right-align the menu with the button.
-  const left = at.left + width > innerWidth - EDGE ? at.right - width : at.left;
-  const top = at.bottom + height > innerHeight - EDGE ? at.top - height : at.bottom;
-  menu.style.left = `${Math.max(EDGE, Math.min(left, innerWidth - width - EDGE))}px`;
-  menu.style.top = `${Math.max(EDGE, Math.min(top, innerHeight - height - EDGE))}px`;
+  const left = at.left + width > innerWidth - VIEWPORT_MARGIN ? at.right - width : at.left;
+  const top = at.bottom + height > innerHeight - VIEWPORT_MARGIN ? at.top - height : at.bottom;
+  menu.style.left = `${Math.max(VIEWPORT_MARGIN, Math.min(left, innerWidth - width - VIEWPORT_MARGIN))}px`;
+  menu.style.top = `${Math.max(VIEWPORT_MARGIN, Math.min(top, innerHeight - height - VIEWPORT_MARGIN))}px`;
 }

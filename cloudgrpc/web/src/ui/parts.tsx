@@ -1,9 +1,9 @@
 /** Small components shared by many views. */
 import type { JSX } from "preact";
 import { errorText } from "../lib/errors.ts";
-import { tailAt } from "../lib/name_parts.ts";
+import { tailStart } from "../lib/name_parts.ts";
 import type { Kind } from "../lib/kinds.ts";
-import { withoutMarks } from "../lib/marks.ts";
+import { withoutMarks } from "../lib/direction_marks.ts";
 
 /** An icon from icons.svg. Set `class` to "s" for a small icon, or to a colour such as "bad-ink". */
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
@@ -33,7 +33,7 @@ export function KindIcon({ kind }: { kind: Kind }): JSX.Element {
 /** A file name that is truncated in the middle when space is short, so its end stays visible. */
 export function FileName({ name: stored, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
   const name = withoutMarks(stored);
-  const cut = tailAt(name, isFolder);
+  const cut = tailStart(name, isFolder);
   return (
     <bdi class="file">
       <span class="stem">

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { type Message, msg } from "../lib/language.ts";
 import { assertEquals } from "../lib/testing.ts";
-import { b, rich } from "./rich.tsx";
+import { b, rich } from "./rich_text.tsx";
 
 Deno.test("only the tags that the code supplies become elements, and what a person typed stays text", () => {
   const message: Message = msg("<script>x</script>{name}<b>{name}</b>");

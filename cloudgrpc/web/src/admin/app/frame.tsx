@@ -2,36 +2,36 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { msg, t, translate } from "../../lib/language.ts";
-import { address, go } from "../../lib/router.ts";
-import { Waiting } from "../../ui/answers.tsx";
+import { address, navigate } from "../../lib/router.ts";
+import { Waiting } from "../../ui/loading_states.tsx";
 import { Dialogs, Toasts } from "../../ui/dialogs.tsx";
-import { submitted } from "../../ui/forms.ts";
+import { submitHandler } from "../../ui/forms.ts";
 import { LanguageSwitch } from "../../ui/language_switch.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { call, operator } from "../lib/api.ts";
-import { cluster, fault, watchCluster } from "../lib/live.ts";
-import { dated, errorText } from "../lib/texts.ts";
-import { Titled } from "../ui/parts.tsx";
-import { ActionButton } from "../ui/questions.tsx";
+import { call, currentAdmin } from "../lib/api.ts";
+import { cluster, clusterError, watchCluster } from "../lib/live_updates.ts";
+import { errorText, formatTimestamp } from "../lib/texts.ts";
+import { Section } from "../ui/parts.tsx";
+import { ActionButton } from "../ui/confirmations.tsx";
 import { roleName } from "../features/accounts/index.ts";
 import { type Route, ROUTES } from "./routes.ts";
 
-const MORE: Route = { title: msg("More"), icon: "more", view: MorePage };
-const TABS = 4; // on phones, the remaining pages are listed under "More"
+const MORE_ROUTE: Route = { title: msg("More"), icon: "more", view: MorePage };
+const TAB_COUNT = 4; // on phones, the remaining pages are listed under "More"
 
 /** Return the pages available on this server. Sales pages only appear once the status confirms that it has sales. */
-function currentPlaces(): Map<string, Route> {
+function availableRoutes(): Map<string, Route> {
   const hasSales = !!cluster.value.askedAt && !cluster.value.hasNoSales;
-  return new Map(Object.entries({ ...ROUTES, more: MORE }).filter(([, { isOfSales }]) => hasSales || !isOfSales));
+  return new Map(Object.entries({ ...ROUTES, more: MORE_ROUTE }).filter(([, { isOfSales }]) => hasSales || !isOfSales));
 }
 
 export function Frame(): JSX.Element {
-  const places = currentPlaces();
+  const places = availableRoutes();
   const { path, query } = address.value;
   const [, , place = "", id] = path.split("?")[0].split("/");
   const { title, view: Page, detail: Detail } = places.get(place) ?? places.get("")!;
-  const isUnderMore = [...places.keys()].indexOf(place) >= TABS;
+  const isUnderMore = [...places.keys()].indexOf(place) >= TAB_COUNT;
   const main = useRef<HTMLElement>(null);
   useEffect(() => void watchCluster(), []);
   useEffect(() => main.current?.focus({ preventScroll: true }), [place, id]);
@@ -44,7 +44,7 @@ export function Frame(): JSX.Element {
         <form
           class="find"
           role="search"
-          onSubmit={submitted(({ q }) => go(`/admin/people?q=${encodeURIComponent(q.trim())}`))}
+          onSubmit={submitHandler(({ q }) => navigate(`/admin/people?q=${encodeURIComponent(q.trim())}`))}
         >
           <Icon name="search" />
           <input
@@ -62,7 +62,7 @@ export function Frame(): JSX.Element {
         <p class="rail-only rail-title">{t("Admin console")}</p>
         <ul>
           {[...places].map(([key, { title, icon }], at) => (
-            <li key={key} class={key === "more" ? "tab-only" : at < TABS ? "" : "rail-only"}>
+            <li key={key} class={key === "more" ? "tab-only" : at < TAB_COUNT ? "" : "rail-only"}>
               <Link
                 href={`/admin/${key}`}
                 aria-current={key === place || key === "more" && isUnderMore ? "page" : undefined}
@@ -78,10 +78,13 @@ export function Frame(): JSX.Element {
         </div>
       </nav>
       <main ref={main} class="page stack wide-gap" id="main" tabIndex={-1}>
-        {!!fault.value && (
+        {!!clusterError.value && (
           <div class="note warn" role="alert">
             <Icon name="offline" />
-            <p>{errorText(fault.value)} {t("Last server response: {time}", { time: dated(cluster.value.askedAt) })}</p>
+            <p>
+              {errorText(clusterError.value)}{" "}
+              {t("Last server response: {time}", { time: formatTimestamp(cluster.value.askedAt) })}
+            </p>
           </div>
         )}
         {!cluster.value.askedAt ? <Waiting /> : id && Detail ? <Detail key={path} id={id} /> : <Page key={path} />}
@@ -106,7 +109,7 @@ export function TopBar({ class: style, children }: { class: string; children?: C
 }
 
 function Session(): JSX.Element {
-  const { name, role } = operator.value!;
+  const { name, role } = currentAdmin.value!;
   return (
     <>
       <span class="quiet">{role === "own" ? t("Gateway's own key") : `${name} ${roleName(role!)}`}</span>
@@ -117,9 +120,9 @@ function Session(): JSX.Element {
 
 function MorePage(): JSX.Element {
   return (
-    <Titled title={translate(MORE.title)}>
+    <Section title={translate(MORE_ROUTE.title)}>
       <ul class="items">
-        {[...currentPlaces()].slice(TABS, -1).map(([key, { title, icon }]) => (
+        {[...availableRoutes()].slice(TAB_COUNT, -1).map(([key, { title, icon }]) => (
           <li key={key}>
             <Icon name={icon} />
             <Link href={`/admin/${key}`}>{translate(title)}</Link>
@@ -127,6 +130,6 @@ function MorePage(): JSX.Element {
         ))}
       </ul>
       <Session />
-    </Titled>
+    </Section>
   );
 }

@@ -3,18 +3,18 @@ import { effect } from "@preact/signals";
 import { type JSX, render } from "preact";
 import { language, loadMessages, t } from "../../lib/language.ts";
 import { adaptToBrowser } from "../../lib/old_browsers.ts";
-import { followHistory } from "../../lib/router.ts";
-import { Waiting } from "../../ui/answers.tsx";
-import { submitted, useWork } from "../../ui/forms.ts";
-import { call, operator } from "../lib/api.ts";
+import { startRouter } from "../../lib/router.ts";
+import { Waiting } from "../../ui/loading_states.tsx";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
+import { call, currentAdmin } from "../lib/api.ts";
 import { Field } from "../ui/fields.tsx";
-import { Fault } from "../ui/questions.tsx";
+import { ErrorMessage } from "../ui/confirmations.tsx";
 import { Frame, TopBar } from "./frame.tsx";
 
 function SignInPage(): JSX.Element {
-  const work = useWork();
-  const signIn = submitted(({ key }) =>
-    work.run(async () => operator.value = await call("SignIn", { adminKey: key.trim() }))
+  const work = useAsyncAction();
+  const signIn = submitHandler(({ key }) =>
+    work.run(async () => currentAdmin.value = await call("SignIn", { adminKey: key.trim() }))
   );
   return (
     <>
@@ -24,7 +24,7 @@ function SignInPage(): JSX.Element {
         <form method="post" onSubmit={signIn}>
           <h1>{t("Admin console")}</h1>
           <Field label={t("Admin key")} name="key" type="password" autocomplete="current-password" required autofocus />
-          <Fault error={work.error} />
+          <ErrorMessage error={work.error} />
           <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Sign in")}</button>
           <p class="hint">
             {t(
@@ -38,13 +38,13 @@ function SignInPage(): JSX.Element {
 }
 
 function Console(): JSX.Element {
-  return !operator.value ? <Waiting /> : operator.value.role ? <Frame /> : <SignInPage />;
+  return !currentAdmin.value ? <Waiting /> : currentAdmin.value.role ? <Frame /> : <SignInPage />;
 }
 
 adaptToBrowser();
-followHistory();
+startRouter();
 effect(() => {
   document.documentElement.lang = language.value;
 });
-call("WhoAmI", {}).catch(() => ({})).then((found) => operator.value = found);
+call("WhoAmI", {}).catch(() => ({})).then((found) => currentAdmin.value = found);
 loadMessages("console").then(() => render(<Console />, document.body));

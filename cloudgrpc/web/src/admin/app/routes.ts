@@ -8,7 +8,7 @@ import { OverviewPage } from "../features/monitoring/index.ts";
 import { NodePage, NodesPage } from "../features/nodes/index.ts";
 import { ClaimsPage, PaymentsPage, SalesPage, VouchersPage } from "../features/payments/index.ts";
 import { SettingsPage } from "../features/settings/index.ts";
-import { UpkeepPage } from "../features/upkeep/index.ts";
+import { MaintenancePage } from "../features/maintenance/index.ts";
 
 export interface Route {
   title: Message;
@@ -31,7 +31,7 @@ export const ROUTES: Record<string, Route> = {
   events: { title: msg("Events"), icon: "clock", view: EventsPage },
   links: { title: msg("Public links"), icon: "link", view: LinksPage },
   reports: { title: msg("Reports"), icon: "warning", view: ReportsPage },
-  upkeep: { title: msg("Maintenance"), icon: "retry", view: UpkeepPage },
+  upkeep: { title: msg("Maintenance"), icon: "retry", view: MaintenancePage },
   keys: { title: msg("Keys"), icon: "key", view: KeysPage },
   settings: { title: msg("Settings"), icon: "rename", view: SettingsPage },
 };

@@ -1,22 +1,22 @@
 /** Client for AdminService. The admin key is stored in a cookie that scripts can't read. */
 import { signal } from "@preact/signals";
-import { answerOf, isError, send } from "../../lib/api.ts";
+import { isError, requestJson, send } from "../../lib/api.ts";
 import { ADMIN_READS, type AdminCalls } from "../../lib/rpc_types.ts";
 
-export interface Operator {
+export interface Admin {
   name?: string;
   role?: "view" | "operate" | "own";
   /** The command-line options needed by a node that runs on the same machine as the gateway. */
   nodeOptions?: string;
 }
 interface Calls extends AdminCalls {
-  SignIn: [{ adminKey: string }, Operator];
-  SignOut: [object, Operator];
-  WhoAmI: [object, Operator];
+  SignIn: [{ adminKey: string }, Admin];
+  SignOut: [object, Admin];
+  WhoAmI: [object, Admin];
 }
 
 /** The signed-in admin. Undefined until the gateway responds, and has no role if no one is signed in. */
-export const operator = signal<Operator | undefined>(undefined);
+export const currentAdmin = signal<Admin | undefined>(undefined);
 
 export async function post(method: keyof Calls, request: object, signal?: AbortSignal): Promise<Response> {
   const content = request instanceof Blob
@@ -37,7 +37,7 @@ export function call<M extends keyof Calls>(
   request: Calls[M][0],
   signal?: AbortSignal,
 ): Promise<Calls[M][1]> {
-  return answerOf(() => post(method, request, signal), !signal && ADMIN_READS.includes(method));
+  return requestJson(() => post(method, request, signal), !signal && ADMIN_READS.includes(method));
 }
 
 /** Yield the responses of a streaming RPC in batches, as they arrive. */

@@ -6,7 +6,7 @@ import type { JSX } from "preact";
 import { t } from "../../lib/language.ts";
 import { num } from "../lib/api.ts";
 
-const NEARLY = 90;
+const WARNING_PERCENT = 90;
 
 /** A usage bar. Set `isWork` if it shows progress, so that a nearly full bar isn't styled as a warning. */
 export function Bar(
@@ -16,7 +16,7 @@ export function Bar(
   return (
     <svg class={isWork ? "bar stitch" : "bar"} role="progressbar" aria-label={name} aria-valuenow={length}>
       <line class="rest" x2="100%" y1="50%" y2="50%" />
-      <line class={!isWork && length >= NEARLY ? "warn" : ""} x2={`${length}%`} y1="50%" y2="50%" />
+      <line class={!isWork && length >= WARNING_PERCENT ? "warn" : ""} x2={`${length}%`} y1="50%" y2="50%" />
     </svg>
   );
 }

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { copyText } from "../../lib/clipboard.ts";
 import { type Message, t, translate } from "../../lib/language.ts";
-import { submitted } from "../../ui/forms.ts";
+import { submitHandler } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
 
 export function Field({ label, ...rest }: JSX.IntrinsicElements["input"] & { label: string }): JSX.Element {
@@ -15,7 +15,7 @@ export function Field({ label, ...rest }: JSX.IntrinsicElements["input"] & { lab
   );
 }
 
-export function Lines({ label, ...rest }: JSX.IntrinsicElements["textarea"] & { label: string }): JSX.Element {
+export function TextArea({ label, ...rest }: JSX.IntrinsicElements["textarea"] & { label: string }): JSX.Element {
   const id = useId();
   return (
     <div class="field">
@@ -67,7 +67,7 @@ export function Check({ label, name, isOn }: { label: string; name: string; isOn
 export function Filters(
   { apply, children }: { apply: (fields: Record<string, string>) => void; children: ComponentChildren },
 ): JSX.Element {
-  const trimmed = submitted((fields) =>
+  const trimmed = submitHandler((fields) =>
     apply(Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.trim()])))
   );
   return (
@@ -98,7 +98,7 @@ export function Copyable(
 }
 
 /** Split a pasted list of email addresses or domains. */
-export function listed(text: string): string[] {
+export function splitList(text: string): string[] {
   return text.split(/[\s,;]+/).filter(Boolean);
 }
 

@@ -3,14 +3,14 @@ import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { plural, t } from "../../lib/language.ts";
 import type { Loaded } from "../../lib/loading.ts";
-import { withoutMarks } from "../../lib/marks.ts";
-import { Waiting } from "../../ui/answers.tsx";
+import { withoutMarks } from "../../lib/direction_marks.ts";
+import { Waiting } from "../../ui/loading_states.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { useLive } from "../lib/live.ts";
-import { ActionButton, Fault } from "./questions.tsx";
+import { useLive } from "../lib/live_updates.ts";
+import { ActionButton, ErrorMessage } from "./confirmations.tsx";
 
 /** A page with a title, or a section of a page if `isPart` is set. */
-export function Titled(
+export function Section(
   { title, actions, isPart, children }: {
     title: string;
     actions?: ComponentChildren;
@@ -34,7 +34,7 @@ export type Column<T> = [title: string, cell: (row: T) => ComponentChildren, sty
 
 /** A responsive table. It needs explicit ARIA roles because narrow tables are laid out as blocks. */
 export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; columns: Column<T>[] }): JSX.Element {
-  if (!rows.length) return <Nothing />;
+  if (!rows.length) return <EmptyMessage />;
   return (
     <table class="table" role="table">
       <thead role="rowgroup">
@@ -67,7 +67,7 @@ export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; 
   );
 }
 
-export function Nothing(): JSX.Element {
+export function EmptyMessage(): JSX.Element {
   return <p class="small quiet">{t("Nothing to show.")}</p>;
 }
 
@@ -75,21 +75,21 @@ export function Nothing(): JSX.Element {
 export function Live<T>({ of, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }): JSX.Element {
   return (
     <>
-      <Fault error={of.error} />
+      <ErrorMessage error={of.error} />
       {of.data !== undefined ? children(of.data) : !of.error && <Waiting />}
     </>
   );
 }
 
-interface PagedProps<T> {
+interface PagedListProps<T> {
   read: (pageToken: string) => Promise<T>;
   filter?: unknown;
   children: (page: T) => ComponentChildren;
 }
 
 /** A paginated list. Changing the filter goes back to the first page. */
-export function Paged<T extends { nextPageToken?: string }>(
-  { read, filter = "", children }: PagedProps<T>,
+export function PagedList<T extends { nextPageToken?: string }>(
+  { read, filter = "", children }: PagedListProps<T>,
 ): JSX.Element {
   const key = JSON.stringify(filter);
   const [turned, setTurned] = useState({ key, tokens: [""] });
@@ -120,7 +120,7 @@ export function Paged<T extends { nextPageToken?: string }>(
 }
 
 /** A list of names and values. Pairs with an empty value are omitted. */
-export function Pairs(
+export function KeyValueList(
   { of, class: style = "pairs" }: { of: [string, ComponentChildren][]; class?: "pairs" | "sums" },
 ): JSX.Element {
   return (
@@ -164,7 +164,7 @@ export function Badge({ of: [words, tone] }: { of: [string, string] }): JSX.Elem
 }
 
 /** A truncated list of names, ending in "and N more". `all` is the total count. */
-export function Some({ names = [], all = 0 }: { names?: string[]; all?: number }): JSX.Element {
+export function TruncatedList({ names = [], all = 0 }: { names?: string[]; all?: number }): JSX.Element {
   return (
     <ul class="plain-list small">
       {names.map((name) => <li key={name}>{withoutMarks(name)}</li>)}

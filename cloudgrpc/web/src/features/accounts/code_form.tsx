@@ -16,12 +16,12 @@ export const CAVEATS = {
   pairing: msg("Enter the code from your other device, or paste the admin's sign-in link for {mail}."),
 } as const;
 
-function isWithoutMail(step: Step | undefined): boolean {
+function isWithoutEmail(step: Step | undefined): boolean {
   return step?.caveat === "noMail" || step?.caveat === "pairing";
 }
 
 /** The body of a dialog that asks for a code. `step` is undefined until the code has been sent. */
-export function CodeQuestion(
+export function CodePrompt(
   { email, step, error }: { email: string; step: Step | undefined; error: unknown },
 ): JSX.Element {
   return (
@@ -31,7 +31,7 @@ export function CodeQuestion(
         error={error}
         step={step}
       />
-      {step && <NewCode step={step} />}
+      {step && <ResendCode step={step} />}
     </>
   );
 }
@@ -39,7 +39,7 @@ export function CodeQuestion(
 export function CodeField(
   { label, error, step }: { label: string; error?: unknown; step?: Step | undefined },
 ): JSX.Element {
-  const hasLetters = isWithoutMail(step);
+  const hasLetters = isWithoutEmail(step);
   const format = hasLetters ? { class: "input", autocomplete: "off", autocapitalize: "none" as const } : {
     class: "input code",
     inputMode: "numeric",
@@ -79,14 +79,14 @@ export function CodeField(
 }
 
 /** A countdown until the email can be resent, followed by a resend button. */
-export function NewCode({ step }: { step: Step }): JSX.Element | null {
+export function ResendCode({ step }: { step: Step }): JSX.Element | null {
   const [now, setNow] = useState(Date.now());
   const [said, setSaid] = useState("");
   useEffect(() => {
     const timer = setInterval(() => setNow(Date.now()), 1000);
     return () => clearInterval(timer);
   }, []);
-  if (isWithoutMail(step)) return null;
+  if (isWithoutEmail(step)) return null;
   const again = () =>
     sendCode(step).then(() => setSaid(t("A new email is on its way.")), (error) => setSaid(errorText(error)));
   const left = ((step.nextAt ?? 0) - now) / 1000;

@@ -28,26 +28,26 @@ export interface Step {
 
 /** The wait before another email can be sent, unless the gateway specifies a different one. */
 const RESEND_S = 30;
-const KEPT_MS = 30 * 60_000;
+const STEP_TTL_MS = 30 * 60_000;
 
-const step = signal(recalled());
+const step = signal(loadStep());
 
-function recalled(): Step | undefined {
+function loadStep(): Step | undefined {
   const kept = JSON.parse(localStorage.getItem(CODE_STEP) ?? "{}");
-  if (Math.abs(Date.now() - kept.at) < KEPT_MS) return kept;
+  if (Math.abs(Date.now() - kept.at) < STEP_TTL_MS) return kept;
   localStorage.removeItem(CODE_STEP);
 }
 
-export function stepOf(purpose: Step["purpose"]): Step | undefined {
+export function getStep(purpose: Step["purpose"]): Step | undefined {
   return step.value?.purpose === purpose ? step.value : undefined;
 }
 
-export function keepStep(next: Step): void {
+export function saveStep(next: Step): void {
   localStorage.setItem(CODE_STEP, JSON.stringify({ ...next, at: Date.now() }));
   step.value = next;
 }
 
-export function endStep(): void {
+export function clearStep(): void {
   localStorage.removeItem(CODE_STEP);
   step.value = undefined;
 }
@@ -64,9 +64,9 @@ export async function sendCode(next: Step): Promise<void> {
     if (!isError(error, "no_code_by_mail")) throw error;
   });
   // A pairing code from another device only works for signing in. Anything else requires a link from an admin.
-  if (!sent) return keepStep({ ...next, caveat: next.purpose === "signIn" ? "pairing" : "noMail" });
+  if (!sent) return saveStep({ ...next, caveat: next.purpose === "signIn" ? "pairing" : "noMail" });
   const caveat = sent.isPrinted ? "printed" : sent.accountsOnly ? "forAccounts" : sent.waitS ? next.caveat : undefined;
-  keepStep({ ...next, caveat, nextAt: Date.now() + (sent.waitS ?? RESEND_S) * 1000 });
+  saveStep({ ...next, caveat, nextAt: Date.now() + (sent.waitS ?? RESEND_S) * 1000 });
 }
 
 /**
@@ -74,19 +74,19 @@ export async function sendCode(next: Step): Promise<void> {
  *
  * The code or link is only used up if there's no saved token.
  */
-export async function prove(of: Step, secret: { otp: string } | { linkToken: string }): Promise<string> {
+export async function verifyEmail(of: Step, secret: { otp: string } | { linkToken: string }): Promise<string> {
   const { email, proofs } = of;
   const proof = proofs?.[email] ?? (await call("AuthService/VerifyOTP", { email, ...secret })).verificationToken ?? "";
-  keepStep({ ...of, proofs: { ...proofs, [email]: proof } });
+  saveStep({ ...of, proofs: { ...proofs, [email]: proof } });
   return proof;
 }
 
 /** Await a request that uses verification tokens, and discard the tokens if they've expired. */
-export async function withProofs<T>(use: Promise<T>): Promise<T> {
+export async function withVerification<T>(use: Promise<T>): Promise<T> {
   try {
     return await use;
   } catch (error) {
-    if (isError(error, "proof_missing") && step.value) keepStep({ ...step.value, proofs: {}, isNew: false });
+    if (isError(error, "proof_missing") && step.value) saveStep({ ...step.value, proofs: {}, isNew: false });
     throw error;
   }
 }

@@ -1,3 +1,3 @@
 /** Exports for sign-in, the account, access keys and storage that the rest of the web app uses. */
-export { FullNote } from "./full_note.tsx";
-export { signInByDialog, SignInPage } from "./signin.tsx";
+export { StorageBanner } from "./storage_banner.tsx";
+export { SignInPage, signInWithDialog } from "./signin.tsx";

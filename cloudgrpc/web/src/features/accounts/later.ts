@@ -1,5 +1,5 @@
 /** Lazily loaded exports for sign-in, the account, access keys and storage. */
 export { AccountPage } from "./account/account.tsx";
-export { ClosedPage } from "./closed.tsx";
+export { ClosedPage } from "./closed_account.tsx";
 export { ConnectPage } from "./connect/connect.tsx";
 export { StoragePage } from "./storage/storage.tsx";

@@ -1,7 +1,7 @@
 /** Storage prices for visitors to the sign-in page. Renders nothing if the site doesn't sell storage. */
 import { Fragment, type JSX } from "preact";
 import { call } from "../../lib/api.ts";
-import { lasting, money, size } from "../../lib/format.ts";
+import { money, planLength, size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 
@@ -15,7 +15,7 @@ export function PublicPrices(): JSX.Element | null {
         {data.tiers.map((tier) => (
           <Fragment key={tier.tierId}>
             <dt>{size(tier.storageBytes)}</dt>
-            <dd>{money(tier.priceXaf, tier.currency)} · {lasting(tier.days)}</dd>
+            <dd>{money(tier.priceXaf, tier.currency)} · {planLength(tier.days)}</dd>
           </Fragment>
         ))}
       </dl>

@@ -4,25 +4,32 @@ import { useEffect, useRef } from "preact/hooks";
 import { ApiError, call, isError } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../lib/language.ts";
-import { STAYS } from "../../lib/offline.ts";
-import { address, go } from "../../lib/router.ts";
-import { account, hasNoShop, isSignedIn, start } from "../../lib/session.ts";
+import { STAY_SIGNED_IN } from "../../lib/offline.ts";
+import { address, navigate } from "../../lib/router.ts";
+import { account, hasNoShop, isSignedIn, startupData } from "../../lib/session.ts";
 import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { LanguageSwitch } from "../../ui/language_switch.tsx";
 import { lazyView } from "../../ui/lazy.tsx";
 import { Link } from "../../ui/link.tsx";
 import { FieldError, Icon } from "../../ui/parts.tsx";
-import { rich } from "../../ui/rich.tsx";
-import { canUsePasskeys, choice, choose, PasskeyError, signInByPasskey } from "../passkeys/index.ts";
-import { CAVEATS, CodeField, CodeQuestion, NewCode } from "./code_form.tsx";
-import { endStep, keepStep, prove, sendCode, type Step, stepOf, withProofs } from "./code_step.ts";
+import { rich } from "../../ui/rich_text.tsx";
+import { canUsePasskeys, passkeyChoice, PasskeyError, setPasskeyChoice, signInWithPasskey } from "../passkeys/index.ts";
+import { CAVEATS, CodeField, CodePrompt, ResendCode } from "./code_form.tsx";
+import { clearStep, getStep, saveStep, sendCode, type Step, verifyEmail, withVerification } from "./code_step.ts";
 import { PublicPrices } from "./public_prices.tsx";
-import { addressOf, hasNoMail, here, linkIn, type OperatorLink, operatorLinkIn } from "./sign_in_link.ts";
-import { askAndSignOut } from "./signing_out.ts";
+import {
+  type AdminLink,
+  currentPath,
+  hasNoEmail,
+  parseAdminLink,
+  parseLinkToken,
+  toEmailAddress,
+} from "./sign_in_link.ts";
+import { confirmAndSignOut } from "./signing_out.ts";
 
-const WHO_JOINS: Record<string, Message> = {
+const SIGN_UP_HINTS: Record<string, Message> = {
   open: msg("No password needed. New here? The same code creates your account, with {free} of free storage."),
   openWithoutShop: msg("No password needed. New here? The same code creates your account, with {free} of storage."),
   invitation: msg("No password needed. To create an account, you need an invitation."),
@@ -30,28 +37,28 @@ const WHO_JOINS: Record<string, Message> = {
   closed: msg("No password needed. This site isn't accepting new accounts."),
 };
 
-function whoJoins(): Message {
-  const rule = start.site?.join ?? "open";
-  return WHO_JOINS[rule === "open" && hasNoShop.value ? "openWithoutShop" : rule];
+function getSignUpHint(): Message {
+  const rule = startupData.site?.join ?? "open";
+  return SIGN_UP_HINTS[rule === "open" && hasNoShop.value ? "openWithoutShop" : rule];
 }
 
 const Help = lazyView<typeof import("../help/later.ts")>("HelpPage");
-const TermsText = lazyView<typeof import("../notices/later.ts")>("TermsPage");
-const StopMails = lazyView<typeof import("../notices/later.ts")>("StopMailsPage");
+const TermsText = lazyView<typeof import("../notifications/later.ts")>("TermsPage");
+const Unsubscribe = lazyView<typeof import("../notifications/later.ts")>("StopMailsPage");
 /** A channel for telling other tabs who has signed in, since an emailed link opens in a new tab. */
-const tabs = new BroadcastChannel("signed in");
+const signInChannel = new BroadcastChannel("signed in");
 
 /** The only page that signed-out visitors see, and the target of emailed sign-in links. */
 export function SignInPage(): JSX.Element {
   const { place } = address.value;
-  const step = stepOf("signIn");
-  const link = place === "signin" ? linkIn(location.hash) : undefined;
-  const given = place === "signin" ? operatorLinkIn(location.hash) : undefined;
+  const step = getStep("signIn");
+  const link = place === "signin" ? parseLinkToken(location.hash) : undefined;
+  const given = place === "signin" ? parseAdminLink(location.hash) : undefined;
   const last = useRef({ path: "/", email: "" }).current;
   const isReading = place === "help" || place === "terms";
-  if (!isReading) last.path = link || given ? step?.path ?? "/" : here();
+  if (!isReading) last.path = link || given ? step?.path ?? "/" : currentPath();
   if (step) last.email = step.email;
-  useEffect(() => whenSignedInElsewhere(() => enter(last.path)), []);
+  useEffect(() => onSignInElsewhere(() => enterApp(last.path)), []);
   return (
     <>
       <div class="band" />
@@ -64,12 +71,12 @@ export function SignInPage(): JSX.Element {
           : place === "terms"
           ? <TermsText />
           : place === "unsubscribe"
-          ? <StopMails />
+          ? <Unsubscribe />
           : given
-          ? <OperatorLinkStep key={given.code} link={given} />
+          ? <AdminLinkStep key={given.code} link={given} />
           : step || link
-          ? <ProofStep key={link} step={step} link={link} />
-          : <MailStep email={last.email} />}
+          ? <VerificationStep key={link} step={step} link={link} />
+          : <EmailStep email={last.email} />}
         {place !== "help" && <Contact />}
         <footer class="foot">
           {isReading ? <Link href={last.path}>{t("Sign in")}</Link> : !link && <Link href="/help">{t("Help")}</Link>}
@@ -81,16 +88,22 @@ export function SignInPage(): JSX.Element {
   );
 }
 
-function MailStep({ email }: { email: string }): JSX.Element {
-  const work = useWork();
-  const submit = submitted(({ email }) =>
-    work.run(() => sendCode({ purpose: "signIn", email: start.hasNoCodes ? addressOf(email) : email, path: here() }))
+function EmailStep({ email }: { email: string }): JSX.Element {
+  const work = useAsyncAction();
+  const submit = submitHandler(({ email }) =>
+    work.run(() =>
+      sendCode({
+        purpose: "signIn",
+        email: startupData.hasNoCodes ? toEmailAddress(email) : email,
+        path: currentPath(),
+      })
+    )
   );
   const passkey = (
     <PasskeyButton
       done={() => {
-        tabs.postMessage("");
-        enter(here());
+        signInChannel.postMessage("");
+        enterApp(currentPath());
       }}
     />
   );
@@ -102,25 +115,25 @@ function MailStep({ email }: { email: string }): JSX.Element {
           <p class="note">{t("Sign in or create an account to join the shared folder.")}</p>
         )}
         {address.value.place === "gift" && <p class="note">{t("Sign in or create an account to accept your gift.")}</p>}
-        <OperatorsText />
+        <WelcomeText />
         {hasPasskey() && passkey}
-        {start.hasNoCodes && (
+        {startupData.hasNoCodes && (
           <p class="note">
             {t(
               "Already signed in on another device? Go to Account on that device to get a code. Otherwise, ask the admin for a sign-in link.",
             )}
           </p>
         )}
-        <AddressField
-          label={t(start.hasNoCodes ? "Email address or username" : "Email address")}
+        <EmailField
+          label={t(startupData.hasNoCodes ? "Email address or username" : "Email address")}
           email={email}
           error={work.error}
         />
         <button type="submit" class={`button wide ${hasPasskey() ? "" : "main"}`} aria-disabled={work.isBusy}>
-          {t(start.hasNoCodes ? "Enter a link or code" : "Send me a code")}
+          {t(startupData.hasNoCodes ? "Enter a link or code" : "Send me a code")}
         </button>
-        <p class="hint" hidden={start.hasNoCodes}>
-          {translate(whoJoins(), { free: size(start.newAccountBytes) })}
+        <p class="hint" hidden={startupData.hasNoCodes}>
+          {translate(getSignUpHint(), { free: size(startupData.newAccountBytes) })}
         </p>
         {!hasPasskey() && passkey}
       </form>
@@ -130,13 +143,13 @@ function MailStep({ email }: { email: string }): JSX.Element {
 }
 
 function hasPasskey(): boolean {
-  return canUsePasskeys() && choice.value === "has";
+  return canUsePasskeys() && passkeyChoice.value === "has";
 }
 
 function PasskeyButton({ email, done }: { email?: string; done: () => void }): JSX.Element | null {
-  const work = useWork();
+  const work = useAsyncAction();
   if (!canUsePasskeys()) return null;
-  const signIn = () => work.run(() => signInByPasskey(email).then(done));
+  const signIn = () => work.run(() => signInWithPasskey(email).then(done));
   return (
     <>
       <button
@@ -153,7 +166,7 @@ function PasskeyButton({ email, done }: { email?: string; done: () => void }): J
   );
 }
 
-function AddressField({ label, email, error }: { label: string; email: string; error: unknown }): JSX.Element {
+function EmailField({ label, email, error }: { label: string; email: string; error: unknown }): JSX.Element {
   return (
     <div class="field">
       <label for="mail">{label}</label>
@@ -161,7 +174,7 @@ function AddressField({ label, email, error }: { label: string; email: string; e
         class="input"
         id="mail"
         name="email"
-        {...(start.hasNoCodes ? { type: "text" as const } : { type: "email" as const })}
+        {...(startupData.hasNoCodes ? { type: "text" as const } : { type: "email" as const })}
         autocapitalize="none"
         autocomplete="email"
         inputMode="email"
@@ -181,31 +194,31 @@ function AddressField({ label, email, error }: { label: string; email: string; e
  *
  * Links don't contain the address: see the gateway's `sign_in_link`.
  */
-function ProofStep({ step, link }: { step: Step | undefined; link: string | undefined }): JSX.Element {
-  const work = useWork();
+function VerificationStep({ step, link }: { step: Step | undefined; link: string | undefined }): JSX.Element {
+  const work = useAsyncAction();
   const isProved = !!step?.proofs?.[step.email];
   // Use the saved path if we're at "/", which is where sign-in links start, as does an installed app that the phone has
   // closed.
-  const path = (here() === "/" ? step?.path : undefined) ?? here();
-  const submit = submitted(({ email = step?.email ?? "", code, name, stays, version }) =>
+  const path = (currentPath() === "/" ? step?.path : undefined) ?? currentPath();
+  const submit = submitHandler(({ email = step?.email ?? "", code, name, stays, version }) =>
     work.run(async () => {
       const asked: Step = { ...step, purpose: "signIn", email, path };
-      const verificationToken = await prove(asked, link ? { linkToken: link } : { otp: code });
+      const verificationToken = await verifyEmail(asked, link ? { linkToken: link } : { otp: code });
       const request = { email, verificationToken, staySignedIn: stays === "on" };
-      localStorage.setItem(STAYS, request.staySignedIn ? "yes" : "no");
+      localStorage.setItem(STAY_SIGNED_IN, request.staySignedIn ? "yes" : "no");
       try {
-        await withProofs<unknown>(
+        await withVerification<unknown>(
           step?.isNew ? call("AuthService/Enroll", { ...request, fullName: name }) : call("AuthService/Login", request),
         );
       } catch (error) {
         if (!isError(error, "account_unknown")) throw error;
-        return keepStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
+        return saveStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
       }
       // on failure, a banner asks again
       if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {});
-      if (hasPasskey()) choose(""); // the passkey wasn't used, so offer a new one
-      tabs.postMessage(email.trim().toLowerCase());
-      enter(path);
+      if (hasPasskey()) setPasskeyChoice(""); // the passkey wasn't used, so offer a new one
+      signInChannel.postMessage(email.trim().toLowerCase());
+      enterApp(path);
     })
   );
   const { error } = work;
@@ -224,48 +237,48 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
             ? <b>{step.email}</b>
             : rich(step.caveat ? CAVEATS[step.caveat] : msg("We sent a 6-digit code to {mail}."), {
               mail: <b>{step.email}</b>,
-            })} <button type="button" class="text-button" onClick={endStep}>{t("Change")}</button>
+            })} <button type="button" class="text-button" onClick={clearStep}>{t("Change")}</button>
         </p>
       )}
       {!isProved && !link && <CodeField label={t("Code")} error={error} step={step} />}
       {!isProved && link && (
         <>
           <p>{t("This link only works with the email address it was sent to. Never enter someone else's address.")}</p>
-          <AddressField label={t("Your email address")} email={step?.email ?? ""} error={error} />
+          <EmailField label={t("Your email address")} email={step?.email ?? ""} error={error} />
         </>
       )}
       {step?.isNew && <NameField error={error} />}
-      {step?.isNew && start.termsVersion && (
+      {step?.isNew && startupData.termsVersion && (
         <label class="check">
-          <input type="checkbox" name="version" value={start.termsVersion} required />
+          <input type="checkbox" name="version" value={startupData.termsVersion} required />
           <span>
             {/* Translators: The link “Terms and privacy” follows. */}
             {t("I accept:")} <Terms />
           </span>
         </label>
       )}
-      <StaysField email={step?.email} />
+      <StaySignedInField email={step?.email} />
       {isProved && !step?.isNew && <FieldError id="signin-error" error={error} />}
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Open my files")}</button>
       {!isProved && (link
         ? !account.value && <a class="hint" href={path}>{t("Sign in with a code")}</a>
-        : step && <NewCode step={step} />)}
+        : step && <ResendCode step={step} />)}
     </form>
   );
 }
 
 /** Sign in with an admin's link. Only the button uses it up, so a messaging app's link preview doesn't. */
-function OperatorLinkStep({ link: { email, code } }: { link: OperatorLink }): JSX.Element {
-  const work = useWork();
-  const submit = submitted(({ stays }) =>
+function AdminLinkStep({ link: { email, code } }: { link: AdminLink }): JSX.Element {
+  const work = useAsyncAction();
+  const submit = submitHandler(({ stays }) =>
     work.run(async () => {
-      const step = stepOf("signIn");
+      const step = getStep("signIn");
       const path = step?.path ?? "/";
-      const verificationToken = await prove({ ...step, purpose: "signIn", email, path }, { otp: code });
-      localStorage.setItem(STAYS, stays ? "yes" : "no");
-      await withProofs(call("AuthService/Login", { email, verificationToken, staySignedIn: !!stays }));
-      tabs.postMessage(email);
-      enter(path);
+      const verificationToken = await verifyEmail({ ...step, purpose: "signIn", email, path }, { otp: code });
+      localStorage.setItem(STAY_SIGNED_IN, stays ? "yes" : "no");
+      await withVerification(call("AuthService/Login", { email, verificationToken, staySignedIn: !!stays }));
+      signInChannel.postMessage(email);
+      enterApp(path);
     })
   );
   return (
@@ -282,35 +295,35 @@ function OperatorLinkStep({ link: { email, code } }: { link: OperatorLink }): JS
           mail: <b>{email}</b>,
         })}
       </p>
-      <StaysField email={email} />
+      <StaySignedInField email={email} />
       <FieldError id="signin-error" error={work.error} />
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Open my files")}</button>
     </form>
   );
 }
 
-function StaysField({ email }: { email: string | undefined }): JSX.Element {
+function StaySignedInField({ email }: { email: string | undefined }): JSX.Element {
   return (
     <label class="check">
-      <input type="checkbox" name="stays" defaultChecked={localStorage.getItem(STAYS) !== "no"} />
-      {t(hasNoMail(email) ? "Stay signed in on this device for a year" : "Stay signed in on this device for 30 days")}
+      <input type="checkbox" name="stays" defaultChecked={localStorage.getItem(STAY_SIGNED_IN) !== "no"} />
+      {t(hasNoEmail(email) ? "Stay signed in on this device for a year" : "Stay signed in on this device for 30 days")}
     </label>
   );
 }
 
 /** Open the web app at `path`, replacing the sign-in link's entry in the tab's history. */
-function enter(path: string): void {
-  endStep();
+function enterApp(path: string): void {
+  clearStep();
   if (isSignedIn.value) return location.replace(path); // clear the previous account's state
-  go(path, { replace: true });
+  navigate(path, { replace: true });
   isSignedIn.value = true;
 }
 
 /** Call `run` when another tab signs in. Return a function that removes the listener. */
-function whenSignedInElsewhere(run: (email: string) => unknown): () => void {
+function onSignInElsewhere(run: (email: string) => unknown): () => void {
   const listener = ({ data }: MessageEvent) => run(data);
-  tabs.addEventListener("message", listener);
-  return () => tabs.removeEventListener("message", listener);
+  signInChannel.addEventListener("message", listener);
+  return () => signInChannel.removeEventListener("message", listener);
 }
 
 function NameField({ error }: { error: unknown }): JSX.Element {
@@ -337,24 +350,24 @@ function NameField({ error }: { error: unknown }): JSX.Element {
 }
 
 /** Ask the user to sign in again in a dialog. Throws if they close it or the previous account is unknown. */
-export async function signInByDialog(): Promise<void> {
+export async function signInWithDialog(): Promise<void> {
   const email = account.value?.email;
-  const isDone = email && await openDialog<boolean>((close) => <AgainDialog email={email} close={close} />);
+  const isDone = email && await openDialog<boolean>((close) => <SignInAgainDialog email={email} close={close} />);
   if (isDone) return;
   if (!email) isSignedIn.value = false;
   throw new ApiError("session_ended", "You are not signed in, or your session has ended.");
 }
 
-function AgainDialog({ email, close }: { email: string; close: (isDone: boolean) => void }): JSX.Element {
-  const work = useWork();
-  const kept = stepOf("signIn");
+function SignInAgainDialog({ email, close }: { email: string; close: (isDone: boolean) => void }): JSX.Element {
+  const work = useAsyncAction();
+  const kept = getStep("signIn");
   const step = kept?.email === email ? kept : undefined;
   const done = () => {
-    endStep();
+    clearStep();
     close(true);
   };
-  useEffect(() => whenSignedInElsewhere((other) => other === email && done()), []);
-  const send = () => work.run(() => sendCode({ purpose: "signIn", email, path: here() }));
+  useEffect(() => onSignInElsewhere((other) => other === email && done()), []);
+  const send = () => work.run(() => sendCode({ purpose: "signIn", email, path: currentPath() }));
   const isByPasskey = hasPasskey() && !step;
   useEffect(() => {
     if (isByPasskey) return;
@@ -368,12 +381,12 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
     begin();
     return () => document.removeEventListener("visibilitychange", begin);
   }, []);
-  const submit = submitted(({ code }) =>
+  const submit = submitHandler(({ code }) =>
     work.run(async () => {
-      const staySignedIn = localStorage.getItem(STAYS) !== "no";
-      const verificationToken = await prove(step ?? { purpose: "signIn", email }, { otp: code });
-      await withProofs(call("AuthService/Login", { email, verificationToken, staySignedIn }));
-      if (hasPasskey()) choose("");
+      const staySignedIn = localStorage.getItem(STAY_SIGNED_IN) !== "no";
+      const verificationToken = await verifyEmail(step ?? { purpose: "signIn", email }, { otp: code });
+      await withVerification(call("AuthService/Login", { email, verificationToken, staySignedIn }));
+      if (hasPasskey()) setPasskeyChoice("");
       done();
     })
   );
@@ -386,12 +399,12 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
         <p>{t("You've been signed out. Nothing has been lost, and your uploads will resume after you sign in.")}</p>
         {isByPasskey
           ? <FieldError id="code-error" error={work.error} />
-          : <CodeQuestion email={email} step={step} error={work.error} />}
+          : <CodePrompt email={email} step={step} error={work.error} />}
         <PasskeyButton email={email} done={done} />
         <Contact />
       </div>
       <footer>
-        <button type="button" class="button" onClick={askAndSignOut}>{t("Sign out")}</button>
+        <button type="button" class="button" onClick={confirmAndSignOut}>{t("Sign out")}</button>
         {isByPasskey
           ? <button key="send" type="button" class="button" onClick={send}>{t("Send me a code")}</button>
           : <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Continue")}</button>}
@@ -400,7 +413,7 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
   );
 }
 
-function OperatorsText(): JSX.Element | null {
-  const text = start.site?.textTranslations?.[language.value] ?? start.site?.text;
+function WelcomeText(): JSX.Element | null {
+  const text = startupData.site?.textTranslations?.[language.value] ?? startupData.site?.text;
   return text ? <p class="welcome" dir="auto">{text}</p> : null;
 }

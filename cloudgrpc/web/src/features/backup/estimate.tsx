@@ -3,15 +3,15 @@ import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { useNeededBytes } from "../../lib/needed.ts";
+import { useNeededBytes } from "../../lib/storage_needed.ts";
 import { hasNoShop, isSelling, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { MEGABYTE } from "./allowance.ts";
-import { choices } from "./choices.ts";
+import { backupSettings } from "./preferences.ts";
 import { Note } from "./parts.tsx";
-import { bytesOf, smallerBytes } from "./smaller.ts";
+import { estimateSmallerBytes, totalBytes } from "./resized_photos.ts";
 
-interface Sending {
+interface EstimateProps {
   files: File[];
   /** The number of photos in `files`. The remaining files accompany the photos. */
   photoCount: number;
@@ -21,10 +21,13 @@ interface Sending {
   isSmaller: boolean;
 }
 
-export function Estimate({ files, photoCount, presentCount, isSmaller }: Sending): JSX.Element {
-  const { dailyMegabytes } = choices.value;
-  const { data: smaller } = useLoaded(() => isSmaller ? smallerBytes(files) : Promise.resolve(undefined), isSmaller);
-  const bytes = smaller ?? bytesOf(files);
+export function Estimate({ files, photoCount, presentCount, isSmaller }: EstimateProps): JSX.Element {
+  const { dailyMegabytes } = backupSettings.value;
+  const { data: smaller } = useLoaded(
+    () => isSmaller ? estimateSmallerBytes(files) : Promise.resolve(undefined),
+    isSmaller,
+  );
+  const bytes = smaller ?? totalBytes(files);
   const days = dailyMegabytes ? Math.ceil(bytes / (dailyMegabytes * MEGABYTE)) : 1;
   const free = storage.value && Math.max(0, storage.value.quotaBytes - storage.value.keptBytes);
   const neededBytes = useNeededBytes(free !== undefined && bytes > free ? bytes : undefined);

@@ -1,13 +1,13 @@
 /** Reads folders on this device: either one that the user picks, or remembered folders that the browser can reopen. */
 import { isPhoto } from "../../lib/kinds.ts";
 import { randomId } from "../../lib/random.ts";
-import { chosen, inWorker, itemOf } from "../transfers/index.ts";
-import type { Item } from "./kept.ts";
-import { type Folder, type Handle, recall, unwantedMarks } from "./remembered.ts";
+import { openFilePicker, runInWorker, toUploadItem } from "../transfers/index.ts";
+import type { Item } from "./staged_files.ts";
+import { type Folder, type FolderHandle, loadRemembered, unwantedMarks } from "./saved_state.ts";
 
-const READS_AT_ONCE = 16;
+const MAX_CONCURRENT_READS = 16;
 
-const browser = globalThis as { showDirectoryPicker?(options: { id: string; startIn: string }): Promise<Handle> };
+const browser = globalThis as { showDirectoryPicker?(options: { id: string; startIn: string }): Promise<FolderHandle> };
 
 /** A folder and all its files, including those in subfolders, as of `folder.readAt`. */
 export interface Read {
@@ -16,38 +16,38 @@ export interface Read {
 }
 
 /** A callback that receives the number of files found so far. */
-type Progress = (count: number) => void;
+type ProgressCallback = (count: number) => void;
 
 /** Let the user pick a folder. Return undefined if they cancel. Raises: DOMException. */
-export async function chooseFolder(progress: Progress = () => {}): Promise<Read | undefined> {
+export async function chooseFolder(progress: ProgressCallback = () => {}): Promise<Read | undefined> {
   if (browser.showDirectoryPicker) {
     const handle = await browser.showDirectoryPicker({ id: "camera", startIn: "pictures" })
       .catch((error) => error.name === "AbortError" ? undefined : Promise.reject(error));
-    return handle && await read(await keyOf(handle.name, handle), handle, progress);
+    return handle && await scanFolder(await keyOf(handle.name, handle), handle, progress);
   }
-  const items = itemsOf(await chosen("folder"));
+  const items = toItems(await openFilePicker("folder"));
   if (!items.length) return;
   const [name] = items[0].path.split("/");
   return { folder: { key: await keyOf(name), name, readAt: Date.now() }, items };
 }
 
 /** Request permission to read a remembered folder again. Browsers only prompt right after a click or tap. */
-export async function askPermission({ handle }: Folder): Promise<void> {
+export async function requestPermission({ handle }: Folder): Promise<void> {
   await handle?.requestPermission().catch(() => {});
 }
 
 /** Rescan a remembered folder. Return undefined if it's gone, or if there's no handle or permission. */
-export async function readAgain(folder: Folder, progress: Progress = () => {}): Promise<Read | undefined> {
-  const handle = await permittedHandle(folder);
-  return handle && await read(folder.key, handle, progress).catch(() => undefined);
+export async function rescanFolder(folder: Folder, progress: ProgressCallback = () => {}): Promise<Read | undefined> {
+  const handle = await getPermittedHandle(folder);
+  return handle && await scanFolder(folder.key, handle, progress).catch(() => undefined);
 }
 
 /** Count the new photos in the remembered folders, excluding unwanted ones. Works offline. */
-export async function countNew(): Promise<number> {
+export async function countNewPhotos(): Promise<number> {
   let count = 0;
-  for (const folder of await recall()) {
-    const handle = await permittedHandle(folder);
-    const files = handle ? await filesIn(handle, handle.name).catch(() => []) : [];
+  for (const folder of await loadRemembered()) {
+    const handle = await getPermittedHandle(folder);
+    const files = handle ? await listFiles(handle, handle.name).catch(() => []) : [];
     const known = new Set(folder.paths);
     const gained = files.filter(([path]) => !known.has(path) && !isHidden(path));
     for (const [, one] of gained) {
@@ -64,19 +64,19 @@ export async function countNew(): Promise<number> {
  */
 async function isUnwanted(handle: FileSystemFileHandle): Promise<boolean> {
   if (!unwantedMarks.value.size) return false;
-  const mark = await handle.getFile().then((file) => inWorker("mark", file)).catch(() => undefined);
+  const mark = await handle.getFile().then((file) => runInWorker("mark", file)).catch(() => undefined);
   return unwantedMarks.value.has(mark ?? "");
 }
 
-export function itemsOf(files: File[]): Item[] {
-  return newestFirst(files.map(itemOf).map(({ file, path }) => newItem(file, path)));
+export function toItems(files: File[]): Item[] {
+  return sortNewestFirst(files.map(toUploadItem).map(({ file, path }) => createItem(file, path)));
 }
 
-export function newItem(file: File, path: string): Item {
-  return { key: randomId(), file, path, isConfirmed: false, aside: asideOf(file, path) };
+export function createItem(file: File, path: string): Item {
+  return { key: randomId(), file, path, isConfirmed: false, aside: getSkipReason(file, path) };
 }
 
-function asideOf(file: File, path: string): Item["aside"] {
+function getSkipReason(file: File, path: string): Item["aside"] {
   if (isHidden(path)) return "hidden";
   // A file that the user picked individually is always included, whatever its type.
   return path.includes("/") && !isPhoto(file) ? "other" : undefined;
@@ -92,8 +92,8 @@ function isHidden(path: string): boolean {
  *
  * If either folder has no handle, they're matched by name alone.
  */
-async function keyOf(name: string, handle?: Handle): Promise<string> {
-  for (const known of await recall()) {
+async function keyOf(name: string, handle?: FolderHandle): Promise<string> {
+  for (const known of await loadRemembered()) {
     if (known.name !== name) continue;
     if (!handle || !known.handle) return known.key;
     if (await handle.isSameEntry(known.handle).catch(() => false)) return known.key;
@@ -101,38 +101,38 @@ async function keyOf(name: string, handle?: Handle): Promise<string> {
   return randomId();
 }
 
-async function permittedHandle({ handle }: Folder): Promise<Handle | undefined> {
+async function getPermittedHandle({ handle }: Folder): Promise<FolderHandle | undefined> {
   const permission = await handle?.queryPermission().catch(() => undefined);
   return permission === "granted" ? handle : undefined;
 }
 
 /** Scan a folder recursively. Raises: DOMException, if the folder no longer exists. */
-async function read(key: string, handle: Handle, progress: Progress): Promise<Read> {
+async function scanFolder(key: string, handle: FolderHandle, progress: ProgressCallback): Promise<Read> {
   progress(0);
   const folder = { key, name: handle.name, readAt: Date.now(), handle };
-  const found = await filesIn(handle, handle.name);
+  const found = await listFiles(handle, handle.name);
   const items: Item[] = [];
-  for (let start = 0; start < found.length; start += READS_AT_ONCE) {
+  for (let start = 0; start < found.length; start += MAX_CONCURRENT_READS) {
     await Promise.all(
-      found.slice(start, start + READS_AT_ONCE).map(async ([path, one]) => {
+      found.slice(start, start + MAX_CONCURRENT_READS).map(async ([path, one]) => {
         const file = await one.getFile().catch(() => undefined);
-        items.push({ ...newItem(file ?? new File([], one.name), path), isInFolder: true, isUnreadable: !file });
+        items.push({ ...createItem(file ?? new File([], one.name), path), isInFolder: true, isUnreadable: !file });
       }),
     );
     progress(items.length);
   }
-  return { folder, items: newestFirst(items) };
+  return { folder, items: sortNewestFirst(items) };
 }
 
-export function newestFirst(items: Item[]): Item[] {
+export function sortNewestFirst(items: Item[]): Item[] {
   return items.sort((one, other) => other.file.lastModified - one.file.lastModified);
 }
 
-async function filesIn(folder: FileSystemDirectoryHandle, path: string): Promise<[string, FileSystemFileHandle][]> {
+async function listFiles(folder: FileSystemDirectoryHandle, path: string): Promise<[string, FileSystemFileHandle][]> {
   let found: [string, FileSystemFileHandle][] = [];
   for await (const one of folder.values()) {
     if (one.kind === "file") found.push([`${path}/${one.name}`, one as FileSystemFileHandle]);
-    else found = found.concat(await filesIn(one as FileSystemDirectoryHandle, `${path}/${one.name}`));
+    else found = found.concat(await listFiles(one as FileSystemDirectoryHandle, `${path}/${one.name}`));
   }
   return found;
 }

@@ -2,9 +2,9 @@
 import { BACKUP_FOLDER, UNFINISHED_BACKUP } from "../../lib/offline.ts";
 import { withLater } from "../../ui/lazy.tsx";
 import type { UploadItem } from "../transfers/index.ts";
-import { isTakeout } from "./takeout/recognizing.ts";
+import { isTakeout } from "./takeout/detection.ts";
 
-export { UnsentNote } from "./news.tsx";
+export { BackupReminder } from "./backup_status.tsx";
 
 /** Resume any backup interrupted on an earlier visit, and look for new photos in the remembered folders. */
 export function resumeBackup(): void {

@@ -1,4 +1,4 @@
 /** The lazily loaded parts of phone backup. */
 export { BackupPage } from "./page.tsx";
-export { resumeBackup } from "./running.ts";
+export { resumeBackup } from "./active_backup.ts";
 export { planImport } from "./takeout/importing.ts";

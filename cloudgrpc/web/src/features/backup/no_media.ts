@@ -4,33 +4,33 @@
  * Backups skip hidden files, so the server can't see that file for itself.
  */
 import { call } from "../../lib/api.ts";
-import { folderOf, nameOf } from "../transfers/index.ts";
+import { basename, dirname } from "../transfers/index.ts";
 
 /**
  * The paths of folders that still need to be hidden. A folder doesn't exist until its first photo has been uploaded.
  */
-const waiting = new Set<string>();
+const pendingFolders = new Set<string>();
 
 /** Queue the `.nomedia` folders to be hidden, given the destination paths of all the selected files. */
-export function noteNoMedia(paths: string[]): void {
+export function hideNoMediaFolders(paths: string[]): void {
   // Never hide the backup's top-level folder.
-  const markers = paths.filter((path) => nameOf(path) === ".nomedia" && folderOf(path).includes("/"));
-  for (const marker of markers) hide(folderOf(marker));
+  const markers = paths.filter((path) => basename(path) === ".nomedia" && dirname(path).includes("/"));
+  for (const marker of markers) hideFolder(dirname(marker));
 }
 
 /** Hide any pending folders that contain a newly uploaded file. */
-export function hideFoldersAbove(path: string): void {
-  for (const folder of [...waiting]) {
-    if (path.startsWith(`${folder}/`)) hide(folder);
+export function hidePendingParents(path: string): void {
+  for (const folder of [...pendingFolders]) {
+    if (path.startsWith(`${folder}/`)) hideFolder(folder);
   }
 }
 
-async function hide(path: string): Promise<void> {
-  waiting.add(path);
+async function hideFolder(path: string): Promise<void> {
+  pendingFolders.add(path);
   try {
     const { folder } = await call("FileService/ResolvePath", { path: `/${path}` });
     await call("FileService/SetHidden", { fileIds: [folder?.folderId ?? ""], isHidden: true, keepsChoice: true });
-    waiting.delete(path);
+    pendingFolders.delete(path);
   } catch {
     // This is retried when the folder's next photo is uploaded, and on the next backup.
   }

@@ -5,43 +5,43 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { isOnline } from "../../lib/api.ts";
 import { canChooseFolder } from "../../lib/folder_choice.ts";
-import { size, when } from "../../lib/format.ts";
+import { shortDate, size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
 import { address } from "../../lib/router.ts";
-import { account, start } from "../../lib/session.ts";
-import { Failed } from "../../ui/answers.tsx";
+import { account, startupData } from "../../lib/session.ts";
+import { LoadError } from "../../ui/loading_states.tsx";
 import { Link } from "../../ui/link.tsx";
 import { FileName, Icon, IconButton } from "../../ui/parts.tsx";
 import { HAS_MOUSE } from "../files/index.ts";
-import { choices } from "./choices.ts";
-import { ChoicesForm } from "./choices_form.tsx";
+import { backupSettings } from "./preferences.ts";
+import { DataSaverForm } from "./preferences_form.tsx";
 import { Estimate } from "./estimate.tsx";
-import { Freeing } from "./freeing.tsx";
-import { LeftOut } from "./left_out.tsx";
+import { FreeUpPhone } from "./free_up_phone.tsx";
+import { SkippedFiles } from "./skipped_files.tsx";
 import { backupTitle, Button, Note, Progress } from "./parts.tsx";
-import { Running } from "./progress.tsx";
-import { forget, remembered } from "./remembered.ts";
-import { closingSentence, dismissMissed, FOLDER, leftOut, type Tally, tally } from "./running.ts";
+import { BackupProgress } from "./progress.tsx";
+import { forgetFolder, rememberedFolders } from "./saved_state.ts";
+import { dismissMissed, FOLDER, formatSummary, skippedFiles, type Tally, tally } from "./active_backup.ts";
 import {
-  cancel,
+  cancelSelection,
   chooseCameraFolder,
   choosePhotos,
-  compared,
-  found,
+  comparedCount,
+  scannedCount,
   select,
   type Selection,
   selection,
-  selectLeftOut,
+  selectPending,
   selectRemembered,
-  selectWaiting,
-  send,
-  sendWhenOnline,
+  selectSkipped,
+  uploadSelection,
+  uploadWhenOnline,
 } from "./selection.ts";
-import { bytesOf } from "./smaller.ts";
-import { having } from "./survey.ts";
+import { totalBytes } from "./resized_photos.ts";
+import { filterByState } from "./missing_files.ts";
 import { TakeoutImport } from "./takeout/view.tsx";
 
-const VIEWS = new Map([["free", Freeing], ["takeout", TakeoutImport]]);
+const VIEWS = new Map([["free", FreeUpPhone], ["takeout", TakeoutImport]]);
 
 export function BackupPage(): JSX.Element {
   const View = VIEWS.get(address.value.parts[0]) ?? Backup;
@@ -54,26 +54,26 @@ export function BackupPage(): JSX.Element {
 
 function Backup(): JSX.Element {
   const userId = account.value?.userId; // wait for this: another account's files must be cleared first
-  useEffect(() => void (userId && selectWaiting()), [userId]);
+  useEffect(() => void (userId && selectPending()), [userId]);
   const running = !selection.value && !!tally.value?.left && tally.value;
   return (
     <>
       <section>
         <h1 class="title">{running ? t("Your backup") : backupTitle()}</h1>
-        {found.value !== undefined
-          ? <p>{t("Scanning folder…")}{found.value > 0 && ` · ${found.value}`}</p>
+        {scannedCount.value !== undefined
+          ? <p>{t("Scanning folder…")}{scannedCount.value > 0 && ` · ${scannedCount.value}`}</p>
           : selection.value
-          ? <Chosen chosen={selection.value} />
+          ? <SelectionSummary chosen={selection.value} />
           : running
-          ? <Running tally={running} />
+          ? <BackupProgress tally={running} />
           : <Start />}
         <p class="hint">
           {t("Backups only run while this page is open. Come back to this page to back up new photos.")}{" "}
           {!isSecureContext && `${t("Keep your screen on until the backup finishes.")} `}
-          {start.appColor && <Link href="/connect">{t("Or get the app to back up automatically.")}</Link>}
+          {startupData.appColor && <Link href="/connect">{t("Or get the app to back up automatically.")}</Link>}
         </p>
       </section>
-      {remembered.value.length > 0 && !running && !selection.value && (
+      {rememberedFolders.value.length > 0 && !running && !selection.value && (
         <section>
           <h2>{t("Is your phone full?")}</h2>
           <p>{t("See which older photos you can safely delete from your phone.")}</p>
@@ -82,7 +82,7 @@ function Backup(): JSX.Element {
           </div>
         </section>
       )}
-      <ChoicesForm />
+      <DataSaverForm />
       {!running && !selection.value && (
         <p>
           <Link href="/backup/takeout">{t("Import from Google Photos")}</Link>
@@ -93,9 +93,9 @@ function Backup(): JSX.Element {
 }
 
 function Start(): JSX.Element {
-  const canReadAgain = remembered.value.some(({ handle }) => handle);
+  const canReadAgain = rememberedFolders.value.some(({ handle }) => handle);
   // If the user chose smaller copies, there's no need to point out that the drive only has smaller copies.
-  const unexpected = leftOut.value.filter(({ state }) => state !== "smaller" || !choices.value.isSmaller);
+  const unexpected = skippedFiles.value.filter(({ state }) => state !== "smaller" || !backupSettings.value.isSmaller);
   return (
     <>
       <div class="outcome" role="status">
@@ -103,14 +103,14 @@ function Start(): JSX.Element {
           <Note kind="warn" icon="warning">{t("The files you shared weren't received. Try sharing them again.")}</Note>
         )}
         {tally.value && <Outcome tally={tally.value} />}
-        <LeftOut photos={unexpected} send={selectLeftOut} />
+        <SkippedFiles photos={unexpected} send={selectSkipped} />
       </div>
       <p>
         {t("Only items that aren't already in your drive will be uploaded. They'll go in the “{folder}” folder.", {
           folder: FOLDER,
         })}
       </p>
-      <Folders />
+      <RememberedFolders />
       <div class="buttons">
         {canReadAgain && (
           <Button icon="upload" isMain onClick={() => selectRemembered({ mayAsk: true })}>
@@ -132,11 +132,11 @@ function Start(): JSX.Element {
 }
 
 /** List the remembered folders. Each has its own date, because only some of them may have been readable. */
-function Folders(): JSX.Element | null {
-  if (!remembered.value.length) return null;
+function RememberedFolders(): JSX.Element | null {
+  if (!rememberedFolders.value.length) return null;
   return (
     <ul class="items folders">
-      {remembered.value.map((folder) => (
+      {rememberedFolders.value.map((folder) => (
         <li key={folder.key}>
           <Icon name="folder" />
           <div>
@@ -145,14 +145,14 @@ function Folders(): JSX.Element | null {
             </b>
             <small>
               {folder.backedUpAt
-                ? t("Last backup: {when}", { when: when(new Date(folder.backedUpAt)) })
+                ? t("Last backup: {when}", { when: shortDate(new Date(folder.backedUpAt)) })
                 : t("Backup incomplete")}
             </small>
           </div>
           <IconButton
             icon="close"
             name={t("Stop backing up {folder}", { folder: folder.name })}
-            onClick={() => forget(folder)}
+            onClick={() => forgetFolder(folder)}
           />
         </li>
       ))}
@@ -162,36 +162,36 @@ function Folders(): JSX.Element | null {
 
 function Outcome({ tally }: { tally: Tally }): JSX.Element {
   const { missed } = tally;
-  const isNamed = having(leftOut.value, "absent").length > 0;
+  const isNamed = filterByState(skippedFiles.value, "absent").length > 0;
   return (
     <>
-      <Note kind={missed ? "" : "ok"} icon="check">{closingSentence(tally)}</Note>
+      <Note kind={missed ? "" : "ok"} icon="check">{formatSummary(tally)}</Note>
       {missed > 0 && !isNamed && (
         <Note kind="warn" icon="warning" action={<IconButton icon="close" name={t("Close")} onClick={dismissMissed} />}>
           {t(plural("{n} item isn't backed up yet.", "{n} items aren't backed up yet."), { n: missed })}{" "}
           {!tally.isInFolder && t("Choose the same photos again.")}{" "}
-          {remembered.value.length > 0 && <Link href="/backup/free">{t("Which ones?")}</Link>}
+          {rememberedFolders.value.length > 0 && <Link href="/backup/free">{t("Which ones?")}</Link>}
         </Note>
       )}
     </>
   );
 }
 
-function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
+function SelectionSummary({ chosen }: { chosen: Selection }): JSX.Element {
   const { items, reads, photos, wanted, error } = chosen;
-  const sent = photos ? having(photos, wanted).map(({ item }) => item) : items.filter(({ aside }) => !aside);
+  const sent = photos ? filterByState(photos, wanted).map(({ item }) => item) : items.filter(({ aside }) => !aside);
   const files = sent.map(({ file }) => file);
   const isBlind = !photos && !isOnline.value;
   return (
     <>
-      {error ? <Failed error={error} retry={() => select(items, reads)} /> : photos
+      {error ? <LoadError error={error} retry={() => select(items, reads)} /> : photos
         ? (
           <Estimate
             key={chosen}
             files={files}
             photoCount={files.length}
-            isSmaller={choices.value.isSmaller}
-            presentCount={wanted === "absent" ? having(photos, "safe", "smaller").length : 0}
+            isSmaller={backupSettings.value.isSmaller}
+            presentCount={wanted === "absent" ? filterByState(photos, "safe", "smaller").length : 0}
           />
         )
         : isBlind
@@ -202,26 +202,26 @@ function Chosen({ chosen }: { chosen: Selection }): JSX.Element {
                 "{n} file will use up to {size} of data and take up the same amount of storage.",
                 "{n} files will use up to {size} of data and take up the same amount of storage.",
               ),
-              { n: files.length, size: size(bytesOf(files)) },
+              { n: files.length, size: size(totalBytes(files)) },
             )}
           </p>
         )
-        : <Comparing all={items.length} />}
+        : <ComparisonProgress all={items.length} />}
       <div class="buttons">
-        {photos && <Button isMain onClick={send}>{t("Back up")}</Button>}
-        {isBlind && <Button isMain onClick={sendWhenOnline}>{t("Back up when online")}</Button>}
-        <Button onClick={cancel}>{t("Cancel")}</Button>
+        {photos && <Button isMain onClick={uploadSelection}>{t("Back up")}</Button>}
+        {isBlind && <Button isMain onClick={uploadWhenOnline}>{t("Back up when online")}</Button>}
+        <Button onClick={cancelSelection}>{t("Cancel")}</Button>
       </div>
     </>
   );
 }
 
-function Comparing({ all }: { all: number }): JSX.Element {
+function ComparisonProgress({ all }: { all: number }): JSX.Element {
   const text = t("Comparing with your drive…");
   return (
     <>
-      <p>{text} · {t("{done} of {all}", { done: compared.value, all })}</p>
-      <Progress name={text} share={compared.value / (all || 1)} />
+      <p>{text} · {t("{done} of {all}", { done: comparedCount.value, all })}</p>
+      <Progress name={text} share={comparedCount.value / (all || 1)} />
     </>
   );
 }

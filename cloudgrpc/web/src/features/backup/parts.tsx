@@ -3,10 +3,10 @@ import type { ComponentChildren, JSX } from "preact";
 import { plural, t } from "../../lib/language.ts";
 import { FileName, Icon } from "../../ui/parts.tsx";
 import { HAS_MOUSE } from "../files/index.ts";
-import { nameOf } from "../transfers/index.ts";
+import { basename } from "../transfers/index.ts";
 
 const MAX_NAMES = 200;
-const OPEN_NAMES = 5;
+const MAX_EXPANDED_NAMES = 5;
 
 /** Return the page title. A device with a mouse is assumed to be a computer, so it isn't called a phone. */
 export function backupTitle(): string {
@@ -27,7 +27,7 @@ export function Note(
     <div class={`note ${kind}`}>
       <Icon name={icon} />
       <p>{children}</p>
-      {paths.length > OPEN_NAMES
+      {paths.length > MAX_EXPANDED_NAMES
         ? (
           <details class="names">
             <summary>{t("Which ones?")}</summary>
@@ -49,7 +49,7 @@ function Names({ paths }: { paths: string[] }): JSX.Element {
     <ul>
       {paths.slice(0, MAX_NAMES).map((path, at) => (
         <li key={at} class="label-row">
-          <FileName name={nameOf(path)} />
+          <FileName name={basename(path)} />
         </li>
       ))}
       {paths.length > MAX_NAMES && <li>{t(plural("and {n} more", "and {n} more"), { n: paths.length - MAX_NAMES })}
@@ -80,6 +80,6 @@ export function Progress({ name, share }: { name: string; share: number }): JSX.
 }
 
 /** Return a warning for Android, which strips the location from some photos without telling the page which. */
-export function positionHint(): string {
+export function locationHint(): string {
   return /Android/.test(navigator.userAgent) ? t("Android may remove a photo's location before it's uploaded.") : "";
 }

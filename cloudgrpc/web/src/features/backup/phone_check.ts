@@ -5,17 +5,23 @@
  */
 import { isPhoto } from "../../lib/kinds.ts";
 import { refreshStorage } from "../../lib/session.ts";
-import { inWorker, persistently } from "../transfers/index.ts";
-import { type Read, readAgain } from "./folder.ts";
-import { type Folder, recall } from "./remembered.ts";
-import { compare, each, type Photo, READS_AT_ONCE, type State } from "./survey.ts";
-import { type Dates, datesOf, type JudgedFile } from "./verdict.ts";
+import { runInWorker, withRetries } from "../transfers/index.ts";
+import { type Read, rescanFolder } from "./folder.ts";
+import { type Folder, loadRemembered } from "./saved_state.ts";
+import {
+  compareWithDrive,
+  forEachConcurrently,
+  MAX_CONCURRENT_READS,
+  type Photo,
+  type State,
+} from "./missing_files.ts";
+import { estimateDates, type FileDates, type ScannedFile } from "./deletion_cutoff.ts";
 
 // The gallery could show an unreadable file under any date. Dating it earlier than any possible date tag means that no
 // day is reported as safe to delete.
-const UNKNOWN_DATE: Dates = { earliestMs: Date.UTC(1800, 0, 1), likelyMs: Date.UTC(1800, 0, 1) };
+const UNKNOWN_DATE: FileDates = { earliestMs: Date.UTC(1800, 0, 1), likelyMs: Date.UTC(1800, 0, 1) };
 
-export interface CheckedFile extends JudgedFile {
+export interface CheckedFile extends ScannedFile {
   file: File;
   state: State;
 }
@@ -44,11 +50,11 @@ export async function checkPhone(
   progress: (share: number) => void,
   signal: AbortSignal,
 ): Promise<Check> {
-  const folders = await recall();
+  const folders = await loadRemembered();
   const reads: Read[] = [];
   const unread: Folder[] = [];
   for (const folder of folders) {
-    const read = chosenReads.get(folder.key) ?? await readAgain(folder);
+    const read = chosenReads.get(folder.key) ?? await rescanFolder(folder);
     if (read) reads.push(read);
     else unread.push(folder);
   }
@@ -57,13 +63,13 @@ export async function checkPhone(
 
   // Reading the dates is the first half of the work. Query the server last, so that its response is as fresh as
   // possible.
-  const dates = new Map<File, Dates>();
-  await each(items, READS_AT_ONCE, signal, async ({ file, isUnreadable }) => {
-    dates.set(file, isUnreadable ? UNKNOWN_DATE : await dateOf(file));
+  const dates = new Map<File, FileDates>();
+  await forEachConcurrently(items, MAX_CONCURRENT_READS, signal, async ({ file, isUnreadable }) => {
+    dates.set(file, isUnreadable ? UNKNOWN_DATE : await readDates(file));
     progress(dates.size / items.length / 2);
   });
   let obstacles: string[] = [];
-  const photos = await compare(items, {
+  const photos = await compareWithDrive(items, {
     progress: (done) => progress((1 + done / items.length) / 2),
     signal,
     withDurability: true,
@@ -71,15 +77,15 @@ export async function checkPhone(
   });
   await refreshStorage();
 
-  const files = photos.map((photo) => checkedFile(photo, dates.get(photo.item.file) ?? UNKNOWN_DATE));
+  const files = photos.map((photo) => toCheckedFile(photo, dates.get(photo.item.file) ?? UNKNOWN_DATE));
   return { folders, unread, files, readAt, obstacles };
 }
 
-async function dateOf(file: File): Promise<Dates> {
-  const taggedMs = isPhoto(file) ? await persistently(() => inWorker("taggedDate", file)) : Infinity;
-  return taggedMs === undefined ? UNKNOWN_DATE : datesOf(file.name, file.lastModified, taggedMs);
+async function readDates(file: File): Promise<FileDates> {
+  const taggedMs = isPhoto(file) ? await withRetries(() => runInWorker("taggedDate", file)) : Infinity;
+  return taggedMs === undefined ? UNKNOWN_DATE : estimateDates(file.name, file.lastModified, taggedMs);
 }
 
-function checkedFile({ item: { file, path }, state, mark, isDurable }: Photo, dates: Dates): CheckedFile {
+function toCheckedFile({ item: { file, path }, state, mark, isDurable }: Photo, dates: FileDates): CheckedFile {
   return { file, path, state, mark, ...dates, isSafe: !!isDurable };
 }

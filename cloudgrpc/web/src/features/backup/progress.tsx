@@ -3,21 +3,30 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../lib/api.ts";
 import { duration, size } from "../../lib/format.ts";
-import { kindOf } from "../../lib/kinds.ts";
+import { fileKind } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
-import { useNeededBytes } from "../../lib/needed.ts";
+import { useNeededBytes } from "../../lib/storage_needed.ts";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
-import { changed, failureText, headline, pace, remove, retry, summarize, WayOut } from "../transfers/index.ts";
+import {
+  changeCount,
+  failureText,
+  headline,
+  pace,
+  remove,
+  retry,
+  StorageOptions,
+  summarize,
+} from "../transfers/index.ts";
 import { sentToday } from "./allowance.ts";
 import { Button, Note, Progress } from "./parts.tsx";
-import { setPaused, type Tally, uploads } from "./running.ts";
+import { listBackupUploads, setPaused, type Tally } from "./active_backup.ts";
 
-const SHOWN_MS = 1500; // decoding every photo would slow down a low-end phone
-const MAX_SHOWN_BYTES = 16 << 20;
+const PREVIEW_INTERVAL_MS = 1500; // decoding every photo would slow down a low-end phone
+const MAX_PREVIEW_BYTES = 16 << 20;
 
-export function Running({ tally }: { tally: Tally }): JSX.Element {
+export function BackupProgress({ tally }: { tally: Tally }): JSX.Element {
   const [left, done] = [tally.left, tally.safe + tally.added];
-  const all = changed.value >= 0 ? uploads() : [];
+  const all = changeCount.value >= 0 ? listBackupUploads() : [];
   const open = all.filter(({ state }) => state !== "done");
   const failed = open.filter(({ state }) => state === "failed");
   const sum = summarize(all);
@@ -32,7 +41,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
   const onlyFailed = failed.length > 0 && failed.length === open.length;
   return (
     <div class="stack running">
-      {current && <Going file={current.file} />}
+      {current && <UploadPreview file={current.file} />}
       <p class="figure">
         <b>{t(plural("{n} left to upload", "{n} left to upload"), { n: left })}</b>
         {isMoving && !all.length
@@ -61,7 +70,7 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
           </Note>
         )}
       </div>
-      <WayOut sum={sum} />
+      <StorageOptions sum={sum} />
       {open.length > 0 && (
         <>
           <dl>
@@ -79,7 +88,9 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
             {!sum.active && sum.paused > 0 && (
               <Button icon="play" isMain onClick={() => setPaused(false)}>{t("Continue")}</Button>
             )}
-            <Button onClick={() => remove(uploads().filter(({ state }) => state !== "done"))}>{t("Stop")}</Button>
+            <Button onClick={() => remove(listBackupUploads().filter(({ state }) => state !== "done"))}>
+              {t("Stop")}
+            </Button>
           </div>
         </>
       )}
@@ -88,17 +99,17 @@ export function Running({ tally }: { tally: Tally }): JSX.Element {
 }
 
 /** A preview of the photo being uploaded. It comes from the local file, so it doesn't use any data. */
-function Going({ file: newest }: { file: File }): JSX.Element {
+function UploadPreview({ file: newest }: { file: File }): JSX.Element {
   const [file, setFile] = useState(newest);
   const [url, setUrl] = useState("");
   const latest = useRef(newest);
   latest.current = newest;
   useEffect(() => {
-    const timer = setInterval(() => setFile(latest.current), SHOWN_MS);
+    const timer = setInterval(() => setFile(latest.current), PREVIEW_INTERVAL_MS);
     return () => clearInterval(timer);
   }, []);
   useEffect(() => {
-    const isShown = /^image\/(jpeg|png|webp|gif|avif)$/.test(file.type) && file.size <= MAX_SHOWN_BYTES;
+    const isShown = /^image\/(jpeg|png|webp|gif|avif)$/.test(file.type) && file.size <= MAX_PREVIEW_BYTES;
     const made = isShown ? URL.createObjectURL(file) : "";
     setUrl(made);
     return () => URL.revokeObjectURL(made);
@@ -107,7 +118,7 @@ function Going({ file: newest }: { file: File }): JSX.Element {
     <figure class="going">
       {url ? <img src={url} alt="" decoding="async" onError={() => setUrl("")} /> : (
         <div>
-          <KindIcon kind={kindOf(file.name, file.type)} />
+          <KindIcon kind={fileKind(file.name, file.type)} />
         </div>
       )}
       <figcaption class="label-row">

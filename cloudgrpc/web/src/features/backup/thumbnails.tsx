@@ -1,26 +1,26 @@
 /** Thumbnails of files on this device. They're generated locally, so they don't use any data. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { kindOf } from "../../lib/kinds.ts";
+import { fileKind } from "../../lib/kinds.ts";
 import { plural, t } from "../../lib/language.ts";
 import { FileName, KindIcon } from "../../ui/parts.tsx";
-import { inWorker } from "../transfers/index.ts";
+import { runInWorker } from "../transfers/index.ts";
 
 // A low-end phone takes up to a second to decode a photo, so thumbnails are shown a few at a time.
-const FIRST_COUNT = 6;
-const STEP_COUNT = 12;
+const INITIAL_COUNT = 6;
+const SHOW_MORE_COUNT = 12;
 
-interface Pictured {
+interface ThumbnailFile {
   file: File;
   path: string;
   mark: string;
 }
 
 /** Show a list of thumbnails. `action` renders the button below each one. */
-export function Thumbnails<One extends Pictured>(
+export function Thumbnails<One extends ThumbnailFile>(
   { files, action }: { files: One[]; action?: (one: One) => ComponentChildren },
 ): JSX.Element {
-  const [count, setCount] = useState(FIRST_COUNT);
+  const [count, setCount] = useState(INITIAL_COUNT);
   return (
     <div class="thumbnails">
       <ul>
@@ -35,7 +35,11 @@ export function Thumbnails<One extends Pictured>(
         ))}
       </ul>
       {files.length > count && (
-        <button type="button" class="button plain" onClick={() => setCount(count + STEP_COUNT)}>
+        <button
+          type="button"
+          class="button plain"
+          onClick={() => setCount(count + SHOW_MORE_COUNT)}
+        >
           {t(plural("and {n} more", "and {n} more"), { n: files.length - count })}
         </button>
       )}
@@ -46,10 +50,10 @@ export function Thumbnails<One extends Pictured>(
 /** Show a file's thumbnail. Videos, and images that this browser can't decode, keep their file type icon. */
 function Thumbnail({ file }: { file: File }): JSX.Element {
   const [url, setUrl] = useState("");
-  const kind = kindOf(file.name, file.type);
+  const kind = fileKind(file.name, file.type);
   useEffect(() => {
     if (kind !== "picture") return;
-    const making = inWorker("thumbnail", file).then((small) => small ? URL.createObjectURL(small) : "", () => "");
+    const making = runInWorker("thumbnail", file).then((small) => small ? URL.createObjectURL(small) : "", () => "");
     making.then(setUrl);
     return () => void making.then(URL.revokeObjectURL);
   }, [file]);

@@ -4,20 +4,20 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
-import { listed, size } from "../../lib/format.ts";
+import { formatList, size } from "../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../lib/language.ts";
 import { useFresh } from "../../lib/loading.ts";
-import { withoutMarks } from "../../lib/marks.ts";
+import { withoutMarks } from "../../lib/direction_marks.ts";
 import { address } from "../../lib/router.ts";
-import { Empty, Shown } from "../../ui/answers.tsx";
-import { ask, toast } from "../../ui/dialogs.tsx";
-import { useWork } from "../../ui/forms.ts";
+import { Empty, Shown } from "../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { rich } from "../../ui/rich.tsx";
-import { forEach, reads, reportTrashed, withMotions } from "../files/index.ts";
-import { deletedOf, extrasOf, keptOf, lastInFolders } from "./duplicates.ts";
-import { type Deletable, type Groups, type ListName, UNREAD, withNextPage } from "./reading.ts";
+import { rich } from "../../ui/rich_text.tsx";
+import { refreshCount, reportTrashed, runForEach, withLiveVideos } from "../files/index.ts";
+import { findLastInFolders, getCopiesToDelete, getCopyToKeep, getExtraCopies } from "./duplicates.ts";
+import { type CleanupFile, type FileGroups, type ListName, loadNextPage, NO_GROUPS } from "./queries.ts";
 import { DuplicateRows, FileRows } from "./rows.tsx";
 
 const LISTS: Record<ListName, { tab: Message; empty: Message }> = {
@@ -27,7 +27,7 @@ const LISTS: Record<ListName, { tab: Message; empty: Message }> = {
 };
 
 /** The selected files in each list. Leaving the page clears them, unless the user is previewing a file. */
-const pickedByList = signal<{ [List in ListName]?: ReadonlySet<string> }>({});
+const selectedByList = signal<{ [List in ListName]?: ReadonlySet<string> }>({});
 
 /** The link to this page from the Storage page. */
 export function CleanupLink(): JSX.Element {
@@ -45,7 +45,7 @@ export function CleanupPage(): JSX.Element {
   const names = Object.keys(LISTS) as ListName[];
   const list = names.find((name) => name === address.value.parts[0]) ?? "largest";
   useEffect(() => () => {
-    if (address.peek().place !== "preview") pickedByList.value = {};
+    if (address.peek().place !== "preview") selectedByList.value = {};
   }, []);
   return (
     <div class="cleanup">
@@ -76,7 +76,7 @@ export function CleanupPage(): JSX.Element {
 /** Explain that deleting files doesn't free any storage until the trash is emptied. */
 function TrashHint(): JSX.Element {
   const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
-  useAfterChanges(usage.reload);
+  useReloadOnChange(usage.reload);
   return (
     <p class="hint">
       {rich(msg("Deleted files use storage until you empty <link>the trash ({size})</link>."), {
@@ -91,41 +91,41 @@ function FileList({ list }: { list: ListName }): JSX.Element {
   const shownCount = useRef(0);
   const loaded = useFresh(async () => {
     // A reload keeps as many rows as "Show more" has added.
-    let read = await withNextPage(list, UNREAD);
-    while (read.nextPageToken && read.groups.length < shownCount.current) read = await withNextPage(list, read);
+    let read = await loadNextPage(list, NO_GROUPS);
+    while (read.nextPageToken && read.groups.length < shownCount.current) read = await loadNextPage(list, read);
     return read;
   });
   shownCount.current = loaded.data?.groups.length ?? 0;
-  useAfterChanges(loaded.reload);
-  const work = useWork();
-  const { groups, nextPageToken } = loaded.data ?? UNREAD;
+  useReloadOnChange(loaded.reload);
+  const work = useAsyncAction();
+  const { groups, nextPageToken } = loaded.data ?? NO_GROUPS;
   const isOfCopies = list === "copies";
 
-  const picked = pickedByList.value[list] ?? new Set<string>();
-  const pick = (ids: string[]) => pickedByList.value = { ...pickedByList.value, [list]: new Set(ids) };
+  const picked = selectedByList.value[list] ?? new Set<string>();
+  const pick = (ids: string[]) => selectedByList.value = { ...selectedByList.value, [list]: new Set(ids) };
   const toggle = (id: string) => pick(picked.has(id) ? [...picked].filter((one) => one !== id) : [...picked, id]);
   const chosen = isOfCopies
-    ? groups.flatMap((group) => deletedOf(group, picked))
+    ? groups.flatMap((group) => getCopiesToDelete(group, picked))
     : groups.flat().filter(({ id }) => picked.has(id));
-  const extras = groups.flatMap(extrasOf);
+  const extras = groups.flatMap(getExtraCopies);
 
-  const trashOne = (file: Deletable) => {
+  const trashOne = (file: CleanupFile) => {
     // Pass the version so that the file isn't deleted if someone has overwritten it since it was listed.
     if (!isOfCopies) return call("FileService/DeleteFile", { fileId: file.id, expectedVersion: file.version });
     // The server checks that the kept copy still exists, because it may have been deleted in another tab.
-    const kept = keptOf(groups.find((group) => group.includes(file))!, picked);
+    const kept = getCopyToKeep(groups.find((group) => group.includes(file))!, picked);
     return call("StorageService/TrashDuplicate", { fileId: file.id, keptFileId: kept.id });
   };
   const trashChosen = () =>
     work.run(async () => {
-      if (!await mayEmptyFolders(chosen)) return;
-      const outcome = await forEach(chosen, trashOne);
+      if (!await confirmEmptyFolders(chosen)) return;
+      const outcome = await runForEach(chosen, trashOne);
       pick([]);
-      loaded.set(without({ groups, nextPageToken }, outcome.done, isOfCopies ? 2 : 1));
-      await reportTrashed({ ...outcome, done: withMotions(outcome.done) });
+      loaded.set(removeDeleted({ groups, nextPageToken }, outcome.done, isOfCopies ? 2 : 1));
+      await reportTrashed({ ...outcome, done: withLiveVideos(outcome.done) });
     });
   const showMore = () =>
-    work.run(() => withNextPage(list, { groups, nextPageToken }).then(loaded.set, (error) => toast(errorText(error))));
+    work.run(() => loadNextPage(list, { groups, nextPageToken }).then(loaded.set, (error) => toast(errorText(error))));
 
   const Rows = isOfCopies ? DuplicateRows : FileRows;
   return (
@@ -154,7 +154,7 @@ function FileList({ list }: { list: ListName }): JSX.Element {
               </button>
             </div>
           )}
-          {chosen.length > 0 && <ChosenBar chosen={chosen} end={() => pick([])} trash={trashChosen} />}
+          {chosen.length > 0 && <CleanupSelectionBar chosen={chosen} end={() => pick([])} trash={trashChosen} />}
         </>
       )}
     </Shown>
@@ -166,17 +166,19 @@ function FileList({ list }: { list: ListName }): JSX.Element {
  *
  * A folder may contain duplicates on purpose, such as the documents for a visa application.
  */
-async function mayEmptyFolders(deleted: Deletable[]): Promise<boolean> {
-  const folders = lastInFolders(deleted).map(({ parent }) => withoutMarks(parent.names.join("/")));
+async function confirmEmptyFolders(deleted: CleanupFile[]): Promise<boolean> {
+  const folders = findLastInFolders(deleted).map(({ parent }) => withoutMarks(parent.names.join("/")));
   if (!folders.length) return true;
-  return await ask({
+  return await confirmAction({
     title: t(plural("This folder will be empty", "These {n} folders will be empty"), { n: folders.length }),
-    text: listed(folders),
+    text: formatList(folders),
     button: t("Move copies to trash"),
   });
 }
 
-function ChosenBar({ chosen, end, trash }: { chosen: Deletable[]; end: () => void; trash: () => void }): JSX.Element {
+function CleanupSelectionBar(
+  { chosen, end, trash }: { chosen: CleanupFile[]; end: () => void; trash: () => void },
+): JSX.Element {
   const freedBytes = chosen.reduce((sum, file) => sum + file.freedBytes, 0);
   return (
     <div class="picked" role="toolbar" aria-label={t("Selection")}>
@@ -198,13 +200,13 @@ function ChosenBar({ chosen, end, trash }: { chosen: Deletable[]; end: () => voi
  *
  * Groups that are left with fewer than `minCount` files are removed too.
  */
-function without({ groups, nextPageToken }: Groups, deleted: Deletable[], minCount: number): Groups {
+function removeDeleted({ groups, nextPageToken }: FileGroups, deleted: CleanupFile[], minCount: number): FileGroups {
   const left = groups.map((group) => group.filter((file) => !deleted.includes(file)));
   return { groups: left.filter((group) => group.length >= minCount), nextPageToken };
 }
 
-/** Reload after each deletion or undo, both of which increment `reads`. */
-function useAfterChanges(reload: () => unknown): void {
-  const firstRead = useRef(reads.value);
-  useEffect(() => void (reads.value !== firstRead.current && reload()), [reads.value]);
+/** Reload after each deletion or undo, both of which increment `refreshCount`. */
+function useReloadOnChange(reload: () => unknown): void {
+  const firstRead = useRef(refreshCount.value);
+  useEffect(() => void (refreshCount.value !== firstRead.current && reload()), [refreshCount.value]);
 }

@@ -2,16 +2,16 @@
 import type { JSX } from "preact";
 import { size } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
-import { withoutMarks } from "../../lib/marks.ts";
+import { withoutMarks } from "../../lib/direction_marks.ts";
 import { address } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { FileName, Icon } from "../../ui/parts.tsx";
-import { addressOf, Look } from "../files/index.ts";
-import { deletedOf } from "./duplicates.ts";
-import type { Deletable } from "./reading.ts";
+import { entryUrl, FileThumbnail } from "../files/index.ts";
+import { getCopiesToDelete } from "./duplicates.ts";
+import type { CleanupFile } from "./queries.ts";
 
 interface RowsProps {
-  groups: Deletable[][];
+  groups: CleanupFile[][];
   picked: ReadonlySet<string>;
   toggle: (id: string) => void;
 }
@@ -29,7 +29,7 @@ export function DuplicateRows({ groups, picked, toggle }: RowsProps): JSX.Elemen
   return (
     <>
       {groups.map((group) => {
-        const deleted = deletedOf(group, picked);
+        const deleted = getCopiesToDelete(group, picked);
         const isOneLeft = deleted.length === group.length - 1;
         return (
           <section key={group[0].id} class="copies">
@@ -54,7 +54,7 @@ export function DuplicateRows({ groups, picked, toggle }: RowsProps): JSX.Elemen
 }
 
 interface RowProps {
-  file: Deletable;
+  file: CleanupFile;
   isPicked: boolean;
   mustStay?: boolean;
   toggle: (id: string) => void;
@@ -75,7 +75,7 @@ function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Elemen
           disabled={mustStay}
           onChange={() => toggle(file.id)}
         />
-        <Look key={file.version} entry={file} />
+        <FileThumbnail key={file.version} entry={file} />
         <span>
           <span class="label-row">
             <FileName name={file.name} />
@@ -86,13 +86,13 @@ function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Elemen
               <b>{mustStay ? t("Will be kept") : size(file.freedBytes)}</b>
               <bdi title={folder}>{folder}</bdi>
             </small>
-            <Uses file={file} />
+            <UsageLabels file={file} />
           </span>
         </span>
       </label>
       <Link
         class="button plain"
-        href={addressOf(file, address.value.path)}
+        href={entryUrl(file, address.value.path)}
         aria-label={t("View {name}", { name: path })}
         title={t("View")}
       >
@@ -103,7 +103,7 @@ function Row({ file, isPicked, mustStay = false, toggle }: RowProps): JSX.Elemen
 }
 
 /** Show what else is attached to the file, such as links, shares and previous versions. */
-function Uses({ file }: { file: Deletable }): JSX.Element | null {
+function UsageLabels({ file }: { file: CleanupFile }): JSX.Element | null {
   const uses = [
     { applies: file.hasLink, icon: "link", text: t("has a link") },
     {

@@ -1,6 +1,6 @@
 /** The destination folder for new files and folders. */
 import { t } from "../../lib/language.ts";
-import { isFolderList, listing, nameOf } from "./browse/listing.ts";
+import { getFolderName, isFolderList, listing } from "./browse/listing.ts";
 
 export interface Destination {
   folderId: string;
@@ -18,5 +18,5 @@ export function currentDestination(): Destination {
   if (!isFolderList(path)) return { folderId: "", path: "/", name: t("Files"), refusal: "" };
   const unknown = id === undefined && t(error ? "Couldn't open this folder" : "Opening folder…");
   const refusal = unknown || (permission === "read" ? t("You can view this folder, but you can't edit it.") : "");
-  return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };
+  return { folderId: id ?? "", path, name: getFolderName(listing.value), refusal };
 }

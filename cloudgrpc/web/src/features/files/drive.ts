@@ -1,12 +1,12 @@
 /** Look up existing files and create folders on the server. */
-import { type Answers, call, pages } from "../../lib/api.ts";
-import { compared } from "../../lib/free_names.ts";
+import { type Answers, call, paginate } from "../../lib/api.ts";
+import { normalizeName } from "../../lib/free_names.ts";
 
-const FEW = 8; // Look up at most this many names individually. For more, list the whole folder.
+const MAX_NAME_LOOKUPS = 8; // Look up at most this many names individually. For more, list the whole folder.
 const PAGE = 2000;
 
 /** A file or folder that exists on the server. */
-export interface Existing {
+export interface ExistingItem {
   id: string;
   isFolder: boolean;
   version: number;
@@ -19,20 +19,20 @@ export interface Existing {
 /** Server operations for looking up names and creating folders. */
 export interface Drive {
   /** Return the folder's items that start with any of `names`, and possibly others, keyed by normalised name. */
-  find(folderId: string, names: string[]): Promise<Map<string, Existing>>;
+  find(folderId: string, names: string[]): Promise<Map<string, ExistingItem>>;
   /** Create a folder and return its ID. */
   create(folderId: string, name: string): Promise<string>;
 }
 
 export const drive: Drive = {
   async find(folderId, names) {
-    const found = new Map<string, Existing>();
-    const prefixes = names.length > FEW ? [""] : names;
+    const found = new Map<string, ExistingItem>();
+    const prefixes = names.length > MAX_NAME_LOOKUPS ? [""] : names;
     await Promise.all(prefixes.map(async (namePrefix) => {
-      const listed = pages((pageToken) =>
+      const listed = paginate((pageToken) =>
         call("FileService/ListFiles", { folderId, namePrefix, pageSize: PAGE, pageToken, withAuthors: true })
       );
-      for await (const page of listed) add(page, found);
+      for await (const page of listed) collectItems(page, found);
     }));
     return found;
   },
@@ -42,13 +42,16 @@ export const drive: Drive = {
   },
 };
 
-function add({ files = [], folders = [] }: Answers["FileService/ListFiles"], found: Map<string, Existing>): void {
+function collectItems(
+  { files = [], folders = [] }: Answers["FileService/ListFiles"],
+  found: Map<string, ExistingItem>,
+): void {
   for (
     const { fileId = "", filename = "", version = 1, checksum, madeByEmail: madeBy, modifiedAt: storedAt } of files
   ) {
-    found.set(compared(filename), { id: fileId, isFolder: false, version, checksum, madeBy, storedAt });
+    found.set(normalizeName(filename), { id: fileId, isFolder: false, version, checksum, madeBy, storedAt });
   }
   for (const { folderId = "", folderName = "" } of folders) {
-    found.set(compared(folderName), { id: folderId, isFolder: true, version: 0 });
+    found.set(normalizeName(folderName), { id: folderId, isFolder: true, version: 0 });
   }
 }

@@ -1,6 +1,6 @@
 /** The web app's model of files and folders, and their URLs. */
-import { type Kind, kindOf } from "../../lib/kinds.ts";
-import { orCached } from "../../lib/offline.ts";
+import { fileKind, type Kind } from "../../lib/kinds.ts";
+import { cachedUrlIfOffline } from "../../lib/offline.ts";
 import { pathTo } from "../../lib/router.ts";
 import type { FileEntry, FolderEntry, FoundEntry, MediaInfo, SharedFileEntry } from "../../lib/rpc_types.ts";
 
@@ -55,9 +55,9 @@ export interface Entry {
   parent: Parent;
 }
 
-export const OWN: Parent = { base: "/files", names: [], top: "", permission: "own" };
+export const OWN_ROOT: Parent = { base: "/files", names: [], top: "", permission: "own" };
 
-export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
+export function toEntry(found: FileEntry & FolderEntry, parent: Parent): Entry {
   const isFolder = !found.fileId;
   const name = found.filename ?? found.folderName ?? "";
   const { modifiedNs, linkTarget = "" } = found.attributes ?? {};
@@ -66,7 +66,7 @@ export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
     name,
     isFolder,
     size: Number(found.fileSize ?? found.totalBytes ?? 0),
-    kind: isFolder ? "folder" : kindOf(name, found.mimeType),
+    kind: isFolder ? "folder" : fileKind(name, found.mimeType),
     mime: found.mimeType ?? "",
     modifiedAt: new Date(modifiedNs ? Number(BigInt(modifiedNs) / 1_000_000n) : found.modifiedAt ?? 0),
     linkTarget,
@@ -74,57 +74,57 @@ export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
     isShared: found.isShared ?? false,
     isFavourite: found.isFavourite ?? false,
     isHidden: found.isHidden,
-    media: found.media && mediaOf(found.media),
+    media: found.media && toMedia(found.media),
     parentId: found.parentFolderId ?? "",
     parent,
   };
 }
 
-function mediaOf({ takenAt = "", width = 0, height = 0, durationMs, state }: MediaInfo): Media {
+function toMedia({ takenAt = "", width = 0, height = 0, durationMs, state }: MediaInfo): Media {
   const isUnread = state === "waiting";
   const hasPreview = isUnread || state === "ready";
   return { takenAt, width, height, durationS: Number(durationMs ?? 0) / 1000, hasPreview, isUnread };
 }
 
 /** Return an entry for a list that spans several folders. */
-export function foundEntry(found: FoundEntry): Entry {
+export function fromFoundEntry(found: FoundEntry): Entry {
   const { file, folder, permission = "own" } = found;
-  if (permission === "own") return entryBelow(found, OWN, 0);
-  const parent = { ...OWN, base: "/shared", permission: permission as Permission };
-  return entryOf({ ...file, ...folder, ...folder && { parentFolderId: "" } }, parent);
+  if (permission === "own") return toNestedEntry(found, OWN_ROOT, 0);
+  const parent = { ...OWN_ROOT, base: "/shared", permission: permission as Permission };
+  return toEntry({ ...file, ...folder, ...folder && { parentFolderId: "" } }, parent);
 }
 
 /** Return an entry found inside a folder. The first `depth` segments of its path lead to that folder. */
-export function entryBelow({ file, folder, path, motions }: FoundEntry, top: Parent, depth: number): Entry {
-  const parent = { ...top, names: namesIn(path).slice(depth, -1) };
-  return { ...entryOf({ ...file, ...folder }, parent), motions: motions?.map((video) => entryOf(video, parent)) };
+export function toNestedEntry({ file, folder, path, motions }: FoundEntry, top: Parent, depth: number): Entry {
+  const parent = { ...top, names: splitPath(path).slice(depth, -1) };
+  return { ...toEntry({ ...file, ...folder }, parent), motions: motions?.map((video) => toEntry(video, parent)) };
 }
 
 /** Return all the files that the entries represent, including the video of each Live Photo. */
-export function withMotions(entries: Entry[]): Entry[] {
+export function withLiveVideos(entries: Entry[]): Entry[] {
   const all = entries.flatMap((entry) => [entry, ...entry.motions ?? []]);
   return [...new Map(all.map((entry) => [entry.id, entry])).values()];
 }
 
-export function namesIn(path = ""): string[] {
+export function splitPath(path = ""): string[] {
   return path.split("/").filter(Boolean);
 }
 
 /** Return the URL that opens an entry. `list` is the URL that the preview returns to. */
-export function addressOf({ id, name, isFolder, parentId, parent }: Entry, list: string): string {
-  if (!isFolder) return previewAddress(id, list);
+export function entryUrl({ id, name, isFolder, parentId, parent }: Entry, list: string): string {
+  if (!isFolder) return previewPageUrl(id, list);
   return parentId ? pathTo([...parent.names, name], parent.base) : `/shared/${id}`;
 }
 
-export function previewAddress(id: string, list: string): string {
+export function previewPageUrl(id: string, list: string): string {
   return `/preview/${id}?${new URLSearchParams({ in: list })}`;
 }
 
-export function editorAddress(id: string, list: string): string {
-  return previewAddress(id, list).replace("preview", "edit");
+export function editorUrl(id: string, list: string): string {
+  return previewPageUrl(id, list).replace("preview", "edit");
 }
 
-export function addressOfShare({ fileId, isFolder }: SharedFileEntry): string {
+export function sharedItemUrl({ fileId, isFolder }: SharedFileEntry): string {
   return isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
 }
 
@@ -135,7 +135,7 @@ export function contentUrl({ id, name, version }: Entry): string {
 
 /** Return the URL of a file's small square thumbnail or full-screen preview. */
 export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size: "thumbnail" | "preview"): string {
-  return orCached(`/${size}s/${id}?version=${version}`);
+  return cachedUrlIfOffline(`/${size}s/${id}?version=${version}`);
 }
 
 /** Return whether to offer rename, move and delete. The server makes the final decision. */

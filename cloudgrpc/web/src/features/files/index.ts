@@ -1,25 +1,33 @@
 /** The exports that the rest of the web app uses for folders, file actions, previews and the trash. */
-export { newFolder, reportTrashed } from "./actions/changes.ts";
-export { download, follow } from "./actions/download.ts";
-export { forEach } from "./actions/each.ts";
-export { type Action, offerSharing } from "./actions/offered.tsx";
+export { createFolder, reportTrashed } from "./actions/changes.ts";
+export { download, downloadUrl } from "./actions/download.ts";
+export { runForEach } from "./actions/bulk_operations.ts";
+export { type FileAction, registerSharingActions } from "./actions/file_actions.tsx";
 export { FolderPage } from "./browse/folder.tsx";
-export { SelectionBar } from "./browse/heads.tsx";
-export { Look } from "./browse/item.tsx";
-export { pressed } from "./browse/keyboard.ts";
+export { SelectionBar } from "./browse/list_header.tsx";
+export { FileThumbnail } from "./browse/item.tsx";
+export { handleListKey } from "./browse/keyboard.ts";
 export { HAS_MOUSE } from "./browse/layout.ts";
 export { List } from "./browse/list.tsx";
-export { confirmedAt, listing, looks, picked, reads, refresh, watchListing } from "./browse/listing.ts";
-export { watchSharedAddresses } from "./browse/members.ts";
-export { type PhotoFilter, photoFilterAt, timelineAddress } from "./browse/photo_filter.ts";
-export { pointing } from "./browse/pointing.ts";
+export {
+  confirmedAt,
+  listing,
+  pollCount,
+  refresh,
+  refreshCount,
+  selectedEntries,
+  watchListing,
+} from "./browse/listing.ts";
+export { watchSharedUrls } from "./browse/shared_folder_urls.ts";
+export { parsePhotoFilter, type PhotoFilter, timelineUrl } from "./browse/photo_filter.ts";
+export { pointerHandlers } from "./browse/pointer_events.ts";
 export { selection } from "./browse/selection.ts";
-export { countOf, dayOf, type Month } from "./browse/timeline.ts";
-export { selectDays, selectMonth, want } from "./browse/timeline_reading.ts";
+export { countPhotos, getDayKey, type Month } from "./browse/timeline.ts";
+export { loadVisibleRange, selectDays, selectMonth } from "./browse/timeline_queries.ts";
 export { currentDestination } from "./destination.ts";
 export { askForName } from "./dialogs/name.tsx";
-export type { NameChoices } from "./dialogs/names.tsx";
-export { type Drive, drive, type Existing } from "./drive.ts";
-export { addressOf, addressOfShare, type Entry, foundEntry, namesIn, withMotions } from "./entries.ts";
+export type { ConflictChoices } from "./dialogs/name_conflicts.tsx";
+export { type Drive, drive, type ExistingItem } from "./drive.ts";
+export { type Entry, entryUrl, fromFoundEntry, sharedItemUrl, splitPath, withLiveVideos } from "./entries.ts";
 export { useWasInView } from "./thumbnails/in_view.ts";
 export { useThumbnail } from "./thumbnails/thumbnail.ts";

@@ -1,14 +1,14 @@
 /** Lazy-loaded exports for folders, file actions, previews and the trash. */
-export { copy, move } from "./actions/elsewhere.ts";
-export { moveTo } from "./actions/placing.ts";
+export { copy, move } from "./actions/move_and_copy.ts";
+export { moveTo } from "./actions/file_placement.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
-export { changeDate } from "./dating/date.tsx";
+export { changeDate } from "./photo_dates/date.tsx";
 export { foldersIn } from "./dialogs/folders.tsx";
-export { askAboutEachName } from "./dialogs/names.tsx";
+export { askAboutEachName } from "./dialogs/name_conflicts.tsx";
 export { EditorPage } from "./editor/editor.tsx";
 export { newTextFile } from "./editor/new_file.ts";
-export { setHidden } from "./hiding/hiding.ts";
-export { HiddenPage } from "./hiding/page.tsx";
+export { setHidden } from "./hidden_photos/actions.ts";
+export { HiddenPage } from "./hidden_photos/page.tsx";
 export { showHistory } from "./history/history.tsx";
 export { MassChangePage } from "./trash/mass_change.tsx";
 export { showRewind } from "./trash/rewind.tsx";

@@ -4,10 +4,10 @@ import { useState } from "preact/hooks";
 import { loadBundle } from "../../lib/bundles.ts";
 import { ENGLISH, language, loadMessages, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { hasNoShop, start } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
+import { hasNoShop, startupData } from "../../lib/session.ts";
+import { Shown } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
-import { b, rich } from "../../ui/rich.tsx";
+import { b, rich } from "../../ui/rich_text.tsx";
 import type { Topic } from "./guide.ts";
 
 /** Load the guide's text. It has its own bundle because every phone that installs the web app downloads later.js. */
@@ -23,7 +23,7 @@ export function HelpPage(): JSX.Element {
       <h1 class="title">{t("Help")}</h1>
       <Shown of={useLoaded(loadGuide)}>
         {({ GUIDE }) => (
-          <div>{GUIDE.filter(isForThisDrive).map((topic) => <Chapter key={topic.name} topic={topic} />)}</div>
+          <div>{GUIDE.filter(isForThisDrive).map((topic) => <TopicSection key={topic.name} topic={topic} />)}</div>
         )}
       </Shown>
       <Contact />
@@ -35,11 +35,11 @@ export function HelpPage(): JSX.Element {
 }
 
 /** A collapsible topic. The screenshot isn't loaded until the topic is expanded. */
-function Chapter({ topic }: { topic: Topic }): JSX.Element {
+function TopicSection({ topic }: { topic: Topic }): JSX.Element {
   const { name, title, picture, pictureCurrency } = topic;
-  const steps = start.hasNoCodes && topic.stepsWithoutMail || topic.steps;
+  const steps = startupData.hasNoCodes && topic.stepsWithoutMail || topic.steps;
   const [isOpen, setOpen] = useState(false);
-  const hasPicture = steps === topic.steps && (!pictureCurrency || pictureCurrency === start.site?.currency);
+  const hasPicture = steps === topic.steps && (!pictureCurrency || pictureCurrency === startupData.site?.currency);
   return (
     <details onToggle={(event) => setOpen(event.currentTarget.open)}>
       <summary>{translate(title)}</summary>
@@ -47,14 +47,14 @@ function Chapter({ topic }: { topic: Topic }): JSX.Element {
         <ol>
           {steps.map((step) => <li key={step.english}>{rich(step, { b })}</li>)}
         </ol>
-        {isOpen && picture && hasPicture && <Picture key={language.value} name={name} alt={translate(picture)} />}
+        {isOpen && picture && hasPicture && <Screenshot key={language.value} name={name} alt={translate(picture)} />}
       </div>
       {pictureCurrency && hasPicture && <p class="hint">{t("The prices in this screenshot are examples.")}</p>}
     </details>
   );
 }
 
-function Picture({ name, alt }: { name: string; alt: string }): JSX.Element {
+function Screenshot({ name, alt }: { name: string; alt: string }): JSX.Element {
   const [code, setCode] = useState(language.value);
   return (
     <img

@@ -2,12 +2,12 @@
 import { plural, t } from "../../lib/language.ts";
 import { parse } from "../../lib/router.ts";
 import { withLater } from "../../ui/lazy.tsx";
-import { type Action, type Entry, listing } from "../files/index.ts";
+import { type Entry, type FileAction, listing } from "../files/index.ts";
 import { copyLinkTo, type Shareable } from "./links.ts";
 
 type Later = typeof import("./later.ts");
 
-export function sharingActions(entries: Entry[]): Action[] {
+export function sharingActions(entries: Entry[]): FileAction[] {
   const [{ id, name, isFolder }, n] = [entries[0], entries.length];
   const fileIds = entries.map((entry) => entry.id);
   const subject: Shareable = n > 1
@@ -15,7 +15,7 @@ export function sharingActions(entries: Entry[]): Action[] {
     : { fileId: id, name, isFolder };
   const openDialog = () => withLater<Later>(({ share }) => share(subject));
   const { place, parts: [albumId] } = parse(listing.value.path);
-  const toAlbum: Action = {
+  const toAlbum: FileAction = {
     icon: "album",
     text: t("Add to album"),
     short: t("Album"),
@@ -26,7 +26,7 @@ export function sharingActions(entries: Entry[]): Action[] {
   if (entries.some(({ parent }) => parent.permission !== "own")) {
     return entries.every(({ media, kind }) => media && kind !== "pdf") ? [toAlbum] : [];
   }
-  const actions: (Action | false)[] = [
+  const actions: (FileAction | false)[] = [
     { icon: "share", text: t("Share"), bar: "all", isCommon: true, run: openDialog },
     n === 1 && { icon: "link", text: t("Copy public link"), run: () => copyLinkTo(id, openDialog) },
     toAlbum,

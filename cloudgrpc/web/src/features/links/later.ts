@@ -1,11 +1,11 @@
 /** Lazy-loaded exports for public links, albums and sharing. */
-export { AddingBar } from "./albums/adding.tsx";
+export { AddingBar } from "./albums/add_photos.tsx";
 export { addToAlbum, removeFromAlbum } from "./albums/changes.tsx";
 export { AlbumsPage } from "./albums/pages.tsx";
 export { AlbumCards, allAlbums } from "./albums/parts.tsx";
-export { changeMembers } from "./members.ts";
+export { changeMembers } from "./album_items.ts";
 export { share } from "./views/dialog.tsx";
 export { JoinPage } from "./views/join.tsx";
 export { sharePhotos } from "./views/photos.tsx";
-export { Sending } from "./views/sending.tsx";
+export { Sending } from "./views/share_buttons.tsx";
 export { SharedPage } from "./views/shared.tsx";

@@ -1,5 +1,5 @@
 /** Fetch, classify and copy public links. */
-import { call, pages } from "../../lib/api.ts";
+import { call, paginate } from "../../lib/api.ts";
 import { copyText } from "../../lib/clipboard.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
@@ -23,9 +23,9 @@ export interface Links {
 }
 
 /** Return the links to a file or album (or all links if neither is given), and the server's link settings. */
-export async function linksOf({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
+export async function fetchLinks({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
   let found: Links = { links: [], enabled: false, maxDays: 0 };
-  for await (const page of pages((pageToken) => call("SharingService/ListLinks", { fileId, albumId, pageToken }))) {
+  for await (const page of paginate((pageToken) => call("SharingService/ListLinks", { fileId, albumId, pageToken }))) {
     found = { ...found, ...page, links: found.links.concat(page.links ?? []) };
   }
   return found;
@@ -38,8 +38,8 @@ export function isInvitation({ access = "" }: LinkInfo): boolean {
 /** Copy a download link, creating one if necessary. `show` is called if the browser blocks copying. */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
   const options = { hidePosition: true };
-  const link = linksOf({ fileId }).then(async ({ links, enabled }) =>
-    (enabled && links.find(isPlain)) || (await call("SharingService/CreateLink", { fileId, options })).link || {}
+  const link = fetchLinks({ fileId }).then(async ({ links, enabled }) =>
+    (enabled && links.find(isReusable)) || (await call("SharingService/CreateLink", { fileId, options })).link || {}
   );
   try {
     const [isCopied] = await Promise.all([copyLink(link), link]);
@@ -51,7 +51,7 @@ export async function copyLinkTo(fileId: string, show: () => void): Promise<void
 }
 
 /** Whether a link is safe to reuse unseen. One that was made for a specific person, or allows more, never is. */
-function isPlain({ url, state, access, label, hasPassword, maxDownloads, hidePosition }: LinkInfo): boolean {
+function isReusable({ url, state, access, label, hasPassword, maxDownloads, hidePosition }: LinkInfo): boolean {
   if (!hidePosition) return false;
   return !!url && state === "active" && access === "read" && !label && !hasPassword && !maxDownloads;
 }

@@ -4,10 +4,10 @@
 import { signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { call } from "../../lib/api.ts";
-import { localInput, written } from "../../lib/format.ts";
+import { formatDate, localInput } from "../../lib/format.ts";
 import type { OnThisDayChoices, SetOnThisDayChoicesRequest } from "../../lib/rpc_types.ts";
 import { serverNow } from "../../lib/session.ts";
-import { type Entry, foundEntry, reads } from "../files/index.ts";
+import { type Entry, fromFoundEntry, refreshCount } from "../files/index.ts";
 
 export interface EarlierDay {
   /** A date such as "2024-03-15". */
@@ -16,7 +16,7 @@ export interface EarlierDay {
 }
 
 // How long the timeline waits for the first response. A row that appeared later would push the photos down.
-const PATIENCE_MS = 1500;
+const MAX_INITIAL_WAIT_MS = 1500;
 
 /** Kept outside the component so that the row appears immediately when the user returns from a photo. */
 const earlierDays = signal<EarlierDay[] | undefined>(undefined);
@@ -24,9 +24,9 @@ let requestCount = 0;
 
 /** Return the days to show, or undefined while still waiting for the first response. */
 export function useEarlierDays(): EarlierDay[] | undefined {
-  useEffect(() => void readDays(), [localToday(), reads.value]);
+  useEffect(() => void readDays(), [localToday(), refreshCount.value]);
   useEffect(() => {
-    const timer = setTimeout(() => earlierDays.value ??= [], PATIENCE_MS);
+    const timer = setTimeout(() => earlierDays.value ??= [], MAX_INITIAL_WAIT_MS);
     // While the page was hidden, midnight may have passed, or another device may have hidden a day.
     const readIfVisible = () => void (document.hidden || readDays());
     document.addEventListener("visibilitychange", readIfVisible);
@@ -39,7 +39,7 @@ export function useEarlierDays(): EarlierDay[] | undefined {
 }
 
 /** Save a settings change and return all the settings. Newly hidden days are removed from the row immediately. */
-export async function changeChoices(change: SetOnThisDayChoicesRequest): Promise<OnThisDayChoices> {
+export async function updateSettings(change: SetOnThisDayChoicesRequest): Promise<OnThisDayChoices> {
   const { choices = {} } = await call("FileService/SetOnThisDayChoices", change);
   earlierDays.value = earlierDays.value?.filter(({ day }) => choices.enabled && !choices.hiddenDays?.includes(day));
   readDays();
@@ -47,8 +47,8 @@ export async function changeChoices(change: SetOnThisDayChoicesRequest): Promise
 }
 
 /** Format "2024-03-15" as "15 March 2024", regardless of time zone. */
-export function fullDayName(day: string): string {
-  return written(new Date(`${day}T00:00:00Z`), { day: "numeric", month: "long", year: "numeric", timeZone: "UTC" });
+export function formatFullDate(day: string): string {
+  return formatDate(new Date(`${day}T00:00:00Z`), { day: "numeric", month: "long", year: "numeric", timeZone: "UTC" });
 }
 
 /**
@@ -60,7 +60,7 @@ async function readDays(): Promise<void> {
     const { days = [] } = await call("FileService/ListOnThisDay", { today: localToday() }, { isPatient: false });
     // Ignore a superseded response, which may include a day that has since been hidden.
     if (number !== requestCount) return;
-    earlierDays.value = days.map(({ day = "", photos = [] }) => ({ day, photos: photos.map(foundEntry) }));
+    earlierDays.value = days.map(({ day = "", photos = [] }) => ({ day, photos: photos.map(fromFoundEntry) }));
   } catch {
     earlierDays.value ??= [];
   }

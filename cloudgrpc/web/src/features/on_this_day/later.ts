@@ -1,4 +1,4 @@
 /** Lazy-loaded exports for "On this day". */
-export { OnThisDayChoices } from "./choices.tsx";
+export { OnThisDayChoices } from "./preferences.tsx";
 export { useEarlierDays } from "./days.ts";
 export { OnThisDayRow } from "./row.tsx";

@@ -8,8 +8,8 @@ import { toast } from "../../ui/dialogs.tsx";
 import { Link } from "../../ui/link.tsx";
 import { openMenu } from "../../ui/menu.tsx";
 import { IconButton } from "../../ui/parts.tsx";
-import { addressOf, type Entry, Look } from "../files/index.ts";
-import { changeChoices, type EarlierDay, fullDayName, localToday } from "./days.ts";
+import { type Entry, entryUrl, FileThumbnail } from "../files/index.ts";
+import { type EarlierDay, formatFullDate, localToday, updateSettings } from "./days.ts";
 
 /** The ID of the photo opened from the row. Cleared when the user returns from it. */
 let openedId = "";
@@ -24,7 +24,7 @@ export function OnThisDayRow({ days }: { days: EarlierDay[] }): JSX.Element | nu
           icon="more"
           name={t("Hide a day or turn off “On this day”")}
           aria-haspopup="menu"
-          onClick={(event) => openChoices(event.currentTarget, days)}
+          onClick={(event) => openSettingsMenu(event.currentTarget, days)}
         />
       </header>
       <ul>
@@ -47,35 +47,35 @@ function Tile({ photo, day, beginsDay }: { photo: Entry; day: string; beginsDay:
   return (
     <li ref={tile} class={beginsDay ? "begins-day" : ""}>
       <Link
-        href={addressOf(photo, `/photos?today=${localToday()}`)}
-        aria-label={t("{name}, taken on {day}", { name: photo.name, day: fullDayName(day) })}
+        href={entryUrl(photo, `/photos?today=${localToday()}`)}
+        aria-label={t("{name}, taken on {day}", { name: photo.name, day: formatFullDate(day) })}
         onClick={() => openedId = photo.id}
       >
-        <Look key={photo.version} entry={photo} />
+        <FileThumbnail key={photo.version} entry={photo} />
         {beginsDay && <b>{day.slice(0, 4)}</b>}
       </Link>
     </li>
   );
 }
 
-function openChoices(button: Element, days: EarlierDay[]): void {
+function openSettingsMenu(button: Element, days: EarlierDay[]): void {
   const hiding = days.map(({ day }) => ({
     icon: "minus",
-    text: t("Hide {day}", { day: fullDayName(day) }),
-    run: () => choose({ hideDay: day }, t("Day hidden. Its photos are still in your drive."), { showDay: day }),
+    text: t("Hide {day}", { day: formatFullDate(day) }),
+    run: () => saveWithUndo({ hideDay: day }, t("Day hidden. Its photos are still in your drive."), { showDay: day }),
   }));
   const switchingOff = {
     icon: "close",
     text: t("Turn off “On this day”"),
-    run: () => choose({ enabled: false }, t("You can turn “On this day” back on in Account."), { enabled: true }),
+    run: () => saveWithUndo({ enabled: false }, t("You can turn “On this day” back on in Account."), { enabled: true }),
   };
   openMenu(button, t("On this day"), [hiding, [switchingOff]]);
 }
 
 /** Save a change and confirm it with a toast. Undo saves the `opposite` change. */
-function choose(change: SetOnThisDayChoicesRequest, success: string, opposite: SetOnThisDayChoicesRequest): void {
-  changeChoices(change).then(
-    () => toast(success, async () => void await changeChoices(opposite)),
+function saveWithUndo(change: SetOnThisDayChoicesRequest, success: string, opposite: SetOnThisDayChoicesRequest): void {
+  updateSettings(change).then(
+    () => toast(success, async () => void await updateSettings(opposite)),
     (error) => toast(errorText(error)),
   );
 }

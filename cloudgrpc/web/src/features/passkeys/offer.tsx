@@ -3,20 +3,22 @@ import type { JSX } from "preact";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { STAYS } from "../../lib/offline.ts";
-import { account, start } from "../../lib/session.ts";
+import { STAY_SIGNED_IN } from "../../lib/offline.ts";
+import { account, startupData } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { useWork } from "../../ui/forms.ts";
+import { useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
-import { addPasskey, canUsePasskeys, choice, choose } from "./ceremonies.ts";
+import { addPasskey, canUsePasskeys, passkeyChoice, setPasskeyChoice } from "./ceremonies.ts";
 
 export function PasskeyOffer({ isAfterPayment = false }: { isAfterPayment?: boolean }): JSX.Element | null {
-  const work = useWork();
+  const work = useAsyncAction();
   const { data: hasLock } = useLoaded(async () =>
     canUsePasskeys() && await PublicKeyCredential.isUserVerifyingPlatformAuthenticatorAvailable()
   );
-  const isOpen = !choice.value || isAfterPayment && choice.value === "later";
-  if (!hasLock || !isOpen || !account.value || account.value.closesAt || localStorage.getItem(STAYS) === "no") {
+  const isOpen = !passkeyChoice.value || isAfterPayment && passkeyChoice.value === "later";
+  if (
+    !hasLock || !isOpen || !account.value || account.value.closesAt || localStorage.getItem(STAY_SIGNED_IN) === "no"
+  ) {
     return null;
   }
   const add = () =>
@@ -29,7 +31,7 @@ export function PasskeyOffer({ isAfterPayment = false }: { isAfterPayment?: bool
         <button type="button" class="button" aria-disabled={work.isBusy} onClick={add}>
           {t("Add a passkey on this device")}
         </button>
-        <button type="button" class="button plain" onClick={() => choose(isAfterPayment ? "never" : "later")}>
+        <button type="button" class="button plain" onClick={() => setPasskeyChoice(isAfterPayment ? "never" : "later")}>
           {t("Not now")}
         </button>
       </span>
@@ -45,7 +47,7 @@ export function PasskeyError({ error }: { error: unknown }): JSX.Element | null 
     <p class="error" role="alert">
       {error instanceof DOMException
         ? t("The request was cancelled, or passkeys aren't set up on this device.")
-        : errorText(error)} {!start.hasNoCodes && t("You can always sign in with a code sent by email.")}
+        : errorText(error)} {!startupData.hasNoCodes && t("You can always sign in with a code sent by email.")}
     </p>
   );
 }

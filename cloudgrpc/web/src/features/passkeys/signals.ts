@@ -5,7 +5,7 @@
  * response from the gateway. Older browsers don't have these methods. Failed signals are ignored, because the gateway
  * rejects the passkey anyway.
  */
-import { start } from "../../lib/session.ts";
+import { startupData } from "../../lib/session.ts";
 
 /** All IDs are base64url-encoded. */
 interface Signals {
@@ -19,7 +19,7 @@ const browser = globalThis.PublicKeyCredential as Signals | undefined;
 
 /** Report a passkey that doesn't belong to any account. */
 export function signalUnknown(credentialId: string): void {
-  browser?.signalUnknownCredential?.({ rpId: start.passkeyHost, credentialId }).catch(() => {});
+  browser?.signalUnknownCredential?.({ rpId: startupData.passkeyHost, credentialId }).catch(() => {});
 }
 
 /** Report all of the account's passkeys. The `options` from ListPasskeys list them as credentials to exclude. */
@@ -27,6 +27,6 @@ export function signalAccepted(options?: string): void {
   if (!options) return;
   const { user, excludeCredentials = [] } = JSON.parse(options);
   const allAcceptedCredentialIds = excludeCredentials.map((credential: { id: string }) => credential.id);
-  browser?.signalAllAcceptedCredentials?.({ rpId: start.passkeyHost, userId: user.id, allAcceptedCredentialIds })
+  browser?.signalAllAcceptedCredentials?.({ rpId: startupData.passkeyHost, userId: user.id, allAcceptedCredentialIds })
     .catch(() => {});
 }

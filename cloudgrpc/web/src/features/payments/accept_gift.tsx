@@ -8,10 +8,10 @@ import { isError } from "../../lib/api.ts";
 import { useFragment } from "../../lib/fragment.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { go } from "../../lib/router.ts";
+import { navigate } from "../../lib/router.ts";
 import { account } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
-import { useWork } from "../../ui/forms.ts";
+import { Shown } from "../../ui/loading_states.tsx";
+import { useAsyncAction } from "../../ui/forms.ts";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
 import { BackToFiles, Title } from "./parts.tsx";
@@ -24,7 +24,7 @@ export function GiftPage(): JSX.Element {
 
 function Gift({ code }: { code: string }): JSX.Element {
   const preview = useLoaded(() => callOnce("PaymentService/PreviewVoucher", { code }));
-  const work = useWork();
+  const work = useAsyncAction();
   const accept = async () => {
     const { payment } = await callOnce("PaymentService/RedeemVoucher", { code });
     showRedemption(payment!.paymentId!);
@@ -72,5 +72,5 @@ function Gift({ code }: { code: string }): JSX.Element {
 
 /** Replace the history entry so that the link and its code don't stay in the browser's history. */
 function showRedemption(paymentId: string): void {
-  go(`/payment/${paymentId}`, { replace: true });
+  navigate(`/payment/${paymentId}`, { replace: true });
 }

@@ -10,40 +10,48 @@ import { money } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { randomId } from "../../lib/random.ts";
-import { address, go } from "../../lib/router.ts";
+import { address, navigate } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
 import { account, refreshAccount } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
+import { Shown } from "../../ui/loading_states.tsx";
 import { Contact, Terms } from "../../ui/brand.tsx";
-import { submitted, useWork } from "../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
-import { callOnce, POLL_MS, recentPayments, usePolling } from "./calls.ts";
-import { forget, keep, keptOrder, type Order, type Outcome, place, recover } from "./order.ts";
-import { asGiftOffer, chargedXaf, type Choice, choiceOf, successor } from "./choices.ts";
-import { HowMuch, TooLittle } from "./how_much.tsx";
+import { callOnce, fetchRecentPayments, POLL_MS, usePolling } from "./calls.ts";
+import {
+  clearSavedOrder,
+  loadSavedOrder,
+  type Order,
+  type Outcome,
+  placeOrder,
+  recoverOrder,
+  saveOrder,
+} from "./order.ts";
+import { asGiftOffer, chargedXaf, type Choice, findReplacement, makeChoice } from "./tier_selection.ts";
+import { ChooseStorageStep, NotEnoughWarning } from "./tier_picker.tsx";
 import {
   BackToFiles,
-  DoNotPay,
-  Dot,
+  DoNotPayAgainWarning,
+  getProviderName,
   isBuyingGift,
   ModeNote,
   OpenPayments,
-  operatorOf,
+  ProviderDot,
   Step,
   Title,
-  WaitLine,
+  WaitingMessage,
 } from "./parts.tsx";
-import { grouped, localNumber, providerOf } from "./phone.ts";
-import { Places } from "./places.tsx";
-import { Summary } from "./summary.tsx";
-import { refusalText } from "./texts.ts";
+import { detectProvider, formatPhoneNumber, parseLocalNumber } from "./phone.ts";
+import { PaymentNumbers } from "./payment_numbers.tsx";
+import { OrderSummary } from "./summary.tsx";
+import { rejectionText } from "./texts.ts";
 import { Voucher } from "./voucher.tsx";
 
 /**
  * The phone number entered, kept for retries. Until the user types, the field shows the number that last paid for the
  * plan.
  */
-export const typed = signal<string | undefined>(undefined);
+export const enteredNumber = signal<string | undefined>(undefined);
 
 export function BuyPage(): JSX.Element {
   // Saved orders are stored per account, so the account has to be loaded first.
@@ -52,13 +60,13 @@ export function BuyPage(): JSX.Element {
 }
 
 function Purchase(): JSX.Element {
-  const [order, setOrder] = useState(keptOrder);
+  const [order, setOrder] = useState(loadSavedOrder);
   const earlier = useRef(order);
   const [unpaid, setUnpaid] = useState<Outcome & { path: string }>();
   const { path, parts, query } = address.value;
   const waitingBytes = /^\d{1,16}/.exec(query.get("need") ?? "")?.[0] ?? "0";
   const loaded = useLoaded(() => call("PaymentService/GetStorageTiers", { waitingBytes }), unpaid);
-  const offer = { ...loaded, data: loaded.data && forThisPurchase(loaded.data) };
+  const offer = { ...loaded, data: loaded.data && adjustOfferForGift(loaded.data) };
   usePolling(offer.reload, offer.error ? POLL_MS : 0, unpaid);
   if (order) {
     const ended = (outcome: Outcome) => {
@@ -67,9 +75,9 @@ function Purchase(): JSX.Element {
         setUnpaid({ ...outcome, path: address.value.path });
         setOrder(undefined);
       }
-      forget(order.request.requestId);
+      clearSavedOrder(order.request.requestId);
     };
-    return <Sending order={order} isNew={order !== earlier.current} ended={ended} />;
+    return <OrderProgress order={order} isNew={order !== earlier.current} ended={ended} />;
   }
   const tier = offer.data?.tiers?.find(({ tierId }) => tierId === parts[0]);
   return (
@@ -77,41 +85,41 @@ function Purchase(): JSX.Element {
       {unpaid?.path === path && (
         <div class="note bad" role="alert">
           <Icon name="warning" />
-          <p>{refusalText(unpaid.refusal)}</p>
+          <p>{rejectionText(unpaid.refusal)}</p>
         </div>
       )}
       <Shown of={offer}>
         {(data) =>
-          !data.mode || !data.tiers ? <NotSold hasNoShop={!!data.hasNoShop} /> : tier
+          !data.mode || !data.tiers ? <NotForSale hasNoShop={!!data.hasNoShop} /> : tier
             ? (
-              <HowToPay
+              <PaymentMethodStep
                 offer={data}
-                choice={choiceOf(tier, Number(query.get("quantity")))}
+                choice={makeChoice(tier, Number(query.get("quantity")))}
                 ordered={setOrder}
                 reload={offer.reload}
               />
             )
             : query.has("renew") && data.plan
             ? <Renewal offer={data} ordered={setOrder} reload={offer.reload} />
-            : <HowMuch offer={data} />}
+            : <ChooseStorageStep offer={data} />}
       </Shown>
     </>
   );
 }
 
-function forThisPurchase(offer: Offer): Offer {
+function adjustOfferForGift(offer: Offer): Offer {
   return isBuyingGift() ? asGiftOffer(offer) : offer;
 }
 
 /** Replace the form's history entry so that going back doesn't offer to pay again. */
 function showPayment(paymentId: string): void {
-  go(`/payment/${paymentId}`, { replace: true });
+  navigate(`/payment/${paymentId}`, { replace: true });
 }
 
 /** Shown when storage isn't on sale. If the site has no shop at all, old links redirect to the storage page. */
-function NotSold({ hasNoShop }: { hasNoShop: boolean }): JSX.Element | null {
+function NotForSale({ hasNoShop }: { hasNoShop: boolean }): JSX.Element | null {
   useEffect(() => {
-    if (hasNoShop) go("/storage", { replace: true });
+    if (hasNoShop) navigate("/storage", { replace: true });
   }, [hasNoShop]);
   if (hasNoShop) return null;
   return (
@@ -142,19 +150,19 @@ function Renewal(props: StepProps): JSX.Element {
   const { offer } = props;
   const { tierId, quantity } = offer.plan!;
   const tier = offer.tiers!.find((each) => each.tierId === tierId && each.days);
-  const history = useLoaded(() => tier ? Promise.resolve([]) : recentPayments(), !tier);
-  if (tier) return <HowToPay isRenewal {...props} choice={choiceOf(tier, quantity)} />;
+  const history = useLoaded(() => tier ? Promise.resolve([]) : fetchRecentPayments(), !tier);
+  if (tier) return <PaymentMethodStep isRenewal {...props} choice={makeChoice(tier, quantity)} />;
   return (
     <Shown of={history}>
       {(payments) => {
         const last = payments.find((each) => each.tierId === tierId && each.days && each.status === "completed");
-        const choice = last && successor(last, offer);
+        const choice = last && findReplacement(last, offer);
         return (
           <>
             <p class="note">
               {t("Your previous plan is no longer available.")} {choice && t("We've selected the most similar plan.")}
             </p>
-            {choice ? <HowToPay isRenewal {...props} choice={choice} /> : <HowMuch offer={offer} />}
+            {choice ? <PaymentMethodStep isRenewal {...props} choice={choice} /> : <ChooseStorageStep offer={offer} />}
           </>
         );
       }}
@@ -165,18 +173,18 @@ function Renewal(props: StepProps): JSX.Element {
 /**
  * Offer the Campay form, the admin's payment numbers, or both. If the tier has an open payment, resume that instead.
  */
-function HowToPay(props: PayProps): JSX.Element | null {
+function PaymentMethodStep(props: PayProps): JSX.Element | null {
   const { offer, choice, reload, isRenewal } = props;
   const { openPaymentId } = choice.tier;
   useEffect(() => {
     if (openPaymentId) showPayment(openPaymentId);
   }, [openPaymentId]);
   if (openPaymentId) return null;
-  const places = <Places offer={offer} choice={choice} reload={reload} />;
+  const places = <PaymentNumbers offer={offer} choice={choice} reload={reload} />;
   if (offer.hasCampay) {
     return (
       <>
-        <WhichNumber {...props} />
+        <PhoneNumberStep {...props} />
         {offer.places && (
           <section>
             <h2>{t("Or send the money yourself")}</h2>
@@ -199,8 +207,8 @@ function HowToPay(props: PayProps): JSX.Element | null {
       <section>
         <Title>{t(isRenewal ? "Renew your storage" : "How would you like to pay?")}</Title>
         <OpenPayments offer={offer} />
-        <Summary choice={choice} offer={offer} />
-        <TooLittle choice={choice} offer={offer} />
+        <OrderSummary choice={choice} offer={offer} />
+        <NotEnoughWarning choice={choice} offer={offer} />
         {places}
         <p class="hint">
           {t("You'll send the money yourself, to the number shown in the next step.")} <Terms />
@@ -210,20 +218,20 @@ function HowToPay(props: PayProps): JSX.Element | null {
   );
 }
 
-function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Element {
+function PhoneNumberStep({ offer, choice, ordered, isRenewal }: PayProps): JSX.Element {
   const { tier: { tierId, currency }, quantity } = choice;
   const amountXaf = chargedXaf(choice, offer);
-  const lastNumber = localNumber(offer.plan?.phoneNumber ?? "");
-  const number = typed.value ?? grouped(lastNumber);
-  const work = useWork();
+  const lastNumber = parseLocalNumber(offer.plan?.phoneNumber ?? "");
+  const number = enteredNumber.value ?? formatPhoneNumber(lastNumber);
+  const work = useAsyncAction();
   const field = useRef<HTMLInputElement>(null);
   const [isTried, setTried] = useState(false);
   useEffect(() => {
     // Don't focus the field if the number is known or there are other ways to pay: the keyboard would hide a button.
-    if (!localNumber(number) && !offer.places) field.current?.focus();
+    if (!parseLocalNumber(number) && !offer.places) field.current?.focus();
   }, []);
-  const phoneNumber = localNumber(number);
-  const provider = providerOf(phoneNumber, offer) ||
+  const phoneNumber = parseLocalNumber(number);
+  const provider = detectProvider(phoneNumber, offer) ||
     phoneNumber && phoneNumber === lastNumber && offer.plan?.provider || "";
   const isWrong = !provider && (isTried || !!phoneNumber);
   const pay = async () => {
@@ -231,12 +239,12 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
     if (!provider) return field.current?.focus();
     // Another device may have started this purchase. Also, if we're offline, failing here guarantees that no order was
     // sent.
-    const { tiers } = forThisPurchase(await callOnce("PaymentService/GetStorageTiers", {}));
+    const { tiers } = adjustOfferForGift(await callOnce("PaymentService/GetStorageTiers", {}));
     if (!field.current) return; // the user has left the page
     const begun = tiers?.find((each) => each.tierId === tierId)?.openPaymentId;
     if (begun) showPayment(begun);
     else {ordered(
-        keep({
+        saveOrder({
           tierId,
           quantity,
           provider,
@@ -251,7 +259,7 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
   return (
     <>
       <Step n={2} />
-      <form onSubmit={submitted(() => work.run(pay))}>
+      <form onSubmit={submitHandler(() => work.run(pay))}>
         <h1 class="title">{t(isRenewal ? "Renew your storage" : "Which number will you pay with?")}</h1>
         <OpenPayments offer={offer} />
         <div class="field">
@@ -267,24 +275,24 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
             aria-invalid={isWrong}
             aria-describedby="operator"
             onInput={(event) => {
-              typed.value = event.currentTarget.value;
+              enteredNumber.value = event.currentTarget.value;
               setTried(false);
             }}
           />
           <p id="operator" class={isWrong ? "error" : "hint"} role="status">
-            {provider && <Dot provider={provider} />}
+            {provider && <ProviderDot provider={provider} />}
             {provider
-              ? t("This is an {operator} number.", { operator: operatorOf({ provider }) })
+              ? t("This is an {operator} number.", { operator: getProviderName({ provider }) })
               : t(isWrong ? "That isn't an MTN or Orange number in Cameroon." : "Enter 9 digits, starting with 6.")}
           </p>
         </div>
-        <Summary choice={choice} offer={offer} />
-        <TooLittle choice={choice} offer={offer} />
+        <OrderSummary choice={choice} offer={offer} />
+        <NotEnoughWarning choice={choice} offer={offer} />
         <ModeNote mode={offer.mode} />
         <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
           {t("Pay {amount}", { amount: money(amountXaf, currency) })}
         </button>
-        {!!work.error && <p class="error" role="alert">{refusalText(work.error)}</p>}
+        {!!work.error && <p class="error" role="alert">{rejectionText(work.error)}</p>}
         <p class="hint">
           {t("You won't be charged until you confirm on that phone.")} <Terms />
         </p>
@@ -294,21 +302,21 @@ function WhichNumber({ offer, choice, ordered, isRenewal }: PayProps): JSX.Eleme
 }
 
 /** Shown instead of the first two steps until the order's outcome is known. */
-function Sending(
+function OrderProgress(
   { order, isNew, ended }: { order: Order; isNew: boolean; ended: (outcome: Outcome) => void },
 ): JSX.Element {
   const [isUnanswered, setUnanswered] = useState(false);
   const shown = useRef<HTMLElement>(null);
-  const attempt = (way: typeof place) =>
+  const attempt = (way: typeof placeOrder) =>
     way(order).then((outcome) => shown.current && ended(outcome), () => setUnanswered(true));
-  useEffect(() => void attempt(isNew ? place : recover), []);
-  usePolling(() => attempt(recover), isUnanswered ? POLL_MS : 0);
+  useEffect(() => void attempt(isNew ? placeOrder : recoverOrder), []);
+  usePolling(() => attempt(recoverOrder), isUnanswered ? POLL_MS : 0);
   return (
     <section ref={shown}>
       {isUnanswered || !isNew
         ? (
           <>
-            <DoNotPay />
+            <DoNotPayAgainWarning />
             <Title>{t("We don't know yet if the payment started")}</Title>
             <p>{t("The server hasn't responded. We'll keep trying, and you won't be charged twice.")}</p>
             <p>
@@ -322,8 +330,8 @@ function Sending(
         : (
           <>
             <Step n={3} />
-            <Title>{t("Contacting {operator}…", { operator: operatorOf(order.request) })}</Title>
-            <WaitLine>{t("Keep your phone nearby.")}</WaitLine>
+            <Title>{t("Contacting {operator}…", { operator: getProviderName(order.request) })}</Title>
+            <WaitingMessage>{t("Keep your phone nearby.")}</WaitingMessage>
           </>
         )}
     </section>

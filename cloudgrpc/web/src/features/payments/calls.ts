@@ -1,29 +1,38 @@
 /** Payment requests and polling, designed for connections that may stall. */
 import { useEffect } from "preact/hooks";
-import { type Answers, ApiError, bodyOf, isOnline, lostLine, type Method, type Requests, send } from "../../lib/api.ts";
+import {
+  type Answers,
+  ApiError,
+  connectionError,
+  isOnline,
+  type Method,
+  readJson,
+  type Requests,
+  send,
+} from "../../lib/api.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
 
 export const POLL_MS = 2000;
-export const ENDED_POLL_MS = 10_000;
-const READ_MS = 15_000;
-const RECENT = 100;
+export const SLOW_POLL_MS = 10_000;
+const DEFAULT_TIMEOUT_MS = 15_000;
+const RECENT_PAYMENT_LIMIT = 100;
 
 /** Make a request with a timeout and no retries. A dead mobile connection can take minutes to report an error. */
 export async function callOnce<M extends Method>(
   method: M,
   request: Requests[M],
-  limitMs = READ_MS,
+  limitMs = DEFAULT_TIMEOUT_MS,
 ): Promise<Answers[M]> {
   const answer = await send(`/api/${method}`, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(request),
     signal: AbortSignal.timeout(limitMs),
-  }).catch((error) => Promise.reject(error instanceof ApiError ? error : lostLine()));
-  return bodyOf(answer);
+  }).catch((error) => Promise.reject(error instanceof ApiError ? error : connectionError()));
+  return readJson(answer);
 }
 
-export function isLost(error: unknown): boolean {
+export function isConnectionError(error: unknown): boolean {
   return error instanceof ApiError && error.isOffline;
 }
 
@@ -37,12 +46,12 @@ export function isTransfer({ provider }: { provider?: string }): boolean {
 }
 
 /** Whether a payment may finish within seconds. Transfers take hours, so frequent polling would waste mobile data. */
-export function endsSoon(payment: PaymentRecord): boolean {
+export function canFinishSoon(payment: PaymentRecord): boolean {
   return isOpen(payment) && !isTransfer(payment);
 }
 
-export async function recentPayments(): Promise<PaymentRecord[]> {
-  return (await callOnce("PaymentService/GetPaymentHistory", { limit: RECENT })).payments ?? [];
+export async function fetchRecentPayments(): Promise<PaymentRecord[]> {
+  return (await callOnce("PaymentService/GetPaymentHistory", { limit: RECENT_PAYMENT_LIMIT })).payments ?? [];
 }
 
 /**
@@ -52,8 +61,8 @@ export async function readPayment(paymentId: string): Promise<Answers["PaymentSe
   try {
     return await callOnce("PaymentService/CheckPaymentStatus", { paymentId });
   } catch (error) {
-    const payment = isLost(error) && isOnline.value &&
-      (await recentPayments()).find((each) => each.paymentId === paymentId);
+    const payment = isConnectionError(error) && isOnline.value &&
+      (await fetchRecentPayments()).find((each) => each.paymentId === paymentId);
     if (!payment) throw error;
     return { payment };
   }

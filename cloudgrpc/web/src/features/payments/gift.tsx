@@ -2,21 +2,29 @@
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { go } from "../../lib/router.ts";
+import { navigate } from "../../lib/router.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
-import { start } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
+import { startupData } from "../../lib/session.ts";
+import { Shown } from "../../ui/loading_states.tsx";
 import { Copyable } from "../../ui/copyable.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Sending } from "../links/later.ts";
-import { callOnce, isTransfer, recentPayments } from "./calls.ts";
-import { isBuyingGift, isGiftToSend, more, type OfPayment, OpenNote, pathToTiers, Title } from "./parts.tsx";
+import { callOnce, fetchRecentPayments, isTransfer } from "./calls.ts";
+import {
+  describeStorage,
+  isBuyingGift,
+  isUnusedGift,
+  OpenPaymentNote,
+  pathToTiers,
+  type PaymentProps,
+  Title,
+} from "./parts.tsx";
 
-export function GiftChoice(): JSX.Element {
+export function GiftCheckbox(): JSX.Element {
   const isGift = isBuyingGift();
   return (
     <label class="check">
-      <input type="checkbox" checked={isGift} onChange={() => go(pathToTiers(!isGift), { replace: true })} />
+      <input type="checkbox" checked={isGift} onChange={() => navigate(pathToTiers(!isGift), { replace: true })} />
       {t("This is a gift")}
     </label>
   );
@@ -26,21 +34,21 @@ export function GiftChoice(): JSX.Element {
  * Gifts awaiting the admin's confirmation don't block another purchase, so list them to prevent paying twice by
  * mistake.
  */
-export function WaitingGifts(): JSX.Element {
-  const { data: payments = [] } = useLoaded(recentPayments);
+export function PendingGifts(): JSX.Element {
+  const { data: payments = [] } = useLoaded(fetchRecentPayments);
   const waiting = payments.filter((payment) =>
     payment.isGift && isTransfer(payment) && payment.status === "processing"
   );
   return (
     <>
       {waiting.map((payment) => (
-        <OpenNote
+        <OpenPaymentNote
           key={payment.paymentId}
           href={`/payment/${payment.paymentId}`}
           text={t(
             "The admin hasn't confirmed the payment for your gift ({storage}) yet. Only continue if you want to buy another gift.",
             {
-              storage: more(payment),
+              storage: describeStorage(payment),
             },
           )}
         />
@@ -50,20 +58,20 @@ export function WaitingGifts(): JSX.Element {
 }
 
 /** Shown above a gift's receipt: its status and, if it's still unused, ways to send it. */
-export function GiftState({ payment }: OfPayment): JSX.Element {
-  const [title, text] = sentencesOf(payment);
+export function GiftState({ payment }: PaymentProps): JSX.Element {
+  const [title, text] = getStatusMessages(payment);
   return (
     <>
       <div class="on-screen">
         <Title>{translate(title)}</Title>
         <p class="quiet">{translate(text)}</p>
       </div>
-      {isGiftToSend(payment) && <SendGift payment={payment} />}
+      {isUnusedGift(payment) && <SendGift payment={payment} />}
     </>
   );
 }
 
-function sentencesOf({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message, text: Message] {
+function getStatusMessages({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message, text: Message] {
   if (refundedAt) {
     return [
       msg("This payment was refunded"),
@@ -77,11 +85,11 @@ function sentencesOf({ refundedAt, isGiftUsed }: PaymentRecord): [title: Message
 }
 
 /** This section isn't printed, because receipts are passed to people who mustn't see the code. */
-function SendGift({ payment }: OfPayment): JSX.Element {
+function SendGift({ payment }: PaymentProps): JSX.Element {
   const { paymentId } = payment;
   const voucher = useLoaded(() => callOnce("PaymentService/IssueGiftVoucher", { paymentId }), paymentId);
   const greeting = t("Here's a gift of storage for you: {storage}. Open this link to accept it:", {
-    storage: more(payment),
+    storage: describeStorage(payment),
   });
   return (
     <Shown of={voucher}>
@@ -96,7 +104,7 @@ function SendGift({ payment }: OfPayment): JSX.Element {
           </p>
           <p class="hint">
             {t("Anyone with the link or code can use this gift. It can only be used once.")}{" "}
-            {(start.site?.join ?? "open") !== "open" &&
+            {(startupData.site?.join ?? "open") !== "open" &&
               t("Sign-up is restricted on this site. Ask the admin whether the recipient can create an account.")}
           </p>
           <Link class="button wide" href={`/gift#${code}`}>{t("Use it myself")}</Link>

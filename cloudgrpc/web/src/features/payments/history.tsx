@@ -1,20 +1,29 @@
 /** The price list and payment history on the storage page. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { pages } from "../../lib/api.ts";
-import { lasting, money, size, when } from "../../lib/format.ts";
+import { paginate } from "../../lib/api.ts";
+import { money, planLength, shortDate, size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
 import { hasNoShop, isSelling, offer, refreshPurchases } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
+import { Shown } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { callOnce, ENDED_POLL_MS, endsSoon, isOpen, isTransfer, POLL_MS, usePolling } from "./calls.ts";
-import { asGiftOffer, durationsOf } from "./choices.ts";
-import { answers, forget, keptOrder } from "./order.ts";
-import { bought, isGiftToSend, more, type OfPayment, OpenNote, OpenPayments, operatorOf, pathToBuy } from "./parts.tsx";
+import { callOnce, canFinishSoon, isOpen, isTransfer, POLL_MS, SLOW_POLL_MS, usePolling } from "./calls.ts";
+import { asGiftOffer, listDurations } from "./tier_selection.ts";
+import { clearSavedOrder, isPaymentForRequest, loadSavedOrder } from "./order.ts";
+import {
+  describePurchase,
+  describeStorage,
+  getProviderName,
+  isUnusedGift,
+  OpenPaymentNote,
+  OpenPayments,
+  pathToBuy,
+  type PaymentProps,
+} from "./parts.tsx";
 import { Voucher } from "./voucher.tsx";
 
 const PAGE = 20;
@@ -31,21 +40,21 @@ export function UnfinishedPayments(): JSX.Element | null {
 }
 
 export function Prices(): JSX.Element {
-  if (hasNoShop.value) return <AskOperator />;
+  if (hasNoShop.value) return <AskAdmin />;
   if (!isSelling.value) return <Voucher />;
   const tiers = [...offer.value?.tiers ?? []].sort((a, b) => Number(a.storageBytes) - Number(b.storageBytes));
   const hasDurations = tiers.some(({ days }) => days);
   return (
     <section>
       <h2>{t("More storage")}</h2>
-      {durationsOf(tiers).map((days) => (
+      {listDurations(tiers).map((days) => (
         <div key={days} class="stack near">
-          {hasDurations && <h3>{lasting(days)}</h3>}
+          {hasDurations && <h3>{planLength(days)}</h3>}
           <ul class="legend prices">
             {tiers.filter((tier) => (tier.days ?? 0) === days).map((tier) => (
               <li key={tier.tierId}>
                 <Icon name="plus" class="other" />
-                <Link href={pathToBuy(tier.tierId!)} aria-label={more(tier)}>{size(tier.storageBytes)}</Link>
+                <Link href={pathToBuy(tier.tierId!)} aria-label={describeStorage(tier)}>{size(tier.storageBytes)}</Link>
                 <span class="num">{money(tier.priceXaf, tier.currency)}</span>
               </li>
             ))}
@@ -58,7 +67,7 @@ export function Prices(): JSX.Element {
 }
 
 /** Shown instead of the prices on a site that doesn't sell storage. */
-function AskOperator(): JSX.Element {
+function AskAdmin(): JSX.Element {
   const { operatorName, hasUnusedVouchers } = offer.value ?? {};
   return (
     <section>
@@ -79,7 +88,7 @@ function AskOperator(): JSX.Element {
 async function readHistory(count: number): Promise<{ payments: PaymentRecord[]; hasMore: boolean }> {
   const payments: PaymentRecord[] = [];
   for await (
-    const page of pages((pageToken) => callOnce("PaymentService/GetPaymentHistory", { limit: PAGE, pageToken }))
+    const page of paginate((pageToken) => callOnce("PaymentService/GetPaymentHistory", { limit: PAGE, pageToken }))
   ) {
     payments.push(...page.payments ?? []);
     if (page.nextPageToken && payments.length >= count) return { payments, hasMore: true };
@@ -91,12 +100,12 @@ export function History(): JSX.Element | null {
   const count = useRef(PAGE);
   const history = useLoaded(() => readHistory(count.current));
   const payments = history.data?.payments ?? [];
-  const order = keptOrder();
-  const ordered = order && payments.find((each) => answers(each, order.request));
-  usePolling(history.reload, history.error || payments.some(endsSoon) ? POLL_MS : ENDED_POLL_MS);
+  const order = loadSavedOrder();
+  const ordered = order && payments.find((each) => isPaymentForRequest(each, order.request));
+  usePolling(history.reload, history.error || payments.some(canFinishSoon) ? POLL_MS : SLOW_POLL_MS);
   useEffect(() => {
     if (payments.length) refreshPurchases();
-    if (ordered) forget(order.request.requestId);
+    if (ordered) clearSavedOrder(order.request.requestId);
   }, [payments.map(({ status }) => status).join(), !ordered]);
   const showMore = () => {
     count.current += PAGE;
@@ -106,7 +115,7 @@ export function History(): JSX.Element | null {
   return (
     <section>
       <h2>{t("Payments")}</h2>
-      {order && !ordered && <OpenNote text={t("We don't know yet if the payment started")} href="/buy" />}
+      {order && !ordered && <OpenPaymentNote text={t("We don't know yet if the payment started")} href="/buy" />}
       <Shown of={history}>
         {() =>
           payments.length
@@ -135,18 +144,18 @@ function Table({ payments }: { payments: PaymentRecord[] }): JSX.Element {
   );
 }
 
-function Row({ payment }: OfPayment): JSX.Element {
-  const [colour, state] = badgeOf(payment);
-  const [icon, action] = actionOf(payment);
+function Row({ payment }: PaymentProps): JSX.Element {
+  const [colour, state] = getStatusBadge(payment);
+  const [icon, action] = getRowAction(payment);
   const { paymentId, completedAt } = payment;
   return (
     <tr role="row">
-      <th role="rowheader" scope="row">{bought(payment)}</th>
+      <th role="rowheader" scope="row">{describePurchase(payment)}</th>
       <td role="cell">
         <span class={`badge ${colour}`}>{state}</span>
       </td>
-      <td role="cell">{when(completedAt ?? payment.createdAt)}</td>
-      <td role="cell">{operatorOf(payment)}</td>
+      <td role="cell">{shortDate(completedAt ?? payment.createdAt)}</td>
+      <td role="cell">{getProviderName(payment)}</td>
       <td role="cell" class="num">{money(payment.amountXaf, payment.currency)}</td>
       <td role="cell" class="num">
         <Link class="button plain" href={`/payment/${paymentId}${completedAt ? "/receipt" : ""}`}>
@@ -158,16 +167,16 @@ function Row({ payment }: OfPayment): JSX.Element {
   );
 }
 
-function actionOf(payment: PaymentRecord): [icon: string, action: string] {
-  if (isGiftToSend(payment)) return ["share", t("Send gift")];
+function getRowAction(payment: PaymentRecord): [icon: string, action: string] {
+  if (isUnusedGift(payment)) return ["share", t("Send gift")];
   return payment.completedAt ? ["print", t("Receipt")] : ["info", t("Details")];
 }
 
-function badgeOf(payment: PaymentRecord): [colour: string, state: string] {
+function getStatusBadge(payment: PaymentRecord): [colour: string, state: string] {
   if (payment.isUnclear) return ["warn", t("unconfirmed")];
   if (isTransfer(payment) && payment.status === "pending") return ["warn", t("payment due")];
   if (isOpen(payment)) return ["busy", t("pending")];
-  if (isGiftToSend(payment)) return ["busy", t("not used yet")];
+  if (isUnusedGift(payment)) return ["busy", t("not used yet")];
   if (payment.status === "completed") return ["ok", t(payment.isGift ? "used" : "paid")];
   return [
     "",

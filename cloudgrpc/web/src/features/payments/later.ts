@@ -3,4 +3,4 @@ export { GiftPage } from "./accept_gift.tsx";
 export { BuyPage } from "./buy.tsx";
 export { History, Prices, UnfinishedPayments } from "./history.tsx";
 export { PaymentPage } from "./payment.tsx";
-export { Sources } from "./sources.tsx";
+export { Sources } from "./quota_breakdown.tsx";

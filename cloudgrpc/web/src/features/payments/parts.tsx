@@ -1,22 +1,22 @@
 /** Components and helpers shared by the purchase steps. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { day, lasting, money, size, time } from "../../lib/format.ts";
+import { day, money, planLength, size, time } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
-import { OPERATORS } from "../../lib/mobile_money.ts";
+import { MOBILE_MONEY_NAMES } from "../../lib/mobile_money.ts";
 import { address, pathTo } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer, PaymentRecord } from "../../lib/rpc_types.ts";
 import { account } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { grouped } from "./phone.ts";
+import { formatPhoneNumber } from "./phone.ts";
 
-export interface OfPayment {
+export interface PaymentProps {
   payment: PaymentRecord;
 }
 
-export function more({ storageBytes, days }: { storageBytes?: string | number; days?: number }): string {
-  return t(days ? "{size} for {time}" : "{size} more", { size: size(storageBytes), time: lasting(days) });
+export function describeStorage({ storageBytes, days }: { storageBytes?: string | number; days?: number }): string {
+  return t(days ? "{size} for {time}" : "{size} more", { size: size(storageBytes), time: planLength(days) });
 }
 
 /** The gift option is stored in the URL so that it survives reloading and going back. */
@@ -33,25 +33,25 @@ export function pathToBuy(tierId: string, quantity = 1, isGift = isBuyingGift())
   return pathTo([tierId], "/buy") + (query && `?${query}`);
 }
 
-export function isGiftToSend({ isGift, isGiftUsed, status }: PaymentRecord): boolean {
+export function isUnusedGift({ isGift, isGiftUsed, status }: PaymentRecord): boolean {
   return !!isGift && !isGiftUsed && status === "completed";
 }
 
 /** Describe what a payment buys. */
-export function bought(payment: PaymentRecord): string {
-  return payment.isGift ? t("Gift: {storage}", { storage: more(payment) }) : more(payment);
+export function describePurchase(payment: PaymentRecord): string {
+  return payment.isGift ? t("Gift: {storage}", { storage: describeStorage(payment) }) : describeStorage(payment);
 }
 
 export function isVoucher({ provider }: { provider?: string }): boolean {
   return provider === "voucher";
 }
 
-export function operatorOf({ provider = "", placeName }: { provider?: string; placeName?: string }): string {
+export function getProviderName({ provider = "", placeName }: { provider?: string; placeName?: string }): string {
   if (placeName) return placeName;
-  return isVoucher({ provider }) ? t("Voucher") : OPERATORS[provider] ?? provider;
+  return isVoucher({ provider }) ? t("Voucher") : MOBILE_MONEY_NAMES[provider] ?? provider;
 }
 
-export function Dot({ provider }: { provider?: string }): JSX.Element {
+export function ProviderDot({ provider }: { provider?: string }): JSX.Element {
   return <span class={`brand-dot ${provider === "mtn_momo" ? "mtn" : "orange"}`} />;
 }
 
@@ -82,7 +82,7 @@ export function Title({ children }: { children: string }): JSX.Element {
   return <h1 class="title" tabIndex={-1} ref={heading}>{children}</h1>;
 }
 
-export function WaitLine({ children }: { children: ComponentChildren }): JSX.Element {
+export function WaitingMessage({ children }: { children: ComponentChildren }): JSX.Element {
   return (
     <p class="wait-line">
       <Icon name="clock" />
@@ -91,7 +91,7 @@ export function WaitLine({ children }: { children: ComponentChildren }): JSX.Ele
   );
 }
 
-export function DoNotPay(): JSX.Element {
+export function DoNotPayAgainWarning(): JSX.Element {
   return (
     <div class="note warn" role="alert">
       <Icon name="warning" />
@@ -102,7 +102,7 @@ export function DoNotPay(): JSX.Element {
   );
 }
 
-export function OpenNote({ text, href }: { text: string; href: string }): JSX.Element {
+export function OpenPaymentNote({ text, href }: { text: string; href: string }): JSX.Element {
   return (
     <div class="note warn">
       <Icon name="clock" />
@@ -116,7 +116,7 @@ export function OpenPayments({ offer }: { offer: Offer }): JSX.Element {
   return (
     <>
       {offer.tiers?.filter((tier) => tier.openPaymentId).map(({ openPaymentId: id, title }) => (
-        <OpenNote
+        <OpenPaymentNote
           key={id}
           href={`/payment/${id}`}
           text={t("Your payment for “{name}” is still pending.", { name: title ?? "" })}
@@ -147,72 +147,72 @@ export function ModeNote({ mode }: { mode?: string }): JSX.Element | null {
   );
 }
 
-export function Facts({ payment }: OfPayment): JSX.Element {
+export function PaymentDetails({ payment }: PaymentProps): JSX.Element {
   const { completedAt, createdAt = "", refundedAt, transactionRef, validFrom, validUntil } = payment;
   const at = new Date(completedAt ?? createdAt);
   return (
     <div class="receipt">
       {completedAt && <div class="band" />}
       <dl class="facts">
-        {payment.receiptNumber && <Fact name={t("Receipt number")}>{payment.receiptNumber}</Fact>}
+        {payment.receiptNumber && <DetailRow name={t("Receipt number")}>{payment.receiptNumber}</DetailRow>}
         {/* Translators: A label on a receipt, followed by the item bought. */}
-        <Fact name={t("For")}>{bought(payment)}</Fact>
+        <DetailRow name={t("For")}>{describePurchase(payment)}</DetailRow>
         {validFrom && validUntil && (
-          <Fact name={t("Period")}>
+          <DetailRow name={t("Period")}>
             {t("from {from} to {until}", { from: day(validFrom), until: day(validUntil) })}
-          </Fact>
+          </DetailRow>
         )}
-        <Fact name={t("Amount")}>{money(payment.amountXaf, payment.currency)}</Fact>
-        <Fact name={t(completedAt ? "Paid with" : "Number")}>
-          {!isVoucher(payment) && !payment.placeName && <Dot provider={payment.provider} />}
-          {operatorOf(payment)}
-          {payment.phoneNumber && `, ${grouped(payment.phoneNumber)}`}
+        <DetailRow name={t("Amount")}>{money(payment.amountXaf, payment.currency)}</DetailRow>
+        <DetailRow name={t(completedAt ? "Paid with" : "Number")}>
+          {!isVoucher(payment) && !payment.placeName && <ProviderDot provider={payment.provider} />}
+          {getProviderName(payment)}
+          {payment.phoneNumber && `, ${formatPhoneNumber(payment.phoneNumber)}`}
           {payment.placeNumber && `, ${payment.placeNumber}`}
-        </Fact>
+        </DetailRow>
         {payment.claimedAt && payment.operatorReference && (
-          <Fact name={t("Transaction ID")}>
+          <DetailRow name={t("Transaction ID")}>
             <span class="mono">{payment.operatorReference}</span>
-          </Fact>
+          </DetailRow>
         )}
-        <Fact name={t("Date")}>{day(at)}, {time(at)}</Fact>
+        <DetailRow name={t("Date")}>{day(at)}, {time(at)}</DetailRow>
         {refundedAt && (
-          <Fact name={t("Refunded")}>
+          <DetailRow name={t("Refunded")}>
             {day(refundedAt)}
             <br />
             <bdi>{payment.refundReason}</bdi>
-          </Fact>
+          </DetailRow>
         )}
         {completedAt && (
-          <Fact name={t("Account")}>
+          <DetailRow name={t("Account")}>
             <bdi>{account.value?.fullName}</bdi>
             <br />
             {account.value?.email}
-          </Fact>
+          </DetailRow>
         )}
         {completedAt && payment.sellerName && (
-          <Fact name={t("Seller")}>
+          <DetailRow name={t("Seller")}>
             <bdi>{payment.sellerName}</bdi>
             <br />
             <bdi>{payment.sellerAddress}</bdi>
-          </Fact>
+          </DetailRow>
         )}
-        {completedAt && payment.sellerTaxId && <Fact name={t("Tax number")}>{payment.sellerTaxId}</Fact>}
-        <Fact name={t("Reference")}>
+        {completedAt && payment.sellerTaxId && <DetailRow name={t("Tax number")}>{payment.sellerTaxId}</DetailRow>}
+        <DetailRow name={t("Reference")}>
           <span class="mono groups">
             {payment.paymentId?.match(/.{8}/g)?.map((group, at) => <span key={at}>{group}</span>)}
           </span>
-        </Fact>
+        </DetailRow>
         {transactionRef && (
-          <Fact name="Campay">
+          <DetailRow name="Campay">
             <span class="mono">{transactionRef}</span>
-          </Fact>
+          </DetailRow>
         )}
       </dl>
     </div>
   );
 }
 
-function Fact({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
+function DetailRow({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
   return (
     <>
       <dt>{name}</dt>

@@ -8,38 +8,38 @@ import { t } from "../../lib/language.ts";
 import { address } from "../../lib/router.ts";
 import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
 import { refreshPurchases } from "../../lib/session.ts";
-import { Failed, Waiting } from "../../ui/answers.tsx";
+import { LoadError, Waiting } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
-import { ask } from "../../ui/dialogs.tsx";
-import { useWork } from "../../ui/forms.ts";
+import { confirmAction } from "../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { typed } from "./buy.tsx";
+import { enteredNumber } from "./buy.tsx";
 import {
   callOnce,
-  ENDED_POLL_MS,
-  endsSoon,
-  isLost,
+  canFinishSoon,
+  isConnectionError,
   isOpen,
   isTransfer,
   POLL_MS,
   readPayment,
+  SLOW_POLL_MS,
   usePolling,
 } from "./calls.ts";
-import { typedNumbers } from "./order.ts";
+import { enteredNumbers } from "./order.ts";
 import {
   BackToFiles,
-  DoNotPay,
-  Facts,
+  DoNotPayAgainWarning,
+  getProviderName,
   ModeNote,
-  type OfPayment,
-  operatorOf,
   pathToBuy,
+  PaymentDetails,
+  type PaymentProps,
   Step,
   Title,
-  WaitLine,
+  WaitingMessage,
 } from "./parts.tsx";
-import { grouped } from "./phone.ts";
+import { formatPhoneNumber } from "./phone.ts";
 import { Receipt } from "./receipt.tsx";
 import { failureText } from "./texts.ts";
 import { Transfer } from "./transfer.tsx";
@@ -68,7 +68,7 @@ function Payment({ id }: { id: string }): JSX.Element {
   // Money may still arrive for a payment that failed or was cancelled.
   usePolling(
     look,
-    isUnknown || payment?.completedAt ? 0 : !payment || error || endsSoon(payment) ? POLL_MS : ENDED_POLL_MS,
+    isUnknown || payment?.completedAt ? 0 : !payment || error || canFinishSoon(payment) ? POLL_MS : SLOW_POLL_MS,
   );
   useEffect(() => {
     if (payment?.completedAt) refreshPurchases();
@@ -86,8 +86,8 @@ function Payment({ id }: { id: string }): JSX.Element {
     return error
       ? (
         <>
-          <DoNotPay />
-          <Failed error={error} retry={look} />
+          <DoNotPayAgainWarning />
+          <LoadError error={error} retry={look} />
         </>
       )
       : <Waiting />;
@@ -113,39 +113,39 @@ function Payment({ id }: { id: string }): JSX.Element {
         {isTransfer(payment)
           ? <Transfer payment={payment} look={look} />
           : payment.isUnclear
-          ? <Unclear payment={payment} at={at!} />
+          ? <UnclearPayment payment={payment} at={at!} />
           : payment.status === "pending"
-          ? <Unsent payment={payment} />
+          ? <UnsentPayment payment={payment} />
           : isOpen(payment)
           ? <Confirm payment={payment} />
-          : <Unpaid payment={payment} />}
+          : <FailedPayment payment={payment} />}
         {isOpen(payment) && <Cancel payment={payment} look={look} />}
       </section>
     </>
   );
 }
 
-function phoneOf({ payment }: OfPayment): string {
-  return grouped(typedNumbers.get(payment.requestId) ?? payment.phoneNumber ?? "");
+function formatPayerPhone({ payment }: PaymentProps): string {
+  return formatPhoneNumber(enteredNumbers.get(payment.requestId) ?? payment.phoneNumber ?? "");
 }
 
-function Unsent({ payment }: OfPayment): JSX.Element {
+function UnsentPayment({ payment }: PaymentProps): JSX.Element {
   return (
     <>
       {/* Translators: {operator} is a mobile network, such as MTN. */}
-      <Title>{t("Contacting {operator}…", { operator: operatorOf(payment) })}</Title>
-      <WaitLine>
+      <Title>{t("Contacting {operator}…", { operator: getProviderName(payment) })}</Title>
+      <WaitingMessage>
         {t("The payment request hasn't been sent to your phone yet. If it's taking too long, cancel and start again.")}
-      </WaitLine>
+      </WaitingMessage>
     </>
   );
 }
 
-function Confirm({ payment }: OfPayment): JSX.Element {
+function Confirm({ payment }: PaymentProps): JSX.Element {
   const { ussdCode = "" } = payment;
   const facts = {
-    operator: operatorOf(payment),
-    phone: phoneOf({ payment }),
+    operator: getProviderName(payment),
+    phone: formatPayerPhone({ payment }),
     amount: money(payment.amountXaf, payment.currency),
   };
   return (
@@ -168,7 +168,7 @@ function Confirm({ payment }: OfPayment): JSX.Element {
           {t("Dial")}
         </a>
       </div>
-      <WaitLine>{t("Waiting for your confirmation")}</WaitLine>
+      <WaitingMessage>{t("Waiting for your confirmation")}</WaitingMessage>
       <p class="hint">
         {t(
           payment.isGift
@@ -184,10 +184,10 @@ function Confirm({ payment }: OfPayment): JSX.Element {
 /**
  * Deliberately offers no way to pay. If Campay knows the payment but its status is unclear, an admin has to check it.
  */
-function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
+function UnclearPayment({ payment, at }: PaymentProps & { at: Date }): JSX.Element {
   return (
     <>
-      <DoNotPay />
+      <DoNotPayAgainWarning />
       <Title>
         {t(
           payment.transactionRef
@@ -200,7 +200,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
           <p>
             {t(
               "No storage has been added yet because {operator} hasn't sent a response that matches your order. If you were charged, send the reference below to the admin.",
-              { operator: operatorOf(payment) },
+              { operator: getProviderName(payment) },
             )}
           </p>
         )
@@ -208,7 +208,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
           <>
             <p>
               {t("{operator} hasn't responded yet. We'll keep checking and show the result on this page.", {
-                operator: operatorOf(payment),
+                operator: getProviderName(payment),
               })}
             </p>
             <ul class="plain-list">
@@ -223,32 +223,32 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
             </ul>
           </>
         )}
-      <Facts payment={payment} />
+      <PaymentDetails payment={payment} />
       <Contact />
-      <WaitLine>{t("Last checked at {time}", { time: time(at) })}</WaitLine>
+      <WaitingMessage>{t("Last checked at {time}", { time: time(at) })}</WaitingMessage>
       <BackToFiles />
     </>
   );
 }
 
-function Unpaid({ payment }: OfPayment): JSX.Element {
-  const [title, text] = failureText(payment, phoneOf({ payment }));
+function FailedPayment({ payment }: PaymentProps): JSX.Element {
+  const [title, text] = failureText(payment, formatPayerPhone({ payment }));
   const again = pathToBuy(payment.tierId!, payment.quantity, payment.isGift);
   return (
     <>
       <Title>{title}</Title>
       <p>{text}</p>
       {payment.transactionRef && <p>{t("If the payment arrives later, the storage will still be added.")}</p>}
-      <Facts payment={payment} />
+      <PaymentDetails payment={payment} />
       <Link class="button main wide" href={again}>{t("Try again")}</Link>
-      <Link class="button wide" href={again} onClick={() => typed.value = ""}>{t("Use another number")}</Link>
+      <Link class="button wide" href={again} onClick={() => enteredNumber.value = ""}>{t("Use another number")}</Link>
     </>
   );
 }
 
-function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): JSX.Element {
+function Cancel({ payment, look }: PaymentProps & { look: () => Promise<void> }): JSX.Element {
   const { paymentId } = payment;
-  const work = useWork();
+  const work = useAsyncAction();
   const cancel = async () => {
     const text = isTransfer(payment)
       ? t("If you've already sent the money, don't cancel. Cancelling won't refund your payment.")
@@ -256,7 +256,12 @@ function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): J
         "If you've already confirmed the payment on your phone, don't cancel. If you start a new purchase, you'll pay twice.",
       );
     if (
-      !await ask({ title: t("Cancel this purchase?"), text, button: t("Cancel purchase"), back: t("Keep purchase") })
+      !await confirmAction({
+        title: t("Cancel this purchase?"),
+        text,
+        button: t("Cancel purchase"),
+        back: t("Keep purchase"),
+      })
     ) {
       return;
     }
@@ -269,7 +274,7 @@ function Cancel({ payment, look }: OfPayment & { look: () => Promise<void> }): J
       </button>
       {!!work.error && (
         <p class="error" role="alert">
-          {isLost(work.error)
+          {isConnectionError(work.error)
             ? t("The server didn't respond. The purchase may still be pending.")
             : errorText(work.error)}
         </p>

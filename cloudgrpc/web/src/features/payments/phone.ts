@@ -2,13 +2,13 @@
 import type { GetStorageTiersResponse } from "../../lib/rpc_types.ts";
 
 /** Return the nine digits of a phone number in any common format, or "" if it's invalid. */
-export function localNumber(typed: string): string {
+export function parseLocalNumber(typed: string): string {
   const plain = typed.normalize("NFKC").replace(/[\s()./\p{Pd}\p{Cf}]/gu, "");
   return /^(?:tel:)?(?:\+|00)?(?:237)?(6\d{8})$/.exec(plain)?.[1] ?? "";
 }
 
 /** Return a nine-digit number's mobile network, or "", using the gateway's prefixes (such as "67" and "650-654"). */
-export function providerOf(local: string, offer: GetStorageTiersResponse): string {
+export function detectProvider(local: string, offer: GetStorageTiersResponse): string {
   const fits = (range: string) => {
     const [first, last = first] = range.split("-");
     const start = local.slice(0, first.length);
@@ -18,6 +18,6 @@ export function providerOf(local: string, offer: GetStorageTiersResponse): strin
 }
 
 /** Format a number as 670 00 00 01, even if some digits are masked. */
-export function grouped(number: string): string {
+export function formatPhoneNumber(number: string): string {
   return number.slice(-9).replace(/(...)(..)(..)(..)/, "$1\u00a0$2\u00a0$3\u00a0$4");
 }

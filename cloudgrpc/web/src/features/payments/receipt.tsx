@@ -7,12 +7,14 @@ import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { PasskeyOffer } from "../passkeys/index.ts";
 import { GiftState } from "./gift.tsx";
-import { Facts, isGiftToSend, isVoucher, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
+import { isUnusedGift, isVoucher, ModeNote, PaymentDetails, type PaymentProps, Step, Title } from "./parts.tsx";
 
 /**
  * `newQuota` is set when this is the last step of a purchase. `isLate` means the page had shown the payment as unpaid.
  */
-export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {
+export function Receipt(
+  { payment, newQuota, isLate }: PaymentProps & { newQuota: string; isLate: boolean },
+): JSX.Element {
   const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
   const thanks = isLate ? msg("Your payment went through after all.") : msg("Thank you. We've received your payment.");
   const surplus = (payment.receivedAmount ?? 0) - (payment.amountXaf ?? 0);
@@ -42,10 +44,10 @@ export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: s
             })}
           </p>
         )}
-        <Facts payment={payment} />
+        <PaymentDetails payment={payment} />
         <ModeNote mode={payment.mode} />
         <div class="buttons">
-          <Link class={isGiftToSend(payment) ? "button" : "button main"} href="/">{t("Back to my files")}</Link>
+          <Link class={isUnusedGift(payment) ? "button" : "button main"} href="/">{t("Back to my files")}</Link>
           <button type="button" class="button" onClick={() => print()}>
             <Icon name="print" />
             {t("Print or save")}

@@ -3,23 +3,23 @@ import type { JSX } from "preact";
 import { day, money, size } from "../../lib/format.ts";
 import { msg, plural, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { go } from "../../lib/router.ts";
+import { navigate } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
 import { serverNow } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { IconButton } from "../../ui/parts.tsx";
-import { recentPayments } from "./calls.ts";
-import { type Choice, forecast, maxQuantity } from "./choices.ts";
-import { isBuyingGift, more, pathToBuy, pathToTiers } from "./parts.tsx";
+import { fetchRecentPayments } from "./calls.ts";
+import { type Choice, forecastPeriod, maxQuantity } from "./tier_selection.ts";
+import { describeStorage, isBuyingGift, pathToBuy, pathToTiers } from "./parts.tsx";
 
-export function Summary({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element {
+export function OrderSummary({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element {
   const { tier, quantity } = choice;
-  const change = (by: number) => go(pathToBuy(tier.tierId!, quantity + by), { replace: true });
+  const change = (by: number) => navigate(pathToBuy(tier.tierId!, quantity + by), { replace: true });
   return (
     <div class="stack near">
       <dl class="facts total">
         <dt>
-          {more(choice)} · <Link href={pathToTiers()}>{t("Change")}</Link>
+          {describeStorage(choice)} · <Link href={pathToTiers()}>{t("Change")}</Link>
         </dt>
         <dd class="num">
           <b>{money(choice.priceXaf, choice.tier.currency)}</b>
@@ -46,9 +46,9 @@ export function Summary({ choice, offer }: { choice: Choice; offer: Offer }): JS
 }
 
 function Period({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element {
-  const isCredited = forecast(choice, offer, [], serverNow()).replaced.length > 0;
-  const payments = useLoaded(() => isCredited ? recentPayments() : Promise.resolve([]), isCredited).data;
-  const { begins, from, until, creditedDays } = forecast(choice, offer, payments ?? [], serverNow());
+  const isCredited = forecastPeriod(choice, offer, [], serverNow()).replaced.length > 0;
+  const payments = useLoaded(() => isCredited ? fetchRecentPayments() : Promise.resolve([]), isCredited).data;
+  const { begins, from, until, creditedDays } = forecastPeriod(choice, offer, payments ?? [], serverNow());
   const facts = { from: day(from), until: day(until), size: size(offer.plan?.storageBytes), n: creditedDays };
   const sentences = {
     "now": isCredited

@@ -5,7 +5,7 @@ import { duration } from "../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../lib/language.ts";
 import type { PaymentFailures, PaymentRecord, StorageTier } from "../../lib/rpc_types.ts";
 
-const REFUSALS: Record<string, Message> = {
+const REJECTION_MESSAGES: Record<string, Message> = {
   phone_wrong: msg("That isn't an MTN or Orange number in Cameroon."),
   operator_wrong: msg("This number doesn't belong to the selected mobile network. Try again."),
   price_changed: msg("The price has changed. Check the new price before you pay."),
@@ -15,11 +15,13 @@ const REFUSALS: Record<string, Message> = {
   place_unknown: msg("The available payment methods have changed. Choose how to pay again."),
   sold_out: msg("That much storage isn't available right now. Choose a smaller amount or try again later."),
 };
-const UNREACHED = msg("We couldn't reach the mobile money service. You weren't charged. Try again in a few minutes.");
+const SERVICE_UNREACHABLE = msg(
+  "We couldn't reach the mobile money service. You weren't charged. Try again in a few minutes.",
+);
 /**
  * The message for each failure code. For null, the raw reason is shown, and we don't claim that nothing was charged.
  */
-const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] | null> = {
+const FAILURE_MESSAGES: Record<keyof PaymentFailures, [text: Message, title?: Message] | null> = {
   no_money: [
     msg("You weren't charged. Top up your balance or pay with another number."),
     msg("Not enough money on {phone}"),
@@ -27,8 +29,8 @@ const FAILURES: Record<keyof PaymentFailures, [text: Message, title?: Message] |
   declined: [msg("You declined the payment on your phone. You weren't charged.")],
   unconfirmed: [msg("The payment wasn't confirmed on your phone.")],
   throttled: [msg("Too many requests. You weren't charged. Try again in a few minutes.")],
-  unreached: [UNREACHED],
-  never_sent: [UNREACHED],
+  unreached: [SERVICE_UNREACHABLE],
+  never_sent: [SERVICE_UNREACHABLE],
   bad_phone: [msg("That isn't an MTN or Orange number in Cameroon.")],
   bad_amount: null,
   refused: null,
@@ -51,29 +53,29 @@ const DEFAULT_DESCRIPTIONS = [
 ];
 
 /** Return a tier's description. The admin can edit it, so it's only translated if it's still a default. */
-export function described({ plainDescription: description, title = "" }: StorageTier): string {
+export function tierDescription({ plainDescription: description, title = "" }: StorageTier): string {
   const unchanged = DEFAULT_DESCRIPTIONS.find(({ english }) => english === description);
   return unchanged ? translate(unchanged) : description ?? title;
 }
 
 /** Explain why the payment couldn't be started. */
-export function refusalText(error: unknown): string {
-  return `${whyRefused(error)} ${t("You weren't charged.")}`;
+export function rejectionText(error: unknown): string {
+  return `${rejectionReason(error)} ${t("You weren't charged.")}`;
 }
 
-function whyRefused(error: unknown): string {
+function rejectionReason(error: unknown): string {
   if (!(error instanceof ApiError) || error.isOffline) return t("Your order didn't reach the server.");
   const { code, facts } = error;
   if (code === "too_many_payments") {
     return t("Too many attempts. Try again in {time}.", { time: duration(Number(facts.seconds)) });
   }
-  return REFUSALS[code] ? translate(REFUSALS[code]) : errorText(error);
+  return REJECTION_MESSAGES[code] ? translate(REJECTION_MESSAGES[code]) : errorText(error);
 }
 
 /** Return the title and message for a failed or cancelled payment. */
 export function failureText({ status, reason = "", failure }: PaymentRecord, phone: string): [string, string] {
   if (status === "cancelled") return [t("Purchase cancelled"), t("Don't confirm the payment on your phone.")];
-  const [text, title = msg("Payment not completed")] = FAILURES[failure?.code as keyof PaymentFailures] ?? [];
+  const [text, title = msg("Payment not completed")] = FAILURE_MESSAGES[failure?.code as keyof PaymentFailures] ?? [];
   return text
     ? [translate(title, { phone }), translate(text)]
     : [t("No storage was added"), t("Reason: {reason}", { reason })];

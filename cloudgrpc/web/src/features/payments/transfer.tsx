@@ -7,20 +7,29 @@ import { t } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
 import { refreshPurchases } from "../../lib/session.ts";
-import { Shown } from "../../ui/answers.tsx";
+import { Shown } from "../../ui/loading_states.tsx";
 import { Contact } from "../../ui/brand.tsx";
 import { Copyable } from "../../ui/copyable.tsx";
-import { submitted, useWork } from "../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
-import { BackToFiles, bought, DoNotPay, Facts, type OfPayment, pathToBuy, Title, WaitLine } from "./parts.tsx";
+import {
+  BackToFiles,
+  describePurchase,
+  DoNotPayAgainWarning,
+  pathToBuy,
+  PaymentDetails,
+  type PaymentProps,
+  Title,
+  WaitingMessage,
+} from "./parts.tsx";
 
 /** The gateway's length limits for a claim's text and payer. */
-const TEXT_LETTERS = 1000;
-const PAYER_LETTERS = 60;
+const MAX_TEXT_LENGTH = 1000;
+const MAX_PAYER_LENGTH = 60;
 
-interface Props extends OfPayment {
+interface Props extends PaymentProps {
   /** Reload the payment. */
   look: () => Promise<void>;
 }
@@ -28,7 +37,7 @@ interface Props extends OfPayment {
 export function Transfer({ payment, look }: Props): JSX.Element {
   if (payment.status === "pending") return <Send payment={payment} look={look} />;
   if (payment.status === "processing") return <Waiting payment={payment} look={look} />;
-  return <Ended payment={payment} look={look} />;
+  return <UnsuccessfulTransfer payment={payment} look={look} />;
 }
 
 function Send({ payment, look }: Props): JSX.Element {
@@ -38,7 +47,7 @@ function Send({ payment, look }: Props): JSX.Element {
     <>
       <div>
         <Title>{t("Send {amount}", { amount: money(payment.amountXaf, payment.currency) })}</Title>
-        <p class="quiet">{bought(payment)} · {payment.placeName}</p>
+        <p class="quiet">{describePurchase(payment)} · {payment.placeName}</p>
       </div>
       <Shown of={offer}>
         {({ places = [] }) => {
@@ -82,7 +91,9 @@ function Waiting({ payment, look }: Props): JSX.Element {
   return (
     <>
       <Title>{t("Waiting for the admin to confirm")}</Title>
-      <WaitLine>{t("The admin will check that your payment has arrived. This can take a few hours.")}</WaitLine>
+      <WaitingMessage>
+        {t("The admin will check that your payment has arrived. This can take a few hours.")}
+      </WaitingMessage>
       <p>
         {t(
           payment.isGift
@@ -90,8 +101,8 @@ function Waiting({ payment, look }: Props): JSX.Element {
             : "You can close this page. Once your payment is confirmed, we'll email you and add the storage automatically.",
         )}
       </p>
-      <DoNotPay />
-      <Facts payment={payment} />
+      <DoNotPayAgainWarning />
+      <PaymentDetails payment={payment} />
       <details key={payment.operatorReference}>
         <summary>
           {t(payment.operatorReference ? "Edit transaction ID" : "Edit number or add transaction ID")}
@@ -105,13 +116,13 @@ function Waiting({ payment, look }: Props): JSX.Element {
 }
 
 /** Show a rejected or cancelled transfer. It can be claimed again unless the admin is refunding it. */
-function Ended({ payment, look }: Props): JSX.Element {
+function UnsuccessfulTransfer({ payment, look }: Props): JSX.Element {
   const isRefused = payment.status === "failed";
   return (
     <>
       <Title>{t(isRefused ? "Your payment wasn't confirmed" : "Purchase cancelled")}</Title>
-      {isRefused && <p>{whyRefused(payment)}</p>}
-      <Facts payment={payment} />
+      {isRefused && <p>{rejectionReason(payment)}</p>}
+      <PaymentDetails payment={payment} />
       {!payment.receivedAmount && (
         <>
           <p>
@@ -130,7 +141,7 @@ function Ended({ payment, look }: Props): JSX.Element {
   );
 }
 
-function whyRefused({ failure, reason = "", receivedAmount, currency }: PaymentRecord): string {
+function rejectionReason({ failure, reason = "", receivedAmount, currency }: PaymentRecord): string {
   if (failure?.code === "not_in_statement") return t("The admin hasn't received this payment.");
   if (failure?.code === "used_by_another") return t("This transaction was already used for another purchase.");
   if (failure?.code !== "money_returned") return t("Reason: {reason}", { reason });
@@ -139,7 +150,7 @@ function whyRefused({ failure, reason = "", receivedAmount, currency }: PaymentR
 }
 
 function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const [hasNoId, setHasNoId] = useState(!!payment.claimedAt && !payment.operatorReference);
   const isNumberWrong = isError(work.error, "phone_wrong");
   const claim = async ({ text, payer }: Record<string, string>) => {
@@ -149,7 +160,7 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
     scrollTo(0, 0);
   };
   return (
-    <form class="stack near" onSubmit={submitted((fields) => work.run(() => claim(fields)))}>
+    <form class="stack near" onSubmit={submitHandler((fields) => work.run(() => claim(fields)))}>
       {!hasNoId && (
         <div class="field">
           <label for="transaction">{t("Transaction ID or confirmation SMS")}</label>
@@ -158,7 +169,7 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
             id="transaction"
             name="text"
             rows={3}
-            maxLength={TEXT_LETTERS}
+            maxLength={MAX_TEXT_LENGTH}
             required
             autocomplete="off"
             spellcheck={false}
@@ -182,7 +193,7 @@ function ClaimForm({ payment, look, button }: Props & { button: string }): JSX.E
           name="payer"
           inputMode={hasNoId ? "tel" : "text"}
           required={hasNoId}
-          maxLength={PAYER_LETTERS}
+          maxLength={MAX_PAYER_LENGTH}
           defaultValue={payment.payer}
           aria-invalid={isNumberWrong}
           aria-describedby="claim-error"

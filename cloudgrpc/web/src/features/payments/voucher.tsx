@@ -1,29 +1,29 @@
 /** Preview a voucher, then redeem it. Retrying is safe, so a lost response needs no special handling. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { day, lasting, size } from "../../lib/format.ts";
+import { day, planLength, size } from "../../lib/format.ts";
 import { t } from "../../lib/language.ts";
-import { go } from "../../lib/router.ts";
+import { navigate } from "../../lib/router.ts";
 import type { PreviewVoucherResponse } from "../../lib/rpc_types.ts";
-import { submitted, useWork } from "../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../ui/forms.ts";
 import { FieldError } from "../../ui/parts.tsx";
 import { callOnce } from "./calls.ts";
 
 export function Voucher(): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const [preview, setPreview] = useState<PreviewVoucherResponse & { code: string }>();
   const redeem = async (code: string) => {
     if (preview?.code !== code) {
       const found = await callOnce("PaymentService/PreviewVoucher", { code });
-      return found.paymentId ? go(`/payment/${found.paymentId}`) : setPreview({ ...found, code });
+      return found.paymentId ? navigate(`/payment/${found.paymentId}`) : setPreview({ ...found, code });
     }
     const { payment } = await callOnce("PaymentService/RedeemVoucher", { code });
-    go(`/payment/${payment!.paymentId}`);
+    navigate(`/payment/${payment!.paymentId}`);
   };
   return (
     <details>
       <summary>{t("I have a voucher")}</summary>
-      <form class="stack near voucher" onSubmit={submitted(({ code }) => work.run(() => redeem(code)))}>
+      <form class="stack near voucher" onSubmit={submitHandler(({ code }) => work.run(() => redeem(code)))}>
         <div class="field">
           <label for="voucher">{t("Voucher code")}</label>
           <input
@@ -55,7 +55,7 @@ export function VoucherEffect({ preview }: { preview: PreviewVoucherResponse }):
   return (
     <>
       <p>
-        <b>{tierName}</b> · {size(storageBytes)} · {lasting(days)}
+        <b>{tierName}</b> · {size(storageBytes)} · {planLength(days)}
       </p>
       {periods && <p class="small">{t("After redeeming, you'll have:")}</p>}
       {periods?.map(({ storageBytes, validFrom, validUntil }) => (

@@ -4,11 +4,11 @@ import { useRef, useState } from "preact/hooks";
 import { t } from "../../lib/language.ts";
 import { Icon } from "../../ui/parts.tsx";
 import { monthName } from "./dates.ts";
-import { fromTrack, type Layout, onTrack, placeAt, trackOf } from "./layout.ts";
+import { anchorAt, type Layout, offsetToTrack, trackPositions, trackToOffset } from "./layout.ts";
 import type { Scrolling } from "./scrolling.ts";
 
 const YEAR_GAP = .05; // fraction of the track, so year labels don't overlap
-const STEPS: Record<string, number> = {
+const MONTHS_PER_KEY: Record<string, number> = {
   ArrowDown: 1,
   ArrowUp: -1,
   PageDown: 12,
@@ -17,14 +17,14 @@ const STEPS: Record<string, number> = {
   Home: -Infinity,
 };
 
-export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
+export function TimelineHandle({ layout, y, screen, jump }: Scrolling): JSX.Element {
   const track = useRef<HTMLDivElement>(null);
   const [held, setHeld] = useState<number | undefined>(undefined);
   const grip = useRef(0);
   const { sections } = layout;
-  const { month } = placeAt(layout, held === undefined ? y : fromTrack(layout, held, screen));
+  const { month } = anchorAt(layout, held === undefined ? y : trackToOffset(layout, held, screen));
   const at = sections.findIndex(({ key }) => key === month);
-  const position = held ?? onTrack(layout, y);
+  const position = held ?? offsetToTrack(layout, y);
   // The track starts below any content above the photos, and doesn't move during a drag.
   const above = useRef(0);
   if (held === undefined) above.current = Math.max(0, innerHeight - screen - y);
@@ -36,7 +36,7 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
   const drag = (event: PointerEvent) => {
     const next = Math.max(0, Math.min(1, positionOf(event) - grip.current));
     setHeld(next);
-    jump(next ? fromTrack(layout, next, screen) : -screen);
+    jump(next ? trackToOffset(layout, next, screen) : -screen);
   };
   const down = (event: PointerEvent) => {
     track.current!.setPointerCapture(event.pointerId);
@@ -45,9 +45,9 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
     else drag(event);
   };
   const pressed = (event: KeyboardEvent) => {
-    if (!(event.key in STEPS)) return;
+    if (!(event.key in MONTHS_PER_KEY)) return;
     event.preventDefault();
-    jump(sections[Math.max(0, Math.min(sections.length - 1, at + STEPS[event.key]))].top);
+    jump(sections[Math.max(0, Math.min(sections.length - 1, at + MONTHS_PER_KEY[event.key]))].top);
   };
   return (
     <div
@@ -58,7 +58,7 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
       onPointerMove={(event) => held !== undefined && drag(event)}
       onLostPointerCapture={() => setHeld(undefined)}
     >
-      {yearsOf(layout).map(([year, begin]) => (
+      {yearLabels(layout).map(([year, begin]) => (
         <span key={year} class="year" aria-hidden="true" style={{ top: `${begin * 100}%` }}>{year}</span>
       ))}
       <div
@@ -82,8 +82,8 @@ export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
 }
 
 /** Return the year labels that fit beside the track, each with its starting position. */
-function yearsOf(layout: Layout): [string, number][] {
-  const [track, years] = [trackOf(layout), [] as [string, number][]];
+function yearLabels(layout: Layout): [string, number][] {
+  const [track, years] = [trackPositions(layout), [] as [string, number][]];
   for (const [at, { key }] of layout.sections.entries()) {
     const isNew = key.slice(0, 4) !== layout.sections[at - 1]?.key.slice(0, 4);
     if (isNew && track[at] >= (years.at(-1)?.[1] ?? -1) + YEAR_GAP) years.push([key.slice(0, 4), track[at]]);

@@ -1,25 +1,25 @@
 /** The Photos page: pictures and videos by date, from the user's own drive, a shared folder or a search. */
 import type { JSX } from "preact";
 import { isError } from "../../lib/api.ts";
-import { when } from "../../lib/format.ts";
+import { shortDate } from "../../lib/format.ts";
 import { plural, t } from "../../lib/language.ts";
-import { withoutMarks } from "../../lib/marks.ts";
+import { withoutMarks } from "../../lib/direction_marks.ts";
 import { LAST_BACKUP } from "../../lib/offline.ts";
-import { go, parse } from "../../lib/router.ts";
-import { Empty, Failed, Waiting } from "../../ui/answers.tsx";
+import { navigate, parse } from "../../lib/router.ts";
+import { Empty, LoadError, Waiting } from "../../ui/loading_states.tsx";
 import { Link } from "../../ui/link.tsx";
 import { openMenu } from "../../ui/menu.tsx";
 import { Icon, IconButton } from "../../ui/parts.tsx";
 import {
-  countOf,
+  countPhotos,
   HAS_MOUSE,
   listing,
+  parsePhotoFilter,
   type PhotoFilter,
-  photoFilterAt,
   refresh,
   selection,
   SelectionBar,
-  timelineAddress,
+  timelineUrl,
 } from "../files/index.ts";
 import { AddingBar, sharePhotos } from "../links/later.ts";
 import { OnThisDayRow, useEarlierDays } from "../on_this_day/later.ts";
@@ -29,15 +29,15 @@ import { Timeline } from "./timeline.tsx";
 
 export function PhotosPage(): JSX.Element {
   const { path, months, error } = listing.value;
-  const filter = photoFilterAt(path);
+  const filter = parsePhotoFilter(path);
   const albumId = parse(path).query.get("album") ?? "";
-  const count = months && countOf(months);
+  const count = months && countPhotos(months);
   const earlierDays = useEarlierDays();
   const shares = useSources();
   const isPicking = !!albumId || selection.value.picked.size > 0;
   return (
     <>
-      <Head filter={filter} count={count ?? 0} isChoosing={!!albumId} />
+      <PhotosHeader filter={filter} count={count ?? 0} isChoosing={!!albumId} />
       {shares && !filter.search && <Sources shares={shares} folderId={filter.folderId ?? ""} albumId={albumId} />}
       {isError(error, "not_found")
         ? (
@@ -46,7 +46,7 @@ export function PhotosPage(): JSX.Element {
           </Empty>
         )
         : error
-        ? <Failed error={error} retry={refresh} />
+        ? <LoadError error={error} retry={refresh} />
         : !months || !earlierDays || !shares
         ? <Waiting />
         : !count
@@ -63,7 +63,9 @@ export function PhotosPage(): JSX.Element {
   );
 }
 
-function Head({ filter, count, isChoosing }: { filter: PhotoFilter; count: number; isChoosing: boolean }): JSX.Element {
+function PhotosHeader(
+  { filter, count, isChoosing }: { filter: PhotoFilter; count: number; isChoosing: boolean },
+): JSX.Element {
   const title = filter.search ? withoutMarks(searchTitle(filter)) : t(isChoosing ? "Choose photos" : "Photos");
   const hasButtons = !isChoosing && !filter.search;
   const backedUpAt = hasButtons && localStorage.getItem(LAST_BACKUP);
@@ -75,17 +77,17 @@ function Head({ filter, count, isChoosing }: { filter: PhotoFilter; count: numbe
           <span class="quiet small">{t(plural("{n} photo or video", "{n} photos and videos"), { n: count })}</span>
         )}
       </div>
-      {hasButtons && <Buttons filter={filter} />}
-      {backedUpAt && <p class="hint backed-up">{t("Last backup: {when}", { when: when(backedUpAt) })}</p>}
+      {hasButtons && <HeaderButtons filter={filter} />}
+      {backedUpAt && <p class="hint backed-up">{t("Last backup: {when}", { when: shortDate(backedUpAt) })}</p>}
     </div>
   );
 }
 
-function Buttons({ filter }: { filter: PhotoFilter }): JSX.Element {
+function HeaderButtons({ filter }: { filter: PhotoFilter }): JSX.Element {
   const { onlyFavourites } = filter;
   const more = [[
     { icon: "people", text: t("Share my photos with…"), run: sharePhotos },
-    { icon: "hidden", text: t("Hidden from Photos"), run: () => go("/hidden") },
+    { icon: "hidden", text: t("Hidden from Photos"), run: () => navigate("/hidden") },
   ]];
   return (
     <div class="buttons">
@@ -102,7 +104,7 @@ function Buttons({ filter }: { filter: PhotoFilter }): JSX.Element {
         class="button plain"
         aria-pressed={onlyFavourites}
         aria-label={t("Favourites")}
-        onClick={() => go(timelineAddress({ ...filter, onlyFavourites: !onlyFavourites }))}
+        onClick={() => navigate(timelineUrl({ ...filter, onlyFavourites: !onlyFavourites }))}
       >
         <Icon name="star" class={onlyFavourites ? "filled" : ""} />
         <span class="only-wide">{t("Favourites")}</span>

@@ -1,9 +1,9 @@
 /** Track the timeline's scroll position, and preserve it across reloads, new photos and resizing. */
 import type { RefObject } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { address, go } from "../../lib/router.ts";
+import { address, navigate } from "../../lib/router.ts";
 import { type Month, selection } from "../files/index.ts";
-import { heightOf, type Layout, layoutOf, type Place, placeAt } from "./layout.ts";
+import { anchorAt, anchorOffset, computeLayout, type Layout, type ScrollAnchor } from "./layout.ts";
 
 export interface Scrolling {
   layout: Layout;
@@ -15,16 +15,16 @@ export interface Scrolling {
 }
 
 const HEADING_REM = 3;
-const REST_MS = 300; // browsers reject URL updates on every frame
+const URL_DEBOUNCE_MS = 300; // browsers reject URL updates on every frame
 
 /** The scroll position at the time a photo was opened, or undefined for the top of the page. */
-let left: Place | undefined;
+let savedAnchor: ScrollAnchor | undefined;
 
 export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[], path: string): Scrolling {
   const [{ width, heading, y, screen }, setView] = useState({ width: 0, heading: 0, y: 0, screen: 0 });
-  const layout = useMemo(() => layoutOf(months, width, heading), [months, width, heading]);
+  const layout = useMemo(() => computeLayout(months, width, heading), [months, width, heading]);
   const isBack = months.some(({ entries }) => entries.some(({ id }) => id === selection.peek().current));
-  const place = useRef(isBack ? left : undefined);
+  const place = useRef(isBack ? savedAnchor : undefined);
   const written = useRef(isBack ? path : "");
   const timer = useRef(0);
 
@@ -58,23 +58,23 @@ export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[
       if (!month) scrollTo(0, 0);
     }
     written.current = asked;
-    left = place.current;
-    if (place.current) jump(heightOf(layout, place.current));
+    savedAnchor = place.current;
+    if (place.current) jump(anchorOffset(layout, place.current));
     measure();
   }, [asked, width, layout.height, layout.sections.length]);
   useLayoutEffect(() => {
     const scrolled = () => {
       if (!width || address.peek().place !== "photos") return;
-      left = place.current = now() > 0 ? placeAt(layout, now()) : undefined;
+      savedAnchor = place.current = now() > 0 ? anchorAt(layout, now()) : undefined;
       measure();
       clearTimeout(timer.current);
-      timer.current = setTimeout(write, REST_MS);
+      timer.current = setTimeout(write, URL_DEBOUNCE_MS);
     };
     const write = () => {
       const { month, skip } = place.current ?? { skip: 0 };
       const separator = path.includes("?") ? "&" : "?";
       written.current = month ? `${path}${separator}month=${month}&skip=${+skip.toFixed(2)}` : path;
-      go(written.current, { replace: true });
+      navigate(written.current, { replace: true });
     };
     addEventListener("scroll", scrolled);
     return () => removeEventListener("scroll", scrolled);

@@ -29,15 +29,15 @@ const SMALL_NUMBER = /^\d\d?$/;
 const ORDINAL = /\b(\d\d?)[a-z]{1,3}\b/g;
 
 /** Return the possible interpretations of a query, most likely first. "June" could be a month or a person. */
-export function meaningsOf(typed: string, vocabulary: Vocabulary): PhotoFilter[] {
-  const words = wordsIn(fold(typed).replace(ORDINAL, "$1"));
-  const take = (known: string) => takeAll(words, (word) => wordsIn(known).includes(word)).length > 0;
+export function parseSearch(typed: string, vocabulary: Vocabulary): PhotoFilter[] {
+  const words = splitWords(fold(typed).replace(ORDINAL, "$1"));
+  const take = (known: string) => extractWords(words, (word) => splitWords(known).includes(word)).length > 0;
   take(vocabulary.ignored);
   const kinds = KINDS.filter((kind) => take(vocabulary[kind]));
   const onlyFavourites = take(vocabulary.favourite);
-  const date = takeDate(words, vocabulary.languages);
+  const date = extractDate(words, vocabulary.languages);
   const hasDate = !!(date.year || date.month);
-  if (hasDate) take(wordsWithinDates(vocabulary.languages));
+  if (hasDate) take(dateFillerWords(vocabulary.languages));
 
   const literal = { search: { words: typed } };
   if (!hasDate && !kinds.length && !onlyFavourites) return [literal];
@@ -46,14 +46,14 @@ export function meaningsOf(typed: string, vocabulary: Vocabulary): PhotoFilter[]
 }
 
 /** Remove the date parts from `words` and return them. Missing parts are 0. */
-function takeDate(words: string[], languages: string[]): { year: number; month: number; day: number } {
+function extractDate(words: string[], languages: string[]): { year: number; month: number; day: number } {
   const yearAt = words.findIndex((word) => YEAR.test(word));
   const isYearFirst = yearAt >= 0 && yearAt < words.findIndex((word) => SMALL_NUMBER.test(word));
   const year = yearAt < 0 ? 0 : Number(words.splice(yearAt, 1)[0]);
 
   const calendars = languages.map(monthNames);
-  const nameAt = words.findIndex((word) => monthNamed(word, calendars));
-  const named = nameAt < 0 ? 0 : monthNamed(words.splice(nameAt, 1)[0], calendars);
+  const nameAt = words.findIndex((word) => matchMonth(word, calendars));
+  const named = nameAt < 0 ? 0 : matchMonth(words.splice(nameAt, 1)[0], calendars);
 
   // Put the month first in `numbers`. A numeric date is read as day first, unless it starts with the year or isn't
   // valid that way.
@@ -63,7 +63,7 @@ function takeDate(words: string[], languages: string[]): { year: number; month: 
   const [month = 0, day = 0] = numbers;
   const isDate = numbers.length <= 2 && month >= 1 && month <= MONTHS && day <= MAX_DAY && !!(year || day);
   if (!isDate) return { year, month: named, day: 0 };
-  takeAll(words, (word) => SMALL_NUMBER.test(word));
+  extractWords(words, (word) => SMALL_NUMBER.test(word));
   return { year, month, day };
 }
 
@@ -72,7 +72,7 @@ function takeDate(words: string[], languages: string[]): { year: number; month: 
  *
  * Uses the first language in which exactly one month matches.
  */
-function monthNamed(word: string, calendars: string[][][]): number {
+function matchMonth(word: string, calendars: string[][][]): number {
   for (const months of calendars) {
     const named = months.filter((names) => names.includes(word));
     const begun = months.filter((names) => names.some((name) => name.startsWith(word)));
@@ -87,12 +87,12 @@ function monthNames(language: string): string[][] {
   const formats = [dateFormat(language, { month: "long" }), dateFormat(language, { dateStyle: "long" })];
   return Array.from({ length: MONTHS }, (_, month) => {
     const parts = formats.flatMap((format) => format.formatToParts(Date.UTC(2000, month)));
-    return parts.filter(({ type }) => type === "month").flatMap(({ value }) => wordsIn(value));
+    return parts.filter(({ type }) => type === "month").flatMap(({ value }) => splitWords(value));
   });
 }
 
 /** Return the words that appear between the parts of a date, such as "de" in Portuguese. */
-function wordsWithinDates(languages: string[]): string {
+function dateFillerWords(languages: string[]): string {
   const parts = languages.flatMap((language) => dateFormat(language, { dateStyle: "long" }).formatToParts(0));
   return parts.filter(({ type }) => type === "literal").map(({ value }) => value).join(" ");
 }
@@ -101,12 +101,12 @@ function dateFormat(language: string, options: Intl.DateTimeFormatOptions): Intl
   return new Intl.DateTimeFormat(language, { ...options, calendar: "gregory", timeZone: "UTC" });
 }
 
-function wordsIn(text: string): string[] {
+function splitWords(text: string): string[] {
   return fold(text).match(/[\p{L}\p{M}]+|\p{N}+|\p{So}/gu) ?? [];
 }
 
 /** Remove the matching words from a list and return them. */
-function takeAll(words: string[], isWanted: (word: string) => boolean): string[] {
+function extractWords(words: string[], isWanted: (word: string) => boolean): string[] {
   const taken = words.filter(isWanted);
   for (const word of taken) words.splice(words.indexOf(word), 1);
   return taken;

@@ -1,5 +1,5 @@
 import { assertEquals } from "../../lib/testing.ts";
-import { meaningsOf } from "./search_terms.ts";
+import { parseSearch } from "./search_terms.ts";
 
 const VOCABULARY = {
   languages: ["fr", "en", "pt", "pl", "ja"],
@@ -10,28 +10,28 @@ const VOCABULARY = {
   ignored: "of, d’, du",
 };
 
-function understood(typed: string): string {
-  const { year = 0, month = 0, day = 0, kind, words } = meaningsOf(typed, VOCABULARY)[0].search!;
+function describeParsed(typed: string): string {
+  const { year = 0, month = 0, day = 0, kind, words } = parseSearch(typed, VOCABULARY)[0].search!;
   return [`${year}-${month}-${day}`, kind, words].filter(Boolean).join(" ");
 }
 
-Deno.test("a day is understood in each language and in digits", () => {
+Deno.test("date search parses a day in each language and in numeric formats", () => {
   const named = ["14 June 2025", "June 14th, 2025", "14 JUIN 2025", "14 de junho de 2025", "14 czerwca 2025"];
   for (const typed of [...named, "2025年6月14日", "14/06/2025", "6/14/2025", "2025-06-14"]) {
-    assertEquals(understood(typed), "2025-6-14");
+    assertEquals(describeParsed(typed), "2025-6-14");
   }
-  assertEquals(["5.6.2025", "2025-06-05", "1er aout"].map(understood), ["2025-6-5", "2025-6-5", "0-8-1"]);
+  assertEquals(["5.6.2025", "2025-06-05", "1er aout"].map(describeParsed), ["2025-6-5", "2025-6-5", "0-8-1"]);
 });
 
-Deno.test("a month is understood shortened and as a number", () => {
+Deno.test("date search parses abbreviated and numeric months", () => {
   for (const typed of ["mars 2024", "March 2024", "2024 mar", "03/2024", "2024-3"]) {
-    assertEquals(understood(typed), "2024-3-0");
+    assertEquals(describeParsed(typed), "2024-3-0");
   }
-  assertEquals(["Août", "févr. 1999", "2024"].map(understood), ["0-8-0", "1999-2-0", "2024-0-0"]);
+  assertEquals(["Août", "févr. 1999", "2024"].map(describeParsed), ["0-8-0", "1999-2-0", "2024-0-0"]);
 });
 
-Deno.test("what is neither a date nor a kind stays a word to search for", () => {
-  assertEquals(["3", "marseille", "13/2024", "videos d'Ada du 14 juin", "captures d'ecran"].map(understood), [
+Deno.test("search treats words that aren't dates or media types as keywords", () => {
+  assertEquals(["3", "marseille", "13/2024", "videos d'Ada du 14 juin", "captures d'ecran"].map(describeParsed), [
     "0-0-0 3",
     "0-0-0 marseille",
     "2024-0-0 13",
@@ -40,6 +40,6 @@ Deno.test("what is neither a date nor a kind stays a word to search for", () => 
   ]);
 });
 
-Deno.test("a name that is also a month is searched as both", () => {
-  assertEquals(meaningsOf("Marc", VOCABULARY).map(({ search }) => search!.month ?? search!.words), [3, "Marc"]);
+Deno.test("search treats a name that also matches a month as both a keyword and a month", () => {
+  assertEquals(parseSearch("Marc", VOCABULARY).map(({ search }) => search!.month ?? search!.words), [3, "Marc"]);
 });

@@ -1,5 +1,5 @@
 /** Localised text for photo search: the keywords it recognises, and the title that describes a search. */
-import { written } from "../../lib/format.ts";
+import { formatDate } from "../../lib/format.ts";
 import { inContext, language, LANGUAGES, type Message, msg, t, translate } from "../../lib/language.ts";
 import type { PhotoFilter } from "../files/index.ts";
 import type { Vocabulary } from "./search_terms.ts";
@@ -27,7 +27,7 @@ export function vocabulary(): Vocabulary {
 export function searchTitle({ onlyFavourites, search = {} }: PhotoFilter): string {
   const { words, kind = "", year, month, day } = search;
   const moment = new Date(Date.UTC(year || LEAP_YEAR, (month || 1) - 1, day || 1));
-  const date = (year || month) && !isNaN(moment.getTime()) && written(moment, {
+  const date = (year || month) && !isNaN(moment.getTime()) && formatDate(moment, {
     year: year ? "numeric" : undefined,
     month: month ? "long" : undefined,
     day: day ? "numeric" : undefined,

@@ -2,28 +2,28 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, pages } from "../../lib/api.ts";
+import { call, paginate } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
-import { withoutMarks } from "../../lib/marks.ts";
-import { go } from "../../lib/router.ts";
+import { withoutMarks } from "../../lib/direction_marks.ts";
+import { navigate } from "../../lib/router.ts";
 import type { SharedFileEntry } from "../../lib/rpc_types.ts";
-import { NO_MAIL_ENDING } from "../../lib/session.ts";
-import { ask, toast } from "../../ui/dialogs.tsx";
-import { reads, timelineAddress } from "../files/index.ts";
+import { NO_EMAIL_SUFFIX } from "../../lib/session.ts";
+import { confirmAction, toast } from "../../ui/dialogs.tsx";
+import { refreshCount, timelineUrl } from "../files/index.ts";
 
 // The maximum number of pending shares to show. It's limited because anyone can offer a share.
-const MAX_WAITING = 2;
+const MAX_PENDING_SHARES = 2;
 // How long the timeline waits for the first response. If the row appeared later, it would push the photos down.
-const PATIENCE_MS = 1500;
+const LOAD_TIMEOUT_MS = 1500;
 
 /** Kept outside the component, so the row appears immediately when the user comes back from a photo. */
 const sources = signal<SharedFileEntry[] | undefined>(undefined);
 
 /** Return the shared folders the user has accepted, largest first, since folders of photos tend to be large. */
-export async function sharedFolders(): Promise<SharedFileEntry[]> {
+export async function fetchSharedFolders(): Promise<SharedFileEntry[]> {
   const folders = [];
-  const shares = pages((pageToken) =>
+  const shares = paginate((pageToken) =>
     call("FileService/GetSharedFiles", { pageToken, pageSize: 1000, consent: "accepted" }, { isPatient: false })
   );
   for await (const { sharedFiles = [] } of shares) folders.push(...sharedFiles.filter(({ isFolder }) => isFolder));
@@ -31,20 +31,20 @@ export async function sharedFolders(): Promise<SharedFileEntry[]> {
 }
 
 export function sourceName({ sharedByEmail = "", filename }: SharedFileEntry): string {
-  return withoutMarks(`${filename} · ${sharedByEmail.replace(NO_MAIL_ENDING, "")}`);
+  return withoutMarks(`${filename} · ${sharedByEmail.replace(NO_EMAIL_SUFFIX, "")}`);
 }
 
 /** Return the folders for the row, or undefined until the first response arrives or the wait times out. */
 export function useSources(): SharedFileEntry[] | undefined {
-  useEffect(() => void readSources().catch(() => sources.value ??= []), [reads.value]);
-  useEffect(() => void setTimeout(() => sources.value ??= [], PATIENCE_MS), []);
+  useEffect(() => void loadSources().catch(() => sources.value ??= []), [refreshCount.value]);
+  useEffect(() => void setTimeout(() => sources.value ??= [], LOAD_TIMEOUT_MS), []);
   return sources.value;
 }
 
-async function readSources(): Promise<void> {
+async function loadSources(): Promise<void> {
   const [accepted, { sharedFiles: waiting = [] }] = await Promise.all([
-    sharedFolders(),
-    call("FileService/GetSharedFiles", { pageSize: MAX_WAITING, consent: "waiting" }, { isPatient: false }),
+    fetchSharedFolders(),
+    call("FileService/GetSharedFiles", { pageSize: MAX_PENDING_SHARES, consent: "waiting" }, { isPatient: false }),
   ]);
   sources.value = [...accepted, ...waiting.filter(({ isFolder }) => isFolder)];
 }
@@ -60,8 +60,8 @@ interface Props {
 export function Sources({ shares, folderId, albumId }: Props): JSX.Element | null {
   if (!shares.length && !folderId) return null;
   const open = async ({ fileId = "", sharedByEmail = "", isWaiting }: SharedFileEntry) => {
-    if (isWaiting && !await accept(sharedByEmail)) return;
-    go(timelineAddress({ folderId: fileId }, albumId), { replace: !!albumId });
+    if (isWaiting && !await askToAcceptShares(sharedByEmail)) return;
+    navigate(timelineUrl({ folderId: fileId }, albumId), { replace: !!albumId });
   };
   const own: SharedFileEntry = { fileId: "" };
   return (
@@ -82,9 +82,9 @@ export function Sources({ shares, folderId, albumId }: Props): JSX.Element | nul
 }
 
 /** Ask for the same consent as on the shares page, and return whether the user accepted. */
-async function accept(ownerEmail: string): Promise<boolean> {
-  const isAccepted = await ask({
-    title: t("Accept shares from {who}?", { who: ownerEmail.replace(NO_MAIL_ENDING, "") }),
+async function askToAcceptShares(ownerEmail: string): Promise<boolean> {
+  const isAccepted = await confirmAction({
+    title: t("Accept shares from {who}?", { who: ownerEmail.replace(NO_EMAIL_SUFFIX, "") }),
     text: t(
       "Only accept shares from people you know. Once you accept, future shares from the same person will be accepted automatically.",
     ),

@@ -2,29 +2,29 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { t } from "../../lib/language.ts";
-import { withoutMarks } from "../../lib/marks.ts";
+import { withoutMarks } from "../../lib/direction_marks.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import {
-  addressOf,
-  dayOf,
   type Entry,
-  Look,
+  entryUrl,
+  FileThumbnail,
+  getDayKey,
+  handleListKey,
+  loadVisibleRange,
   type Month,
-  pointing,
-  pressed,
+  pointerHandlers,
   selectDays,
   selection,
   selectMonth,
-  want,
 } from "../files/index.ts";
 import { dayName, monthName } from "./dates.ts";
-import { Handle } from "./handle.tsx";
-import { GAP, type Layout, placeAt, type Section, tilesBetween } from "./layout.ts";
+import { TimelineHandle } from "./handle.tsx";
+import { anchorAt, GAP, type Layout, type Section, tilesBetween } from "./layout.ts";
 import { type Scrolling, useScrolling } from "./scrolling.ts";
 
 const MARGIN_PX = 100; // preload few thumbnails, to save data
-const LINGER_MS = 80; // don't fetch months that are only scrolled past
+const FETCH_DELAY_MS = 80; // don't fetch months that are only scrolled past
 
 export function Timeline({ months, path }: { months: Month[]; path: string }): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
@@ -32,7 +32,7 @@ export function Timeline({ months, path }: { months: Month[]; path: string }): J
   const { layout, y, screen } = scrolling;
   const [from, to] = [y - MARGIN_PX, y + screen + MARGIN_PX];
   const { current } = selection.value;
-  useReading(scrolling, months);
+  useFetchNearbyPhotos(scrolling, months);
   useCurrentInView(scrolling, months, current, body.current);
   return (
     <>
@@ -40,8 +40,8 @@ export function Timeline({ months, path }: { months: Month[]; path: string }): J
         ref={body}
         class="timeline"
         style={{ height: `${layout.height}px`, "--tile": `${layout.step - GAP}px` }}
-        onKeyDown={(event) => pressed(event, layout.columns, Math.floor(screen / layout.step))}
-        {...pointing}
+        onKeyDown={(event) => handleListKey(event, layout.columns, Math.floor(screen / layout.step))}
+        {...pointerHandlers}
       >
         {screen > 0 && layout.sections.map((section, at) =>
           section.top < to && section.top + section.height > from && (
@@ -56,19 +56,22 @@ export function Timeline({ months, path }: { months: Month[]; path: string }): J
           )
         )}
       </div>
-      {screen > 0 && layout.height > 2 * screen && <Handle {...scrolling} />}
+      {screen > 0 && layout.height > 2 * screen && <TimelineHandle {...scrolling} />}
     </>
   );
 }
 
 /** Fetch the photos from one screen above the viewport to one screen below it. */
-function useReading({ layout, y, screen }: Scrolling, months: Month[]): void {
-  const { month, skip } = placeAt(layout, y);
+function useFetchNearbyPhotos({ layout, y, screen }: Scrolling, months: Month[]): void {
+  const { month, skip } = anchorAt(layout, y);
   const perScreen = Math.ceil(screen / layout.step) * layout.columns;
   const first = Math.floor(skip / perScreen) * perScreen;
   useEffect(() => {
     if (!screen) return;
-    const timer = setTimeout(() => want({ month, from: first - perScreen, to: first + 3 * perScreen }), LINGER_MS);
+    const timer = setTimeout(
+      () => loadVisibleRange({ month, from: first - perScreen, to: first + 3 * perScreen }),
+      FETCH_DELAY_MS,
+    );
     return () => clearTimeout(timer);
   }, [month, first, perScreen, months]);
 }
@@ -145,7 +148,7 @@ function MonthView(
             top: `${layout.heading + row * layout.step}px`,
           };
           if (!entry) return <div key={at} class="photo unread" style={style} />;
-          const day = dayOf(entry);
+          const day = getDayKey(entry);
           return (
             <div
               key={entry.id}
@@ -159,14 +162,14 @@ function MonthView(
               tabIndex={at === stop ? 0 : -1}
             >
               <Tile entry={entry} path={path} isPicked={picked.has(entry.id)} />
-              {(!at || dayOf(entries[at - 1]) !== day) && (
+              {(!at || getDayKey(entries[at - 1]) !== day) && (
                 <div role="gridcell">
                   <button
                     type="button"
                     class="day"
                     tabIndex={-1}
                     aria-label={t("Select all from {date}", { date: `${dayName(day)} ${name}` })}
-                    aria-pressed={picked.size > 0 && areAllPicked(entries.filter((one) => dayOf(one) === day))}
+                    aria-pressed={picked.size > 0 && areAllPicked(entries.filter((one) => getDayKey(one) === day))}
                     onClick={() => selectDays([entry], true)}
                   >
                     <span>{dayName(day)}</span>
@@ -186,8 +189,8 @@ function Tile({ entry, path, isPicked }: { entry: Entry; path: string; isPicked:
   return (
     <>
       <div role="gridcell">
-        <Link href={addressOf(entry, path)} title={withoutMarks(name)} tabIndex={-1} draggable={false}>
-          <Look key={entry.version} entry={entry} />
+        <Link href={entryUrl(entry, path)} title={withoutMarks(name)} tabIndex={-1} draggable={false}>
+          <FileThumbnail key={entry.version} entry={entry} />
         </Link>
       </div>
       <div class="pick" role="gridcell">

@@ -3,14 +3,14 @@ import { isError } from "../../lib/api.ts";
 import { plural, t } from "../../lib/language.ts";
 import { randomId } from "../../lib/random.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { chooseAgain } from "./choosing/choosing.ts";
-import { FileChanged } from "./failures.ts";
-import { list, listed, unlist } from "./list.ts";
-import { nameOf } from "./names.ts";
-import { begin, halt, next } from "./queue.ts";
-import { forget, remember } from "./resuming/memory.ts";
-import { keyOf, rememberedOf } from "./sending/sending.ts";
-import { transmitter } from "./sending/transmit.ts";
+import { chooseFileAgain } from "./picker/file_picker.ts";
+import { FileChangedError } from "./failures.ts";
+import { addToList, getUploads, removeFromList } from "./list.ts";
+import { basename } from "./names.ts";
+import { abortUpload, prepareAndStart, processQueue } from "./queue.ts";
+import { deleteRecords, saveRecords } from "./resuming/saved_uploads.ts";
+import { keyOf, toRecord } from "./sending/sending.ts";
+import { createTransmit } from "./sending/transmit.ts";
 import { cancelTus } from "./sending/tus.ts";
 import { newUpload, type Upload } from "./upload.ts";
 
@@ -19,32 +19,32 @@ const UNDO_MS = 9000; // slightly longer than the "Undo" toast is shown
 export function pause(uploads: readonly Upload[]): void {
   for (const upload of uploads) {
     if (upload.state !== "running" && upload.state !== "waiting") continue;
-    halt(upload);
+    abortUpload(upload);
     upload.state = "paused";
   }
-  next();
+  processQueue();
 }
 
 export function resume(uploads: readonly Upload[]): void {
   for (const upload of uploads) if (upload.state === "paused") upload.state = "waiting";
-  next();
+  processQueue();
 }
 
 /** Retry a failed upload, using the file's current content. */
 export async function retry(upload: Upload): Promise<void> {
   const { batch, path, renew } = upload;
   let again = upload;
-  if (upload.error instanceof FileChanged) {
-    const file = await renew?.().catch(() => undefined) ?? await chooseAgain(upload.name);
+  if (upload.error instanceof FileChangedError) {
+    const file = await renew?.().catch(() => undefined) ?? await chooseFileAgain(upload.name);
     if (!file) return;
     discard([upload]);
     again = newUpload({ file, path, renew }, batch);
-    unlist([upload]);
-    list([again]);
+    removeFromList([upload]);
+    addToList([again]);
   } else if (isError(upload.error, "version_moved") && !batch.rules) {
     discard([upload]);
     Object.assign(upload, {
-      name: nameOf(path),
+      name: basename(path),
       expectedVersion: 0,
       requestId: randomId(),
       url: undefined,
@@ -53,23 +53,23 @@ export async function retry(upload: Upload): Promise<void> {
     });
   }
   Object.assign(again, { state: "preparing", tries: 0, retryAt: 0 });
-  await forget([keyOf(again)]); // otherwise the name wouldn't be checked again
-  await begin(batch, [again]);
+  await deleteRecords([keyOf(again)]); // otherwise the name wouldn't be checked again
+  await prepareAndStart(batch, [again]);
 }
 
 /** Remove uploads from the list. The user can undo this for a few seconds. */
 export function remove(uploads: readonly Upload[]): void {
   for (const upload of uploads) {
-    halt(upload);
+    abortUpload(upload);
     upload.state = "paused";
   }
-  unlist(uploads);
-  forget(uploads.map(keyOf));
+  removeFromList(uploads);
+  deleteRecords(uploads.map(keyOf));
   const timer = setTimeout(() => discard(uploads), UNDO_MS);
   const undo = () => {
     clearTimeout(timer);
-    remember(uploads.map(rememberedOf));
-    list([...uploads]);
+    saveRecords(uploads.map(toRecord));
+    addToList([...uploads]);
     resume(uploads);
     return Promise.resolve();
   };
@@ -80,18 +80,18 @@ export function remove(uploads: readonly Upload[]): void {
       : t("Upload of “{name}” cancelled.", { name }),
     undo,
   );
-  next();
+  processQueue();
 }
 
 /** Remove finished uploads from the list. */
-export function clear(): void {
-  unlist(listed().filter(({ state }) => state === "done"));
+export function clearFinished(): void {
+  removeFromList(getUploads().filter(({ state }) => state === "done"));
 }
 
 /** Discard partial uploads, both in the browser and on the server. */
 function discard(uploads: readonly Upload[]): void {
-  forget(uploads.map(keyOf));
-  const transmit = transmitter(new AbortController().signal);
+  deleteRecords(uploads.map(keyOf));
+  const transmit = createTransmit(new AbortController().signal);
   for (const { url } of uploads) if (url) cancelTus(url, transmit).catch(() => {});
   for (const upload of uploads) upload.batch.rules?.end(upload);
 }

@@ -4,10 +4,10 @@ import { errorText } from "../../lib/errors.ts";
 import { t } from "../../lib/language.ts";
 
 /** The local file was changed, moved or deleted after it was added. */
-export class FileChanged extends Error {}
+export class FileChangedError extends Error {}
 
 export function failureText(error: unknown): string {
-  if (error instanceof FileChanged) return t("The file changed while it was uploading.");
+  if (error instanceof FileChangedError) return t("The file changed while it was uploading.");
   if (!(error instanceof ApiError)) return t("Couldn't upload this file.");
   if (error.code === "not_found") return t("The destination folder was deleted on another device.");
   if (error.code === "version_moved") {

@@ -1,10 +1,10 @@
 import { ApiError } from "../../lib/api.ts";
 import { assertEquals } from "../../lib/testing.ts";
-import type { Drive, Existing } from "../files/index.ts";
+import type { Drive, ExistingItem } from "../files/index.ts";
 import { Folders } from "./folders.ts";
 
 /** Create a fake drive containing the given paths. Paths that end in a slash are folders. */
-function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<string> } {
+function fakeDrive(...paths: string[]): Drive & { calls: string[]; paths: Set<string> } {
   const known = new Set(paths);
   const calls: string[] = [];
   return {
@@ -17,7 +17,7 @@ function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<st
       );
       const found = inFolder.filter((id) => names.some((name) => id.startsWith(folderId + name)));
       return Promise.resolve(
-        new Map(found.map((id): [string, Existing] => {
+        new Map(found.map((id): [string, ExistingItem] => {
           const isFolder = id.endsWith("/");
           return [id.slice(folderId.length).replace("/", ""), { id, isFolder, version: isFolder ? 0 : 3 }];
         })),
@@ -33,8 +33,8 @@ function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<st
   };
 }
 
-Deno.test("only existing folders are looked into, once each, and only files count as taken", async () => {
-  const drive = driveWith("a/", "a/x.txt", "a/b/", "y.txt");
+Deno.test("conflict check lists only existing folders, once each, and reports only files", async () => {
+  const drive = fakeDrive("a/", "a/x.txt", "a/b/", "y.txt");
   const folders = new Folders("", drive);
   const taken = await folders.survey(["a/x.txt", "a/new.txt", "a/b/z.txt", "c/d/e.txt", "y.txt"], ["empty", "a/b"]);
   assertEquals([...taken.keys()].sort(), ["a/x.txt", "y.txt"]);
@@ -44,25 +44,25 @@ Deno.test("only existing folders are looked into, once each, and only files coun
   assertEquals(drive.calls.length, 3);
 });
 
-Deno.test("a folder is made once, after those above it", async () => {
-  const drive = driveWith();
+Deno.test("folder creation creates each folder once, parents first", async () => {
+  const drive = fakeDrive();
   const folders = new Folders("", drive);
   await Promise.all([folders.idOf("a/b"), folders.idOf("a/b"), folders.idOf("a/c"), folders.idOf("a")]);
   assertEquals(drive.calls, ["create a", "create a/b", "create a/c"]);
 });
 
-Deno.test("a folder that somebody else has just made is used", async () => {
-  const folders = new Folders("", driveWith("a/"));
+Deno.test("folder creation reuses a folder that someone else has just created", async () => {
+  const folders = new Folders("", fakeDrive("a/"));
   assertEquals(await folders.idOf("a/b"), "a/b/");
 });
 
-Deno.test("beside a file of the same name, the folder gets a number", async () => {
-  const folders = new Folders("", driveWith("a"));
+Deno.test("folder creation adds a number if a file has the same name", async () => {
+  const folders = new Folders("", fakeDrive("a"));
   assertEquals(await folders.idOf("a"), "a (2)/");
 });
 
-Deno.test("a deleted folder is made again after it was forgotten", async () => {
-  const drive = driveWith("a/", "a/b/");
+Deno.test("folder creation recreates a deleted folder once its cache entry is cleared", async () => {
+  const drive = fakeDrive("a/", "a/b/");
   const folders = new Folders("", drive);
   await folders.survey(["a/b/x.txt"]);
   drive.paths.clear();
@@ -71,7 +71,7 @@ Deno.test("a deleted folder is made again after it was forgotten", async () => {
   assertEquals([...drive.paths], ["a/", "a/b/"]);
 });
 
-Deno.test("files whose names are taken get the next free numbers", async () => {
-  const folders = new Folders("", driveWith("a.txt", "a (2).txt", "b", "b (2)/"));
+Deno.test("file name conflicts are resolved with the next available numbers", async () => {
+  const folders = new Folders("", fakeDrive("a.txt", "a (2).txt", "b", "b (2)/"));
   assertEquals(await folders.freeNames("", ["a.txt", "b", "a.txt"]), ["a (3).txt", "b (3)", "a (4).txt"]);
 });

@@ -1,20 +1,24 @@
 import { assertEquals } from "../../lib/testing.ts";
-import { folderOf, joined, momentName, nameOf, takeName } from "./names.ts";
+import { basename, dirname, joinPath, reserveName, timestampedName } from "./names.ts";
 
-Deno.test("files that are given with one name get numbers", () => {
+Deno.test("duplicate file names are numbered", () => {
   const taken = new Set(["a.jpg"]);
-  assertEquals(["a.jpg", "b.jpg", "a.jpg"].map((name) => takeName(name, taken)), ["a (2).jpg", "b.jpg", "a (3).jpg"]);
+  assertEquals(["a.jpg", "b.jpg", "a.jpg"].map((name) => reserveName(name, taken)), [
+    "a (2).jpg",
+    "b.jpg",
+    "a (3).jpg",
+  ]);
 });
 
-Deno.test("a path is split at its last slash", () => {
-  assertEquals([folderOf("a/b/c.txt"), nameOf("a/b/c.txt")], ["a/b", "c.txt"]);
-  assertEquals([folderOf("c.txt"), nameOf("c.txt")], ["", "c.txt"]);
-  assertEquals([joined("", "c"), joined("a", "c")], ["c", "a/c"]);
+Deno.test("path splitting separates folder and name at the last slash", () => {
+  assertEquals([dirname("a/b/c.txt"), basename("a/b/c.txt")], ["a/b", "c.txt"]);
+  assertEquals([dirname("c.txt"), basename("c.txt")], ["", "c.txt"]);
+  assertEquals([joinPath("", "c"), joinPath("a", "c")], ["c", "a/c"]);
 });
 
-Deno.test("only pictures without a name of their own are named after their moment", () => {
+Deno.test("timestamp names are given only to images with a generic name", () => {
   const at = new Date(2026, 11, 5, 9, 7, 3);
-  assertEquals(momentName("image.png", at), "2026-12-05 09.07.03.png");
-  assertEquals(momentName("image (2).png", at), "image (2).png");
-  assertEquals(momentName("Reçu.jpg", at), "Reçu.jpg");
+  assertEquals(timestampedName("image.png", at), "2026-12-05 09.07.03.png");
+  assertEquals(timestampedName("image (2).png", at), "image (2).png");
+  assertEquals(timestampedName("Reçu.jpg", at), "Reçu.jpg");
 });

@@ -6,97 +6,99 @@ import { refreshStorage } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { drive, listing, refresh } from "../files/index.ts";
 import { recordOriginal } from "./contents/originals.ts";
-import { failureText, FileChanged, isReadable } from "./failures.ts";
+import { failureText, FileChangedError, isReadable } from "./failures.ts";
 import { Folders } from "./folders.ts";
-import { list, listed, said, speed, touch, unlist } from "./list.ts";
-import { folderOf } from "./names.ts";
-import { prepare } from "./preparing.ts";
-import { forget, remember } from "./resuming/memory.ts";
-import { recoveryFrom } from "./sending/recovery.ts";
-import { isSmall, mayStart } from "./sending/scheduling.ts";
-import { keyOf, rememberedOf, sendUpload } from "./sending/sending.ts";
-import { chooseTogether, sendTogether } from "./sending/together.ts";
-import type { Stored } from "./sending/tus.ts";
+import { addToList, announcement, getUploads, notifyChanged, removeFromList, speed } from "./list.ts";
+import { dirname } from "./names.ts";
+import { prepareUploads } from "./preflight.ts";
+import { deleteRecords, saveRecords } from "./resuming/saved_uploads.ts";
+import { chooseRecovery } from "./sending/recovery.ts";
+import { canStart, isSmall } from "./sending/scheduling.ts";
+import { keyOf, sendUpload, toRecord } from "./sending/sending.ts";
+import { chooseGroup, sendGroup } from "./sending/small_uploads.ts";
+import type { StoredFile } from "./sending/tus.ts";
 import { summarize } from "./summary.ts";
 import {
   type Batch,
-  Held,
   isActive,
-  isOwn,
+  isOwnDrive,
   newUpload,
-  type Rules,
   type Target,
   type Upload,
+  UploadHeldError,
   type UploadItem,
+  type UploadRules,
 } from "./upload.ts";
 
 export type { Target, UploadItem };
 
 const REFRESH_MS = 300;
 const MS_PER_ENTRY = 10; // reloading a long listing often would take bandwidth from the uploads
-const OTHER_TABS_MS = 10_000;
-const RENAMINGS = 10;
+const FORGET_DELAY_MS = 10_000;
+const MAX_RENAME_TRIES = 10;
 
 /** Upload files to a folder. `emptyFolders` lists the paths of empty folders. */
 export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
-  if (listed().every(({ state }) => state === "done")) unlist(listed());
+  if (getUploads().every(({ state }) => state === "done")) removeFromList(getUploads());
   const batch: Batch = { target, folders: new Folders(target.folderId, drive) };
   const uploads = items.map((item) => newUpload(item, batch));
-  list(uploads);
-  if (uploads.length) said.value = t(plural("Uploading {n} file", "Uploading {n} files"), { n: uploads.length });
-  begin(batch, uploads, emptyFolders);
+  addToList(uploads);
+  if (uploads.length) {
+    announcement.value = t(plural("Uploading {n} file", "Uploading {n} files"), { n: uploads.length });
+  }
+  prepareAndStart(batch, uploads, emptyFolders);
 }
 
 /** Upload files under the user's root folder, following `rules` instead of prompting the user. */
-export function addRuled(items: (UploadItem & Partial<Upload>)[], rules: Rules): Batch {
-  if (listed().every(({ state }) => state === "done")) unlist(listed());
+export function addFilesWithRules(items: (UploadItem & Partial<Upload>)[], rules: UploadRules): Batch {
+  if (getUploads().every(({ state }) => state === "done")) removeFromList(getUploads());
   const batch: Batch = { target: { folderId: "", path: "/" }, folders: new Folders("", drive), rules };
-  list(items.map((item) => ({ ...newUpload(item, batch), ...item, isAlone: true, state: "waiting" })));
-  said.value = t(plural("Uploading {n} file", "Uploading {n} files"), { n: items.length });
-  queueMicrotask(next);
+  addToList(items.map((item) => ({ ...newUpload(item, batch), ...item, isAlone: true, state: "waiting" })));
+  announcement.value = t(plural("Uploading {n} file", "Uploading {n} files"), { n: items.length });
+  queueMicrotask(processQueue);
   return batch;
 }
 
 /** Check the destinations of uploads in the "preparing" state, then start sending them. */
-export async function begin(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<void> {
+export async function prepareAndStart(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<void> {
   try {
     if (batch.rules) { for (const upload of uploads) upload.state = "waiting"; }
-    else unlist(await prepare(batch, uploads, emptyFolders));
+    else removeFromList(await prepareUploads(batch, uploads, emptyFolders));
   } catch (error) {
     if (!uploads.length) toast(failureText(error));
     for (const upload of uploads) if (upload.state === "preparing") fail(upload, error);
   }
   if (emptyFolders.length) refreshIfShown(batch);
-  next();
+  processQueue();
 }
 
 /** Start as many waiting uploads as the scheduler allows. */
-export function next(): void {
-  touch();
-  for (const upload of listed()) {
+export function processQueue(): void {
+  notifyChanged();
+  for (const upload of getUploads()) {
     if (upload.state !== "waiting" && upload.state !== "held") continue;
     upload.state = upload.batch.rules?.holdUp(upload) ? "held" : "waiting";
   }
   if (!isOnline.peek()) return;
   const now = Date.now();
-  const waiting = new Set(listed().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
-  const running = [...underWay];
+  const waiting = new Set(getUploads().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
+  const running = [...inFlightSizes];
   const refused = new Set<boolean>(); // keyed by isLarge
   for (const upload of waiting) {
     const isLarge = !isSmall(upload.file.size);
     if (refused.has(isLarge)) continue;
-    const group = chooseTogether(upload, waiting, speed.perSecond());
+    const group = chooseGroup(upload, waiting, speed.perSecond());
     const size = group.reduce((sum, { file }) => sum + file.size, 0);
-    if (mayStart(size, running, speed.perSecond())) {
+    if (canStart(size, running, speed.perSecond())) {
       running.push(size);
       for (const each of group) waiting.delete(each);
-      run(group, size);
+      runGroup(group, size);
     } else if (refused.add(isLarge).size === 2) return;
   }
 }
 
 /** Stop sending a file. The bytes that the server has confirmed are kept. */
-export function halt(upload: Upload): void {
+export function abortUpload(upload: Upload): void {
   const { stop } = upload;
   upload.stop = undefined;
   upload.sent = upload.kept;
@@ -104,50 +106,50 @@ export function halt(upload: Upload): void {
 }
 
 /** The sizes of all requests in flight. */
-const underWay: number[] = [];
+const inFlightSizes: number[] = [];
 
-async function run(uploads: Upload[], size: number): Promise<void> {
+async function runGroup(uploads: Upload[], size: number): Promise<void> {
   const stop = new AbortController();
   for (const upload of uploads) Object.assign(upload, { state: "running", stop, error: undefined });
-  underWay.push(size);
-  const outcomes = await outcomesOf(uploads, stop.signal);
-  underWay.splice(underWay.indexOf(size), 1);
+  inFlightSizes.push(size);
+  const outcomes = await sendAndGetResults(uploads, stop.signal);
+  inFlightSizes.splice(inFlightSizes.indexOf(size), 1);
   uploads.forEach((upload, at) => {
     if (upload.stop !== stop) return; // paused or removed in the meantime
     const outcome = outcomes[at];
     upload.stop = undefined;
     if (!(outcome instanceof Error)) finish(upload, outcome);
     else if (stop.signal.aborted) upload.state = "waiting"; // aborted by another upload in its group
-    else settle(upload, outcome, uploads.length > 1);
+    else handleUploadError(upload, outcome, uploads.length > 1);
   });
-  remember(uploads.filter(({ state }) => state === "done").map(rememberedOf));
-  next();
-  if (!listed().some(isActive)) rest();
+  saveRecords(uploads.filter(({ state }) => state === "done").map(toRecord));
+  processQueue();
+  if (!getUploads().some(isActive)) handleQueueIdle();
 }
 
-async function outcomesOf(uploads: Upload[], signal: AbortSignal): Promise<(Stored | Error)[]> {
+async function sendAndGetResults(uploads: Upload[], signal: AbortSignal): Promise<(StoredFile | Error)[]> {
   try {
-    return uploads.length > 1 ? await sendTogether(uploads, signal) : [await sendUpload(uploads[0], signal)];
+    return uploads.length > 1 ? await sendGroup(uploads, signal) : [await sendUpload(uploads[0], signal)];
   } catch (error) {
-    const cause = uploads.length > 1 || await isReadable(uploads[0].file) ? error as Error : new FileChanged();
+    const cause = uploads.length > 1 || await isReadable(uploads[0].file) ? error as Error : new FileChangedError();
     return uploads.map(() => cause);
   }
 }
 
-function finish(upload: Upload, stored: Stored): void {
+function finish(upload: Upload, stored: StoredFile): void {
   upload.state = "done";
   upload.stored = stored;
   refreshIfShown(upload.batch);
-  if (isOwn(upload.batch)) recordOriginal(upload, stored).then(() => upload.batch.rules?.end(upload));
+  if (isOwnDrive(upload.batch)) recordOriginal(upload, stored).then(() => upload.batch.rules?.end(upload));
 }
 
 /** Decide what happens to an upload after an error. */
-function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
+function handleUploadError(upload: Upload, error: unknown, wasInGroup: boolean): void {
   upload.sent = upload.kept;
   upload.state = "waiting";
-  if (error instanceof Held) return;
-  const recovery = recoveryFrom(error, upload.tries++);
-  if (upload.batch.rules && isNameTaken(error) && upload.tries < RENAMINGS) {
+  if (error instanceof UploadHeldError) return;
+  const recovery = chooseRecovery(error, upload.tries++);
+  if (upload.batch.rules && isNameTaken(error) && upload.tries < MAX_RENAME_TRIES) {
     return void Object.assign(upload, { isReady: false, requestId: randomId(), url: undefined });
   }
   if (wasInGroup && recovery.how === "failed") {
@@ -157,14 +159,16 @@ function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
   if (recovery.how === "offline") isOnline.value = false;
   else if (recovery.how === "later") {
     upload.retryAt = Date.now() + recovery.afterS * 1000;
-    setTimeout(next, recovery.afterS * 1000 + 10);
-  } else if (recovery.how === "full" && isOwn(upload.batch)) {
+    setTimeout(processQueue, recovery.afterS * 1000 + 10);
+  } else if (recovery.how === "full" && isOwnDrive(upload.batch)) {
     // Each rejected upload wastes a photo's worth of data, so make all backup uploads wait. The ones that fit in the
     // free storage will resume.
-    const others = upload.batch.rules ? listed().filter(({ batch, state }) => batch.rules && state === "waiting") : [];
+    const others = upload.batch.rules
+      ? getUploads().filter(({ batch, state }) => batch.rules && state === "waiting")
+      : [];
     for (const each of [upload, ...others]) each.state = "full";
     refreshStorage().catch(() => {});
-  } else if (error instanceof ApiError && error.code === "not_found") loseFolder(upload, error);
+  } else if (error instanceof ApiError && error.code === "not_found") handleMissingFolder(upload, error);
   else fail(upload, error);
 }
 
@@ -175,33 +179,33 @@ function isNameTaken(error: unknown): boolean {
 function fail(upload: Upload, error: unknown): void {
   upload.state = "failed";
   upload.error = error;
-  said.value = `${upload.name}: ${failureText(error)}`;
+  announcement.value = `${upload.name}: ${failureText(error)}`;
 }
 
 /** Handle a missing folder. Subfolders are recreated, but if the target itself is gone, the whole batch fails. */
-function loseFolder(upload: Upload, error: unknown): void {
-  upload.batch.folders.forget(folderOf(upload.path));
-  if (upload.tries < 2 && folderOf(upload.path)) return;
-  for (const each of listed()) if (each.batch === upload.batch && each.state === "waiting") fail(each, error);
+function handleMissingFolder(upload: Upload, error: unknown): void {
+  upload.batch.folders.forget(dirname(upload.path));
+  if (upload.tries < 2 && dirname(upload.path)) return;
+  for (const each of getUploads()) if (each.batch === upload.batch && each.state === "waiting") fail(each, error);
 }
 
 /** Announce the result and forget completed batches, once no uploads are active. */
-function rest(): void {
-  const { all, done } = summarize(listed());
-  if (done === all) said.value = t(plural("{n} file uploaded", "{n} files uploaded"), { n: all });
+function handleQueueIdle(): void {
+  const { all, done } = summarize(getUploads());
+  if (done === all) announcement.value = t(plural("{n} file uploaded", "{n} files uploaded"), { n: all });
   refreshStorage().catch(() => {});
-  const open = new Set(listed().filter(({ state }) => state !== "done").map(({ batch }) => batch));
-  const complete = listed().filter(({ batch }) => !open.has(batch)).map(keyOf);
+  const open = new Set(getUploads().filter(({ state }) => state !== "done").map(({ batch }) => batch));
+  const complete = getUploads().filter(({ batch }) => !open.has(batch)).map(keyOf);
   // Wait first, because another tab with the same files may still need these records.
-  setTimeout(() => forget(complete), OTHER_TABS_MS);
+  setTimeout(() => deleteRecords(complete), FORGET_DELAY_MS);
 }
 
-let refreshing = 0;
+let refreshTimer = 0;
 
 function refreshIfShown({ target }: Batch): void {
-  if (refreshing || listing.peek().id !== target.folderId) return;
-  refreshing = setTimeout(async () => {
+  if (refreshTimer || listing.peek().id !== target.folderId) return;
+  refreshTimer = setTimeout(async () => {
     await refresh();
-    refreshing = 0;
+    refreshTimer = 0;
   }, REFRESH_MS + listing.peek().entries.length * MS_PER_ENTRY);
 }

@@ -4,49 +4,49 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, isOnline } from "../../lib/api.ts";
 import { duration, size } from "../../lib/format.ts";
-import { kindOf } from "../../lib/kinds.ts";
+import { fileKind } from "../../lib/kinds.ts";
 import { language, type Message, msg, plural, t, translate } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { useNeededBytes } from "../../lib/needed.ts";
+import { useNeededBytes } from "../../lib/storage_needed.ts";
 import { hasNoShop, isNearlyFull, isSelling, offer, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
-import { DropPlace } from "./choosing/drop.tsx";
-import { clear, pause, remove, resume, retry } from "./controls.ts";
+import { DropZone } from "./picker/drop.tsx";
+import { clearFinished, pause, remove, resume, retry } from "./controls.ts";
 import { failureText } from "./failures.ts";
-import { changed, listed, pace, said, speed, touch } from "./list.ts";
-import { summarize, type Summary, worthSeeing } from "./summary.ts";
-import type { State, Upload } from "./upload.ts";
-import { watchUploads } from "./watching.ts";
+import { announcement, changeCount, getUploads, notifyChanged, pace, speed } from "./list.ts";
+import { summarize, type Summary, visibleUploads } from "./summary.ts";
+import type { Upload, UploadState } from "./upload.ts";
+import { watchUploads } from "./event_listeners.ts";
 
 const MAX_ROWS = 60;
 
 type Openness = "auto" | "yes" | "no";
 const openness = signal<Openness>("auto");
-const wide = matchMedia("(min-width: 56rem)");
-wide.onchange = touch;
+const wideScreen = matchMedia("(min-width: 56rem)");
+wideScreen.onchange = notifyChanged;
 
 export function Queue(): JSX.Element {
   useEffect(watchUploads, []);
   return (
     <>
-      <p class="sr" role="status">{said.value}</p>
+      <p class="sr" role="status">{announcement.value}</p>
       {/* Uploads are mutated in place, and a component only re-renders if its props change, so pass a copy. */}
-      {changed.value >= 0 && listed().length > 0 && <List uploads={[...listed()]} />}
-      <DropPlace />
+      {changeCount.value >= 0 && getUploads().length > 0 && <List uploads={[...getUploads()]} />}
+      <DropZone />
     </>
   );
 }
 
 function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   const sum = summarize(uploads);
-  const isOpen = openness.value === "auto" ? wide.matches : openness.value === "yes";
-  const rows = isOpen ? worthSeeing(uploads, MAX_ROWS) : []; // on a phone, hidden rows cost more than the uploads
+  const isOpen = openness.value === "auto" ? wideScreen.matches : openness.value === "yes";
+  const rows = isOpen ? visibleUploads(uploads, MAX_ROWS) : []; // on a phone, hidden rows cost more than the uploads
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>
         <Headline sum={sum} held={uploads.find(({ state }) => state === "held")} />
-        <ForAll sum={sum} uploads={uploads} />
+        <BulkActions sum={sum} uploads={uploads} />
         <button
           type="button"
           class={`button plain ${isOpen ? "" : "turned"}`}
@@ -57,8 +57,8 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
           <Icon name="down" />
         </button>
       </header>
-      <WayOut sum={sum} />
-      {sum.done < sum.all && <Stitches kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
+      <StorageOptions sum={sum} />
+      {sum.done < sum.all && <StitchProgressBar kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
       <ul tabIndex={0} aria-label={t("Uploads")}>
         {rows.map((upload) => <Row key={upload.id} upload={upload} state={upload.state} text={stateText(upload)} />)}
         {uploads.length > rows.length && (
@@ -72,11 +72,11 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
 }
 
 /** Show how to get more storage when uploads are waiting for it. */
-export function WayOut({ sum }: { sum: Summary }): JSX.Element | null {
+export function StorageOptions({ sum }: { sum: Summary }): JSX.Element | null {
   if (!sum.full || sum.active) return null;
   return (
     <>
-      <Past key={storage.value?.usedBytes} />
+      <ReclaimableStorage key={storage.value?.usedBytes} />
       {hasNoShop.value && <p class="past small">{t("The admin can give you more storage.")}</p>}
       {isSelling.value
         ? <Link class="button main wide" href={`/buy?need=${sum.fullBytes}`}>{t("Buy storage")}</Link>
@@ -86,7 +86,7 @@ export function WayOut({ sum }: { sum: Summary }): JSX.Element | null {
 }
 
 /** Show the storage used by trash and previous versions, which the user can free up instead of buying more. */
-function Past(): JSX.Element | null {
+function ReclaimableStorage(): JSX.Element | null {
   const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
   if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
   return (
@@ -115,10 +115,10 @@ export function headline(sum: Summary, held: Upload | undefined, neededBytes?: n
   const { all, done, failed, full, active } = sum;
   const kept = t("{done} is already uploaded and won't need to be sent again.", { done: percent(sum.kept) });
   if (active && !isOnline.value) return [t("Waiting for connection"), kept];
-  if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
+  if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), progressText(sum)];
   if (full) {
     return [
-      translate(whyWaiting()),
+      translate(storageShortageTitle()),
       t(
         plural(
           "{n} file is waiting. You need {size} more storage.",
@@ -142,14 +142,14 @@ export function headline(sum: Summary, held: Upload | undefined, neededBytes?: n
   return [t(plural("{n} file uploaded", "{n} files uploaded"), { n: done }), ""];
 }
 
-function whyWaiting(): Message {
+function storageShortageTitle(): Message {
   if (!isNearlyFull()) return msg("Not enough storage");
   if (offer.value?.plan?.endedAt) return msg("Your paid storage has expired");
   return storage.value?.quotaBytes ? msg("Your storage is full") : msg("Not enough storage");
 }
 
 /** Format progress as "64% · 0.4 MB/s · 3 min left", or only the percentage until the speed is known. */
-function pacing({ kept, left, running }: Summary): string {
+function progressText({ kept, left, running }: Summary): string {
   const perSecond = pace.perSecond();
   if (!perSecond || !running) return percent(kept);
   return t("{done} · {speed}/s · {time} left", {
@@ -164,9 +164,9 @@ function percent(share: number): string {
 }
 
 /** Show the buttons that apply to all uploads. */
-function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }): JSX.Element {
+function BulkActions({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }): JSX.Element {
   if (sum.active) return <RowButton icon="pause" name={msg("Pause all")} onClick={() => pause(uploads)} />;
-  if (sum.done === sum.all) return <RowButton icon="close" name={msg("Close")} onClick={clear} />;
+  if (sum.done === sum.all) return <RowButton icon="close" name={msg("Close")} onClick={clearFinished} />;
   return (
     <>
       {sum.paused > 0 && <RowButton icon="play" name={msg("Resume all")} onClick={() => resume(uploads)} />}
@@ -185,17 +185,17 @@ function RowButton(
   return <IconButton icon={icon} name={of ? `${translate(name)}: ${of}` : translate(name)} onClick={onClick} />;
 }
 
-function Row({ upload, state, text }: { upload: Upload; state: State; text: string }): JSX.Element {
+function Row({ upload, state, text }: { upload: Upload; state: UploadState; text: string }): JSX.Element {
   const { name, file, kept, sent } = upload;
   const isPart = state !== "done" && (kept > 0 || sent > 0);
   return (
     <li>
-      <KindIcon kind={kindOf(name, file.type)} />
+      <KindIcon kind={fileKind(name, file.type)} />
       <div>
         <span class="line">
           <FileName name={name} />
         </span>
-        {isPart && <Stitches kept={kept / file.size} sent={sent / file.size} name={name} />}
+        {isPart && <StitchProgressBar kept={kept / file.size} sent={sent / file.size} name={name} />}
         <small class={state === "failed" ? "error" : ""}>{text}</small>
       </div>
       <span class="actions">
@@ -217,7 +217,7 @@ function stateText(upload: Upload): string {
   return state === "running" && sent ? done : t("Waiting");
 }
 
-function RowActions({ upload, state }: { upload: Upload; state: State }): JSX.Element {
+function RowActions({ upload, state }: { upload: Upload; state: UploadState }): JSX.Element {
   const { name } = upload;
   if (state === "done") {
     return (
@@ -251,7 +251,7 @@ function RowActions({ upload, state }: { upload: Upload; state: State }): JSX.El
 }
 
 /** Draw a stitched progress bar: dark for bytes the server has confirmed, pale for bytes in transit. */
-function Stitches(
+function StitchProgressBar(
   { kept, sent, name, isWaiting = false }: { kept: number; sent: number; name?: string; isWaiting?: boolean },
 ): JSX.Element {
   const [dark, pale] = [kept, sent].map((share) => `${Math.min(100, Math.round(share * 100))}%`);

@@ -40,15 +40,15 @@ export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sen
   return { ...sum, kept: kept / (cost || 1), sent: sent / (cost || 1), left: cost - sent };
 }
 
-const ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "held", "done"];
+const DISPLAY_ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "held", "done"];
 
 /**
  * Return the uploads to display: those running or needing attention first, then the rest.
  *
  * Finished uploads come last, newest first.
  */
-export function worthSeeing<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], limit: number): T[] {
-  const groups = new Map<string, T[]>(ORDER.map((state) => [state, []]));
+export function visibleUploads<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], limit: number): T[] {
+  const groups = new Map<string, T[]>(DISPLAY_ORDER.map((state) => [state, []]));
   for (const upload of uploads) groups.get(upload.state)?.push(upload);
   groups.get("done")?.reverse();
   return [...groups.values()].flat().slice(0, limit);

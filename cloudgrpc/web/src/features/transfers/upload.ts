@@ -1,9 +1,9 @@
 /** Types and helpers for a single file upload. */
 import { randomId } from "../../lib/random.ts";
 import type { Folders } from "./folders.ts";
-import { nameOf } from "./names.ts";
-import { fingerprintOf } from "./resuming/fingerprint.ts";
-import type { Stored, Transmit } from "./sending/tus.ts";
+import { basename } from "./names.ts";
+import { fileFingerprint } from "./resuming/fingerprint.ts";
+import type { StoredFile, Transmit } from "./sending/tus.ts";
 
 export interface UploadItem {
   file: File;
@@ -23,31 +23,31 @@ export interface Target {
 export interface Batch {
   target: Target;
   folders: Folders;
-  rules?: Rules;
+  rules?: UploadRules;
 }
 
 /** Hooks that control a backup's uploads. */
-export interface Rules {
+export interface UploadRules {
   /** Return the reason an upload has to wait, or "" if it can start. */
   holdUp(upload: Upload): string;
   /** Set an upload's content and an unused name. Returns the stored file if there turns out to be nothing to send. */
-  ready(upload: Upload, folderId: string): Promise<Stored | undefined>;
-  /** Wrap `transmit` to count the bytes sent. The wrapper throws `Held` if a request has to wait. */
+  ready(upload: Upload, folderId: string): Promise<StoredFile | undefined>;
+  /** Wrap `transmit` to count the bytes sent. The wrapper throws `UploadHeldError` if a request has to wait. */
   meter(transmit: Transmit): Transmit;
   /** Called when the upload finishes or is removed. */
   end(upload: Upload): void;
 }
 
-export class Held extends Error {}
+export class UploadHeldError extends Error {}
 
 /** The original file on this device. The upload may be a downscaled copy. */
-export interface Original {
+export interface OriginalFile {
   mark: string;
   size: number;
   checksum?: string | undefined;
 }
 
-export type State =
+export type UploadState =
   /** Checking the destination on the server. */
   | "preparing"
   | "waiting"
@@ -80,10 +80,10 @@ export interface Upload {
   mayBeKnown?: boolean;
   /** Whether the batch's rules have set the content and name. */
   isReady?: boolean;
-  original?: Original;
+  original?: OriginalFile;
   /** The URL of a large upload, once it has started. */
   url: string | undefined;
-  state: State;
+  state: UploadState;
   /** The bytes that the server has confirmed, and the bytes sent. */
   kept: number;
   sent: number;
@@ -91,21 +91,21 @@ export interface Upload {
   tries: number;
   retryAt: number;
   error?: unknown;
-  stored?: Stored;
+  stored?: StoredFile;
   stop?: AbortController;
 }
 
-let count = 0;
+let lastUploadId = 0;
 
 export function newUpload({ file, path, renew }: UploadItem, batch: Batch): Upload {
   return {
-    id: ++count,
+    id: ++lastUploadId,
     batch,
     file,
     renew,
     path,
-    name: nameOf(path),
-    fingerprint: fingerprintOf({ path, size: file.size, time: file.lastModified }),
+    name: basename(path),
+    fingerprint: fileFingerprint({ path, size: file.size, time: file.lastModified }),
     requestId: randomId(),
     expectedVersion: 0,
     isAlone: false,
@@ -124,6 +124,6 @@ export function isActive({ state }: Upload): boolean {
 }
 
 /** Check whether a batch goes to the user's own drive, where they can free up or buy storage. */
-export function isOwn({ target }: Batch): boolean {
+export function isOwnDrive({ target }: Batch): boolean {
   return !target.path.startsWith("/shared");
 }

@@ -3,20 +3,20 @@ import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import type { AccessKeyInfo, UserInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { dated } from "../../lib/texts.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 import { Check, Field } from "../../ui/fields.tsx";
-import { Live, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
+import { Live, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { showKey } from "./admin_keys.tsx";
 
 export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
   const list = useLive(() => call("ListUserKeys", { user: user.userId }));
   return (
-    <Titled
+    <Section
       isPart
       title={t("Access keys")}
-      actions={!user.lastLogin && <ActionButton needs="own" name={t("Create key")} run={() => add(user)} />}
+      actions={!user.lastLogin && <ActionButton needs="own" name={t("Create key")} run={() => createKey(user)} />}
     >
       <Live of={list}>
         {({ keys }) => (
@@ -34,19 +34,19 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
                 t("Status"),
                 (key) => t(key.state !== "active" ? "inactive" : key.readOnly ? "can view" : "can edit"),
               ],
-              [t("Expires"), (key) => dated(key.until), "titled"],
-              [t("Last used"), (key) => dated(key.lastUsedAt), "titled"],
-              ["", (key) => <ActionButton class="plain" name={t("Revoke")} run={() => end(user, key)} />, "num"],
+              [t("Expires"), (key) => formatTimestamp(key.until), "titled"],
+              [t("Last used"), (key) => formatTimestamp(key.lastUsedAt), "titled"],
+              ["", (key) => <ActionButton class="plain" name={t("Revoke")} run={() => revokeKey(user, key)} />, "num"],
             ]}
           />
         )}
       </Live>
-    </Titled>
+    </Section>
   );
 }
 
-function add(user: UserInfo): Promise<unknown> {
-  return question({
+function createKey(user: UserInfo): Promise<unknown> {
+  return confirmAction({
     title: t("Create key"),
     fields: (
       <>
@@ -65,8 +65,8 @@ function add(user: UserInfo): Promise<unknown> {
   });
 }
 
-function end(user: UserInfo, { name, keyId }: AccessKeyInfo): Promise<unknown> {
-  return question({
+function revokeKey(user: UserInfo, { name, keyId }: AccessKeyInfo): Promise<unknown> {
+  return confirmAction({
     title: t("Revoke the key {name}?", { name }),
     lines: [user.email],
     button: t("Revoke"),

@@ -4,35 +4,35 @@ import { useState } from "preact/hooks";
 import { isError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { go } from "../../../lib/router.ts";
+import { navigate } from "../../../lib/router.ts";
 import type { UserInfo } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
-import { cluster, useLive } from "../../lib/live.ts";
-import { errorText, sizeOf } from "../../lib/texts.ts";
-import { Check, Field, Lines, ReasonField } from "../../ui/fields.tsx";
-import { OwnTextFields, ownTextsOf } from "../../ui/own_texts.tsx";
-import { question } from "../../ui/questions.tsx";
-import { quotaOf } from "./quota.ts";
+import { cluster, useLive } from "../../lib/live_updates.ts";
+import { errorText, formatUsage } from "../../lib/texts.ts";
+import { Check, Field, ReasonField, TextArea } from "../../ui/fields.tsx";
+import { CustomTextFields, readCustomTexts } from "../../ui/custom_texts.tsx";
+import { confirmAction } from "../../ui/confirmations.tsx";
+import { parseQuota } from "./quota.ts";
 
-function NotifyCheck({ isOn = true }: { isOn?: boolean }): JSX.Element {
+function NotifyCheckbox({ isOn = true }: { isOn?: boolean }): JSX.Element {
   const site = useLive(() => call("GetSite", {})).data;
   if (site?.hasNoCodes) return <p class="hint">{t("No email will be sent. Give them a sign-in link afterwards.")}</p>;
   return <Check isOn={isOn} name="notify" label={t("Notify them by email")} />;
 }
 
 export function inviteUsers(): Promise<unknown> {
-  return askWhomToInvite([], "", true);
+  return openInviteDialog([], "", true);
 }
 
 /** If parts of the list can't be parsed, the dialog reopens with those parts so that the admin can correct them. */
-function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean): Promise<unknown> {
-  return question({
+function openInviteDialog(lines: string[], unclear: string, isNotifying: boolean): Promise<unknown> {
+  return confirmAction({
     title: t("Invite"),
     lines,
     fields: (
       <>
-        <Lines label={t("Email addresses")} name="emails" defaultValue={unclear} required />
-        <NotifyCheck isOn={isNotifying} />
+        <TextArea label={t("Email addresses")} name="emails" defaultValue={unclear} required />
+        <NotifyCheckbox isOn={isNotifying} />
       </>
     ),
     button: t("Invite"),
@@ -42,13 +42,13 @@ function askWhomToInvite(lines: string[], unclear: string, isNotifying: boolean)
       const done = t("Invited: {n}. Already had an account: {known}.", { n: invited.length, known: enrolled.length });
       if (!notUnderstood.length) return done;
       const advice = t("The lines below don't contain a recognisable email address. Correct them or cancel.");
-      return () => askWhomToInvite([done, advice], notUnderstood.join("\n"), !!notify);
+      return () => openInviteDialog([done, advice], notUnderstood.join("\n"), !!notify);
     },
   });
 }
 
 export function revokeInvitation(email?: string): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Revoke this invitation?"),
     lines: [email],
     button: t("Revoke"),
@@ -57,13 +57,13 @@ export function revokeInvitation(email?: string): Promise<unknown> {
 }
 
 export function createUser(): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Create account"),
     fields: (
       <>
         <NameFields />
         <QuotaField />
-        <NotifyCheck />
+        <NotifyCheckbox />
       </>
     ),
     button: t("Create"),
@@ -71,10 +71,10 @@ export function createUser(): Promise<unknown> {
       const { user } = await call("CreateUser", {
         email,
         fullName,
-        quotaBytes: quotaOf(quota)?.toString(),
+        quotaBytes: parseQuota(quota)?.toString(),
         notify: !!notify,
       });
-      go(`/admin/people/${user?.userId}`);
+      navigate(`/admin/people/${user?.userId}`);
     },
   });
 }
@@ -89,7 +89,7 @@ function NameFields({ user }: { user?: UserInfo }): JSX.Element {
 }
 
 export function renameUser(user: UserInfo): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Rename"),
     lines: [
       t("If you change the email address, the account will be signed out on all devices. The owner of the new address will get all the account's files."),
@@ -103,15 +103,15 @@ export function renameUser(user: UserInfo): Promise<unknown> {
 
 export function changeQuota(user: UserInfo): Promise<unknown> {
   const before = num(user.storageAllocated);
-  return question({
+  return confirmAction({
     title: t("Change quota"),
-    lines: [summary(user)],
+    lines: [userSummary(user)],
     fields: <QuotaField user={user} />,
     button: t("Change quota"),
     submit: ({ quota }) =>
       call("SetQuota", {
         user: user.userId,
-        quotaBytes: String(quotaOf(quota, before)),
+        quotaBytes: String(parseQuota(quota, before)),
         expectedBytes: String(before),
       }),
   });
@@ -128,10 +128,10 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
     ? t("New quota: {quota}. It will stay the same even if the disks change.", { quota: size(quota) })
     : t("New quota: {quota}. Total allocated to all accounts: {all}.", {
       quota: size(quota),
-      all: sizeOf(promised, promisableBytes),
+      all: formatUsage(promised, promisableBytes),
     });
   const read = (input: HTMLInputElement) => {
-    const bytes = quotaOf(input.value, before);
+    const bytes = parseQuota(input.value, before);
     input.setCustomValidity(input.value && bytes === undefined ? hint : "");
     setQuota(bytes);
   };
@@ -158,11 +158,11 @@ function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
   );
 }
 
-export function disable(user: UserInfo): Promise<unknown> {
-  return question({
+export function disableUser(user: UserInfo): Promise<unknown> {
+  return confirmAction({
     title: t("Disable this account?"),
     lines: [
-      summary(user),
+      userSummary(user),
       t("The user will be signed out everywhere and won't be able to sign in. Their files will be kept."),
     ],
     fields: <ReasonField />,
@@ -172,20 +172,20 @@ export function disable(user: UserInfo): Promise<unknown> {
   });
 }
 
-export function enable(user: UserInfo): Promise<unknown> {
-  return question({
+export function enableUser(user: UserInfo): Promise<unknown> {
+  return confirmAction({
     title: t("Re-enable this account?"),
-    lines: [summary(user), user.disabledReason],
+    lines: [userSummary(user), user.disabledReason],
     button: t("Enable"),
     submit: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
   });
 }
 
 export function removeUser(user: UserInfo): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Delete this account?"),
     lines: [
-      summary(user),
+      userSummary(user),
       t(plural("It has {n} file outside the trash.", "It has {n} files outside the trash."), {
         n: num(user.fileCount),
       }),
@@ -203,24 +203,24 @@ export function removeUser(user: UserInfo): Promise<unknown> {
         if (isError(error, "precondition_failed")) return errorText(error);
         throw error;
       }
-      go("/admin/people", { replace: true });
+      navigate("/admin/people", { replace: true });
     },
   });
 }
 
-function summary(user: UserInfo): string {
-  return `${user.email} · ${sizeOf(user.storageUsed, user.storageAllocated)}`;
+function userSummary(user: UserInfo): string {
+  return `${user.email} · ${formatUsage(user.storageUsed, user.storageAllocated)}`;
 }
 
 export function announce(): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Message everyone"),
     lines: [
       t("Everyone will see your message in the web app immediately. Emails will follow, within the daily sending limit."),
     ],
     fields: (
       <>
-        <OwnTextFields maxLength={1000} />
+        <CustomTextFields maxLength={1000} />
         <Check
           name="essential"
           label={t("Also email people who unsubscribed from announcements (use for new terms or a service closure)")}
@@ -228,6 +228,6 @@ export function announce(): Promise<unknown> {
       </>
     ),
     button: t("Send"),
-    submit: (fields) => call("Announce", { ...ownTextsOf(fields), essential: !!fields.essential }),
+    submit: (fields) => call("Announce", { ...readCustomTexts(fields), essential: !!fields.essential }),
   });
 }

@@ -2,11 +2,11 @@
 import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { call } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { dated } from "../../lib/texts.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 import { Copyable, Field, Select } from "../../ui/fields.tsx";
-import { Badge, Live, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton, question, tell } from "../../ui/questions.tsx";
+import { Badge, Live, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction, showInfoDialog } from "../../ui/confirmations.tsx";
 
 const ROLE_NAMES: Record<string, Message> = { view: msg("can view"), operate: msg("can manage") };
 
@@ -17,7 +17,10 @@ export function roleName(role: string): string {
 export function KeysPage(): JSX.Element {
   const list = useLive(() => call("ListAdminKeys", {}));
   return (
-    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name={t("Create key")} run={add} />}>
+    <Section
+      title={t("Keys")}
+      actions={<ActionButton class="main" needs="own" name={t("Create key")} run={createKey} />}
+    >
       <p class="small quiet">
         {t(
           "Give each admin a separate key so that events show who did what. To manage keys, sign in with the gateway's own key.",
@@ -34,8 +37,8 @@ export function KeysPage(): JSX.Element {
                 t("Role"),
                 (key) => <Badge of={key.revokedAt ? [t("revoked"), ""] : [roleName(key.role!), "ok"]} />,
               ],
-              [t("Created"), (key) => dated(key.createdAt), "titled"],
-              [t("Last used"), (key) => dated(key.lastUsedAt), "titled"],
+              [t("Created"), (key) => formatTimestamp(key.createdAt), "titled"],
+              [t("Last used"), (key) => formatTimestamp(key.lastUsedAt), "titled"],
               [
                 "",
                 (key) =>
@@ -44,7 +47,7 @@ export function KeysPage(): JSX.Element {
                       class="plain"
                       needs="own"
                       name={t("Revoke")}
-                      run={() => revoke(key.name)}
+                      run={() => revokeKey(key.name)}
                     />
                   ),
                 "num",
@@ -53,12 +56,12 @@ export function KeysPage(): JSX.Element {
           />
         )}
       </Live>
-    </Titled>
+    </Section>
   );
 }
 
-function add(): Promise<unknown> {
-  return question({
+function createKey(): Promise<unknown> {
+  return confirmAction({
     title: t("Create key"),
     fields: (
       <>
@@ -75,7 +78,7 @@ function add(): Promise<unknown> {
 }
 
 export function showKey(name: string, key: string): void {
-  tell(
+  showInfoDialog(
     name,
     <>
       <p>{t("Copy this key now. You won't be able to see it again.")}</p>
@@ -84,8 +87,8 @@ export function showKey(name: string, key: string): void {
   );
 }
 
-function revoke(name?: string): Promise<unknown> {
-  return question({
+function revokeKey(name?: string): Promise<unknown> {
+  return confirmAction({
     title: t("Revoke the key {name}?", { name }),
     lines: [t("The key will stop working immediately, and its name can't be reused.")],
     button: t("Revoke"),

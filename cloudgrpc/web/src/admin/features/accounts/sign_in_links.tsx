@@ -5,13 +5,13 @@ import { t } from "../../../lib/language.ts";
 import type { MakeSignInLinkResponse, UserInfo } from "../../../lib/rpc_types.ts";
 import { loadQrEncoder, QrCode, type Squares } from "../../../ui/qr_code.tsx";
 import { call } from "../../lib/api.ts";
-import { dated } from "../../lib/texts.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 import { Copyable, Field } from "../../ui/fields.tsx";
-import { question, tell } from "../../ui/questions.tsx";
+import { confirmAction, showInfoDialog } from "../../ui/confirmations.tsx";
 
 /** If `user` is omitted, the dialog asks who the link is for. */
-export function makeSignInLink(user?: UserInfo): Promise<unknown> {
-  return question({
+export function createSignInLink(user?: UserInfo): Promise<unknown> {
+  return confirmAction({
     title: t("Sign-in link"),
     lines: [
       user?.email ?? t("If the account doesn't exist, it will be created."),
@@ -27,12 +27,12 @@ export function makeSignInLink(user?: UserInfo): Promise<unknown> {
     submit: async ({ email = user?.email, fullName }) => {
       const { qrPath } = await loadQrEncoder();
       const link = await call("MakeSignInLink", { email, fullName });
-      return () => tell(t("Sign-in link"), <MadeLink link={link} squaresOf={qrPath} />);
+      return () => showInfoDialog(t("Sign-in link"), <SignInLinkDetails link={link} squaresOf={qrPath} />);
     },
   });
 }
 
-function MadeLink(
+function SignInLinkDetails(
   { link, squaresOf }: { link: MakeSignInLinkResponse; squaresOf: (text: string) => Squares },
 ): JSX.Element {
   const urls = [link.url!, ...link.otherUrls ?? []];
@@ -41,7 +41,10 @@ function MadeLink(
   return (
     <>
       <p>
-        {t("Share this link only with {mail}. Expires: {time}", { mail: link.email!, time: dated(link.expiresAt) })}
+        {t("Share this link only with {mail}. Expires: {time}", {
+          mail: link.email!,
+          time: formatTimestamp(link.expiresAt),
+        })}
       </p>
       {urls.length > 1 && urls.map((each) => (
         <label key={each} class="check">

@@ -2,22 +2,22 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";
-import { say } from "../../../lib/catalogue.ts";
+import { translateCoded } from "../../../lib/catalogue.ts";
 import { time } from "../../../lib/format.ts";
 import { ENGLISH, language, type Message, msg, t } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { address } from "../../../lib/router.ts";
 import type { Coded, StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
-import { Waiting } from "../../../ui/answers.tsx";
+import { Waiting } from "../../../ui/loading_states.tsx";
 import { Link } from "../../../ui/link.tsx";
-import { dated } from "../../lib/texts.ts";
-import { cluster } from "../../lib/live.ts";
-import { Field, Filters, listed, Select } from "../../ui/fields.tsx";
-import { Nothing, Titled } from "../../ui/parts.tsx";
-import { ActionButton, Fault } from "../../ui/questions.tsx";
-import { follow } from "./feed.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
+import { cluster } from "../../lib/live_updates.ts";
+import { Field, Filters, Select, splitList } from "../../ui/fields.tsx";
+import { EmptyMessage, Section } from "../../ui/parts.tsx";
+import { ActionButton, ErrorMessage } from "../../ui/confirmations.tsx";
+import { followEvents } from "./feed.ts";
 
-const STEP = 100;
+const INITIAL_LIMIT = 100;
 /** Topic labels, keyed by the event types that each topic matches. */
 const TOPICS: Record<string, Message> = {
   "": msg("All"),
@@ -35,11 +35,11 @@ const TOPICS: Record<string, Message> = {
 export function EventsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
   const [{ topic = "", user }, setFields] = useState<Record<string, string>>({ user: first });
-  const [limit, setLimit] = useState(STEP);
+  const [limit, setLimit] = useState(INITIAL_LIMIT);
   const [isPaused, setPaused] = useState(false);
   const topics = Object.entries(TOPICS).filter(([types]) => !types.includes("payments.") || !cluster.value.hasNoSales);
   return (
-    <Titled
+    <Section
       title={t("Events")}
       actions={
         <ActionButton
@@ -58,17 +58,17 @@ export function EventsPage(): JSX.Element {
         <Select label={t("Topic")} name="topic" options={Object.fromEntries(topics)} />
         <Field label={t("Email address")} name="user" defaultValue={first} />
       </Filters>
-      <Feed key={topic + user} filter={{ types: listed(topic), user }} limit={limit} isPaused={isPaused}>
+      <EventFeed key={topic + user} filter={{ types: splitList(topic), user }} limit={limit} isPaused={isPaused}>
         <p>
           <ActionButton needs="view" name={t("Show older events")} run={() => setLimit(limit * 2)} />
         </p>
-      </Feed>
-    </Titled>
+      </EventFeed>
+    </Section>
   );
 }
 
 /** `children` are shown after the list when there may be older events to load. */
-export function Feed(
+export function EventFeed(
   { filter = {}, limit, isPaused, children }: {
     filter?: StreamEventsRequest;
     limit: number;
@@ -79,12 +79,12 @@ export function Feed(
   const [{ events, error }, setState] = useState<{ events?: SystemEvent[]; error?: unknown }>({});
   useEffect(() => {
     const stop = new AbortController();
-    if (!isPaused) follow(filter, limit, stop.signal, (events, error) => setState({ events, error }));
+    if (!isPaused) followEvents(filter, limit, stop.signal, (events, error) => setState({ events, error }));
     return () => stop.abort();
   }, [limit, isPaused]);
   return (
     <>
-      <Fault error={error} />
+      <ErrorMessage error={error} />
       {events ? <EventList events={[...events].reverse()} /> : !error && <Waiting />}
       {events?.length === limit && !isPaused && children}
     </>
@@ -94,17 +94,17 @@ export function Feed(
 /** In English, admins see the server's own message instead, because it is more detailed. */
 function eventText(coded: Coded): string | undefined {
   if (language.value === ENGLISH) return undefined;
-  return say("event", coded) ?? accountEventText(coded);
+  return translateCoded("event", coded) ?? accountEventText(coded);
 }
 
 /** Omit the date for today's events. */
-function timeOrDate(timestamp = ""): string {
+function formatEventTime(timestamp = ""): string {
   const date = new Date(timestamp);
-  return date.toDateString() === new Date().toDateString() ? time(date) : dated(timestamp);
+  return date.toDateString() === new Date().toDateString() ? time(date) : formatTimestamp(timestamp);
 }
 
 export function EventList({ events = [] }: { events?: SystemEvent[] }): JSX.Element {
-  if (!events.length) return <Nothing />;
+  if (!events.length) return <EmptyMessage />;
   return (
     <dl class="pairs events">
       {events.map(({ eventId, timestamp, eventType = "", message = "", by, userId, coded }) => {
@@ -112,7 +112,7 @@ export function EventList({ events = [] }: { events?: SystemEvent[] }): JSX.Elem
         const people = [...new Set([JSON.parse(coded?.facts ?? "{}").email, by])];
         return (
           <div key={eventId}>
-            <dt title={timestamp}>{timeOrDate(timestamp)}</dt>
+            <dt title={timestamp}>{formatEventTime(timestamp)}</dt>
             <dd title={eventType}>
               {translated ? <span title={message}>{translated}</span> : <span lang="en">{withoutMarks(message)}</span>}
               {people.map((who) =>

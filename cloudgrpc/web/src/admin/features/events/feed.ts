@@ -2,33 +2,33 @@
 import { ApiError } from "../../../lib/api.ts";
 import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
 import { num, stream } from "../../lib/api.ts";
-import { cluster, pause } from "../../lib/live.ts";
+import { cluster, sleep } from "../../lib/live_updates.ts";
 
 const RETRY_MS = 2000;
-const SILENCE_MS = 50_000; // a connection can die silently, so each stream is reopened after this long
+const STREAM_LIFETIME_MS = 50_000; // a connection can die silently, so each stream is reopened after this long
 
 /** Call `report` with the latest `limit` events, oldest first, until `stop` is aborted. */
-export async function follow(
+export async function followEvents(
   filter: StreamEventsRequest,
   limit: number,
   stop: AbortSignal,
   report: (events?: SystemEvent[], error?: unknown) => void,
 ): Promise<void> {
-  let known: Known | undefined;
-  for (; !stop.aborted; await pause(RETRY_MS)) {
+  let known: FeedState | undefined;
+  for (; !stop.aborted; await sleep(RETRY_MS)) {
     if (document.hidden) continue; // browsers share just six connections between all tabs
     const line = new AbortController();
     const cut = () => line.abort();
     stop.addEventListener("abort", cut, { signal: line.signal });
     document.addEventListener("visibilitychange", cut, { signal: line.signal });
     try {
-      known ??= await newest(filter, limit, line.signal);
+      known ??= await fetchLatestEvents(filter, limit, line.signal);
       report(known.events);
-      setTimeout(cut, SILENCE_MS);
+      setTimeout(cut, STREAM_LIFETIME_MS);
       for await (
         const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, line.signal)
       ) {
-        known = extended(known, events, limit);
+        known = appendEvents(known, events, limit);
         report(known.events);
       }
     } catch (error) {
@@ -41,12 +41,12 @@ export async function follow(
   }
 }
 
-interface Known {
+interface FeedState {
   events: SystemEvent[];
   lastId: number;
 }
 
-function extended(known: Known, events: SystemEvent[], limit: number): Known {
+function appendEvents(known: FeedState, events: SystemEvent[], limit: number): FeedState {
   return {
     events: [...known.events, ...events].slice(-limit),
     lastId: Math.max(known.lastId, num(events.at(-1)?.eventId)),
@@ -54,12 +54,14 @@ function extended(known: Known, events: SystemEvent[], limit: number): Known {
 }
 
 /** The stream can only be read forwards, so search increasingly long ranges until enough events match. */
-async function newest(filter: StreamEventsRequest, limit: number, signal: AbortSignal): Promise<Known> {
+async function fetchLatestEvents(filter: StreamEventsRequest, limit: number, signal: AbortSignal): Promise<FeedState> {
   const lastId = num(cluster.peek().lastEventId);
   for (let back = limit;; back *= 8) {
-    let known: Known = { events: [], lastId };
+    let known: FeedState = { events: [], lastId };
     const request = { ...filter, afterId: String(Math.max(0, lastId - back)), stopAtEnd: true };
-    for await (const events of stream("StreamSystemEvents", request, signal)) known = extended(known, events, limit);
+    for await (const events of stream("StreamSystemEvents", request, signal)) {
+      known = appendEvents(known, events, limit);
+    }
     if (known.events.length >= limit || back >= lastId) return known;
   }
 }

@@ -1,2 +1,2 @@
 /** Public exports of the events feature. */
-export { EventList, EventsPage, Feed } from "./events.tsx";
+export { EventFeed, EventList, EventsPage } from "./events.tsx";

@@ -3,14 +3,14 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { EndLinksRequest, LinkInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { count, dated } from "../../lib/texts.ts";
+import { formatCount, formatTimestamp } from "../../lib/texts.ts";
 import { Field, Filters } from "../../ui/fields.tsx";
-import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
-import { decisions } from "./reports.tsx";
+import { Badge, PagedList, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { moderationButtons } from "./reports.tsx";
 
 const STATES: Record<string, [Message, string]> = {
   active: [msg("active"), "ok"],
@@ -26,19 +26,19 @@ const STATES: Record<string, [Message, string]> = {
 export function LinksPage(): JSX.Element {
   const [filter, setFilter] = useState({});
   return (
-    <Titled title={t("Public links")}>
+    <Section title={t("Public links")}>
       <Filters apply={setFilter}>
         <Field label={t("Reported link URL")} name="link" />
         <Field label={t("Email address")} name="user" />
       </Filters>
       <LinkList {...filter} />
-    </Titled>
+    </Section>
   );
 }
 
 export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
   return (
-    <Paged
+    <PagedList
       filter={[user, link]}
       read={(pageToken) => call("ListAllLinks", { user, link, pageToken, pageSize: 50 })}
     >
@@ -50,23 +50,27 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
             columns={[
               [t("Name"), (each) => (
                 <>
-                  {nameOf(each)}
+                  {linkName(each)}
                   <small class="mail">{each.ownerEmail}</small>
                 </>
               )],
               [t("Status"), ({ state }) => <Badge of={[translate(STATES[state!][0]), STATES[state!][1]]} />],
-              [t("Expires"), (each) => dated(each.until), "titled"],
-              [t("Downloads"), (each) => count(each.downloads), "titled"],
+              [t("Expires"), (each) => formatTimestamp(each.until), "titled"],
+              [t("Downloads"), (each) => formatCount(each.downloads), "titled"],
               [t("Traffic"), (each) => size(each.sentBytes), "titled"],
-              [t("Uploads"), (each) => count(each.uploads), "titled"],
+              [t("Uploads"), (each) => formatCount(each.uploads), "titled"],
               ["", (each) => (
                 <>
                   {each.state !== "taken_down" &&
-                    decisions(each.linkId, [nameOf(each), each.ownerEmail])("take_down", msg("Take down"), true)}
+                    moderationButtons(each.linkId, [linkName(each), each.ownerEmail])(
+                      "take_down",
+                      msg("Take down"),
+                      true,
+                    )}
                   <ActionButton
                     class="plain"
                     name={t("Disable link")}
-                    run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
+                    run={() => disableLinks({ link: each.linkId }, `${linkName(each)} · ${each.ownerEmail}`)}
                   />
                 </>
               ), "num"],
@@ -74,21 +78,21 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
           />
           {links && user && !link && (
             <p>
-              <ActionButton name={t("Disable all links for this account")} run={() => end({ user }, user)} />
+              <ActionButton name={t("Disable all links for this account")} run={() => disableLinks({ user }, user)} />
             </p>
           )}
         </>
       )}
-    </Paged>
+    </PagedList>
   );
 }
 
-function nameOf(link: LinkInfo): string {
+function linkName(link: LinkInfo): string {
   return withoutMarks(link.path ?? link.name ?? "");
 }
 
-function end(request: EndLinksRequest, what: string): Promise<unknown> {
-  return question({
+function disableLinks(request: EndLinksRequest, what: string): Promise<unknown> {
+  return confirmAction({
     title: t(request.link ? "Permanently disable this link?" : "Permanently disable all links for this account?"),
     lines: [what],
     button: t(request.link ? "Disable link" : "Disable all links"),

@@ -3,21 +3,21 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
 import { inContext, type Message, msg, t, translate } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { LinkReport } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { dated } from "../../lib/texts.ts";
-import { Field, Filters, Lines, ReasonField } from "../../ui/fields.tsx";
-import { Badge, Live, Some, Table, Titled } from "../../ui/parts.tsx";
-import { useLive } from "../../lib/live.ts";
-import { ActionButton, question, tell } from "../../ui/questions.tsx";
+import { formatTimestamp } from "../../lib/texts.ts";
+import { Field, Filters, ReasonField, TextArea } from "../../ui/fields.tsx";
+import { Badge, Live, Section, Table, TruncatedList } from "../../ui/parts.tsx";
+import { useLive } from "../../lib/live_updates.ts";
+import { ActionButton, confirmAction, showInfoDialog } from "../../ui/confirmations.tsx";
 
-const CHANGE_BLOCKED = msg("Edit blocked files");
+const EDIT_BLOCKED_LABEL = msg("Edit blocked files");
 
 export function ReportsPage(): JSX.Element {
   const [{ user }, setFilter] = useState<Record<string, string>>({});
   return (
-    <Titled title={t("Reports")}>
+    <Section title={t("Reports")}>
       <Filters apply={setFilter}>
         <Field label={t("Email address")} name="user" />
       </Filters>
@@ -38,12 +38,12 @@ export function ReportsPage(): JSX.Element {
           </>
         )}
       </Live>
-    </Titled>
+    </Section>
   );
 }
 
 /** Return a function that renders the moderation buttons for a link. */
-export function decisions(link: string | undefined, lines: (string | undefined)[]) {
+export function moderationButtons(link: string | undefined, lines: (string | undefined)[]) {
   return (action: string, words: Message, isLoss?: boolean): JSX.Element => {
     const submit = ({ reason, files = "" }: Record<string, string>) => {
       const paths = files.split("\n").map((line) => line.trim()).filter(Boolean);
@@ -52,14 +52,14 @@ export function decisions(link: string | undefined, lines: (string | undefined)[
     const fields = isLoss && (
       <>
         <ReasonField required />
-        {action === "take_down" && <BlockedFiles isChange={words === CHANGE_BLOCKED} />}
+        {action === "take_down" && <BlockedFiles isChange={words === EDIT_BLOCKED_LABEL} />}
       </>
     );
     const asked = { title: translate(words), lines, fields, isLoss };
     return (
       <ActionButton
         name={translate(words)}
-        run={() => question({ ...asked, button: translate(words), submit })}
+        run={() => confirmAction({ ...asked, button: translate(words), submit })}
       />
     );
   };
@@ -73,7 +73,7 @@ function BlockedFiles({ isChange }: { isChange: boolean }): JSX.Element {
   );
   return (
     <>
-      <Lines label={label} name="files" rows={2} placeholder="/kit/login.html" required={isChange} />
+      <TextArea label={label} name="files" rows={2} placeholder="/kit/login.html" required={isChange} />
       <p class="small">{help}</p>
     </>
   );
@@ -84,26 +84,26 @@ function Report(report: LinkReport): JSX.Element {
   const name = withoutMarks(report.name ?? "");
   const paths = report.paths?.map((path) => path === "/" ? t("entire link") : withoutMarks(path));
   const reported = paths && t("Reported: {paths}", { paths: paths.join(", ") });
-  const button = decisions(link, [name, ownerEmail, reported]);
+  const button = moderationButtons(link, [name, ownerEmail, reported]);
   const review = async () => {
     const { url } = await call("HandleReport", { link, action: "review" });
-    tell(name, <a class="button main" href={url} target="_blank">{t("Open link (files may be harmful)")}</a>);
+    showInfoDialog(name, <a class="button main" href={url} target="_blank">{t("Open link (files may be harmful)")}</a>);
   };
   return (
     <section class="stack near report">
       <h2>{name}</h2>
       <p class="small">
-        {ownerEmail} · {dated(report.reportedAt)} · {t("Reports: {count}", { count })}{" "}
+        {ownerEmail} · {formatTimestamp(report.reportedAt)} · {t("Reports: {count}", { count })}{" "}
         {isOpen && <Badge of={[t("open"), "warn"]} />} {isTakenDown && <Badge of={[t("taken down"), "bad"]} />}{" "}
         {areLinksSuspended && <Badge of={[t("all links suspended"), "bad"]} />}
       </p>
       {reported && <p class="small">{reported}</p>}
-      <Some names={report.notes} />
+      <TruncatedList names={report.notes} />
       <p class="buttons">
         {count > 0 && (isOpen || isTakenDown || areLinksSuspended) && <ActionButton name={t("Review")} run={review} />}
         {isOpen && button("dismiss", inContext("close an abuse report", "Dismiss"))}
         {isTakenDown ? button("restore", msg("Undo takedown")) : button("take_down", msg("Take down"), true)}
-        {isTakenDown && button("take_down", CHANGE_BLOCKED, true)}
+        {isTakenDown && button("take_down", EDIT_BLOCKED_LABEL, true)}
         {areLinksSuspended
           ? button("resume", msg("Reactivate links"))
           : button("suspend", msg("Suspend all links"), true)}

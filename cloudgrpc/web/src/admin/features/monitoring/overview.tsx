@@ -4,15 +4,15 @@ import { money, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { Link } from "../../../ui/link.tsx";
 import { num } from "../../lib/api.ts";
-import { cluster, fault } from "../../lib/live.ts";
-import { count, dated, sizeOf } from "../../lib/texts.ts";
+import { cluster, clusterError } from "../../lib/live_updates.ts";
+import { formatCount, formatTimestamp, formatUsage } from "../../lib/texts.ts";
 import { Bar, Chart } from "../../ui/charts.tsx";
-import { Pairs, Titled } from "../../ui/parts.tsx";
-import { Feed } from "../events/index.ts";
+import { KeyValueList, Section } from "../../ui/parts.tsx";
+import { EventFeed } from "../events/index.ts";
 import { NodeTable } from "../nodes/index.ts";
-import { Concerns } from "./concerns.tsx";
+import { Concerns } from "./admin_warnings.tsx";
 import { healthText, riskText } from "./health.ts";
-import { Pool } from "./pool.tsx";
+import { StoragePool } from "./pool.tsx";
 
 export function OverviewPage(): JSX.Element {
   const status = cluster.value;
@@ -23,7 +23,7 @@ export function OverviewPage(): JSX.Element {
     <>
       <section class="stack">
         <h1 class="title" aria-live="polite">
-          {fault.value ? t("The cluster's status is unknown.") : healthText(status)}
+          {clusterError.value ? t("The cluster's status is unknown.") : healthText(status)}
         </h1>
         <Concerns />
         {risk && <p class="quiet">{risk}</p>}
@@ -34,30 +34,30 @@ export function OverviewPage(): JSX.Element {
         <div class="chart">
           <p class="spread">
             <b>{label}</b>
-            <span class="quiet">{sizeOf(taken, status.promisableBytes)}</span>
+            <span class="quiet">{formatUsage(taken, status.promisableBytes)}</span>
           </p>
           <Bar name={label} part={taken} all={status.promisableBytes} />
-          <Pairs
+          <KeyValueList
             class="sums"
             of={[
-              [t("People"), count(status.totalUsers)],
-              [t("Files"), count(status.totalFiles)],
+              [t("People"), formatCount(status.totalUsers)],
+              [t("Files"), formatCount(status.totalFiles)],
               [t("Sales today"), !status.hasNoSales && money(status.revenueTodayXaf, status.currency)],
             ]}
           />
         </div>
       </section>
-      <Pool />
-      <Titled isPart title={t("Nodes")}>
+      <StoragePool />
+      <Section isPart title={t("Nodes")}>
         <NodeTable />
-      </Titled>
-      <Titled
+      </Section>
+      <Section
         isPart
         title={t("Events")}
         actions={<Link class="button plain" href="/admin/events">{t("Show all")}</Link>}
       >
-        <Feed limit={8} />
-      </Titled>
+        <EventFeed limit={8} />
+      </Section>
     </>
   );
 }
@@ -71,7 +71,7 @@ function Traffic(
     <Chart
       title={title}
       note={t("{all} in the last 24 hours, currently {speed}/s", { all, speed: size(speed) })}
-      points={spans.map((span) => [dated(span.beganAt), num(span[part])])}
+      points={spans.map((span) => [formatTimestamp(span.beganAt), num(span[part])])}
       written={size}
     />
   );

@@ -4,8 +4,8 @@ import { size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { DiskSpace } from "../../../lib/rpc_types.ts";
 import { num } from "../../lib/api.ts";
-import { cluster } from "../../lib/live.ts";
-import { sizeOf } from "../../lib/texts.ts";
+import { cluster } from "../../lib/live_updates.ts";
+import { formatUsage } from "../../lib/texts.ts";
 
 const PARTS: [keyof DiskSpace, Message, colour: string][] = [
   ["liveBytes", msg("Files"), "folder"],
@@ -16,14 +16,14 @@ const PARTS: [keyof DiskSpace, Message, colour: string][] = [
   ["freeBytes", msg("Free"), "free"],
 ];
 
-export function Pool(): JSX.Element {
+export function StoragePool(): JSX.Element {
   const { disk = {}, globalCapacityBytes, zoneSafeBytes } = cluster.value;
   const widths = PARTS.map(([part]) => Math.max(0, 100 * num(disk[part]) / Math.max(1, num(globalCapacityBytes))));
   return (
     <section class="chart">
       <p class="spread">
         <b>{t("Storage pool")}</b>
-        <span class="quiet">{sizeOf(disk.usedBytes, globalCapacityBytes)}</span>
+        <span class="quiet">{formatUsage(disk.usedBytes, globalCapacityBytes)}</span>
       </p>
       <svg class="bar tall" aria-hidden="true">
         {PARTS.map(([part, , colour], at) => (

@@ -2,19 +2,19 @@
 import { ApiError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { go } from "../../../lib/router.ts";
+import { navigate } from "../../../lib/router.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { call, num } from "../../lib/api.ts";
-import { cluster, nodes } from "../../lib/live.ts";
+import { cluster, nodes } from "../../lib/live_updates.ts";
 import { Check, Field } from "../../ui/fields.tsx";
-import { Some } from "../../ui/parts.tsx";
-import { question } from "../../ui/questions.tsx";
+import { TruncatedList } from "../../ui/parts.tsx";
+import { confirmAction } from "../../ui/confirmations.tsx";
 
 export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown> {
   const others = nodes.value.filter((each) => each.nodeId !== node && !each.drainingSince);
   const { copiesWanted = 0, copiesPromised } = cluster.value.chunks ?? {};
-  return question({
+  return confirmAction({
     title: t("Drain {node}?", { node }),
     lines: [
       before,
@@ -32,7 +32,7 @@ export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown>
 }
 
 export function undrain({ nodeId: node }: NodeInfo): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Stop draining {node}?", { node }),
     lines: [t("The node will start accepting data again, and copies will be moved back to it.")],
     button: t("Stop draining"),
@@ -40,13 +40,13 @@ export function undrain({ nodeId: node }: NodeInfo): Promise<unknown> {
   });
 }
 
-export function bytesOf(gigabytes: string): string {
+export function gigabytesToBytes(gigabytes: string): string {
   return Math.round(+gigabytes * 2 ** 30).toFixed();
 }
 
-export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Promise<unknown> {
+export function limitCapacity({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Promise<unknown> {
   const now = num(limitBytes) ? String(+(num(limitBytes) / 2 ** 30).toFixed(2)) : "";
-  return question({
+  return confirmAction({
     title: t("Limit capacity for {node}", { node }),
     lines: [
       t("This node offers {size} of storage. Leave the field empty for no limit.", { size: size(num(offeredBytes)) }),
@@ -63,12 +63,12 @@ export function limit({ nodeId: node, limitBytes, offeredBytes }: NodeInfo): Pro
       />
     ),
     button: t("Limit"),
-    submit: ({ gb }) => call("ChangeNode", { nodeId: node, limitBytes: bytesOf(gb) }),
+    submit: ({ gb }) => call("ChangeNode", { nodeId: node, limitBytes: gigabytesToBytes(gb) }),
   });
 }
 
 export function trustAgain({ nodeId: node }: NodeInfo): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Trust {node} again?", { node }),
     lines: [
       t("The copies on this node will count as valid again. Like a new node, it will receive more data as it proves reliable."),
@@ -87,7 +87,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     const words = t("{node} still stores copies. Drain it before you remove it.", { node });
     return info.drainingSince ? toast(words) : drain(info, words);
   }
-  return question({
+  return confirmAction({
     title: t("Remove {node}?", { node }),
     lines: [
       loss.chunksLost
@@ -103,7 +103,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
       t("Some files can only be recovered if another offline node comes back online."),
       t("The node won't be able to rejoin the cluster with the data that's currently on its disk."),
     ],
-    fields: <Some names={loss.files} all={num(loss.filesLost)} />,
+    fields: <TruncatedList names={loss.files} all={num(loss.filesLost)} />,
     typed: loss.chunksLost && node,
     button: t("Remove {node}", { node }),
     isLoss: true,
@@ -116,14 +116,14 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
         );
       }
       await call("RemoveNode", request);
-      go("/admin/nodes", { replace: true });
+      navigate("/admin/nodes", { replace: true });
       return t("{node} was removed.", { node });
     },
   });
 }
 
 export function revokeNode(node?: string): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Revoke certificates and join codes for {node}?", { node }),
     lines: [t("The gateway will reject this node and rebuild its copies from the other nodes.")],
     button: t("Revoke"),
@@ -133,7 +133,7 @@ export function revokeNode(node?: string): Promise<unknown> {
 }
 
 export function repair(): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t("Start repair?"),
     lines: [t("A repair rebuilds missing copies immediately. The cluster also rebuilds them automatically.")],
     fields: <Check name="now" label={t("Don't wait for nodes that just went offline")} />,
@@ -149,7 +149,7 @@ export function repair(): Promise<unknown> {
 }
 
 export function scrub(node = ""): Promise<unknown> {
-  return question({
+  return confirmAction({
     title: t(node ? "Scrub {node}?" : "Scrub all nodes?", { node }),
     lines: [t("A scrub reads every chunk and replaces any damaged copies.")],
     button: t("Scrub"),

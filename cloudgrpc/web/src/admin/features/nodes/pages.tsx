@@ -1,19 +1,19 @@
 /** The node list and node detail pages. */
 import type { JSX } from "preact";
-import { say } from "../../../lib/catalogue.ts";
+import { translateCoded } from "../../../lib/catalogue.ts";
 import { duration } from "../../../lib/format.ts";
 import { language, type Message, msg, plural, t, translate } from "../../../lib/language.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
-import { nodes, useLive } from "../../lib/live.ts";
-import { count, dated, percent, sizeOf } from "../../lib/texts.ts";
+import { nodes, useLive } from "../../lib/live_updates.ts";
+import { formatCount, formatPercent, formatTimestamp, formatUsage } from "../../lib/texts.ts";
 import { Bar } from "../../ui/charts.tsx";
-import { Badge, Item, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton } from "../../ui/questions.tsx";
-import { drain, limit, removeNode, revokeNode, scrub, trustAgain, undrain } from "./actions.tsx";
-import { addNode } from "./adding.tsx";
-import { Upgrades, versionOf } from "./upgrades.tsx";
+import { Badge, Item, KeyValueList, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton } from "../../ui/confirmations.tsx";
+import { drain, limitCapacity, removeNode, revokeNode, scrub, trustAgain, undrain } from "./actions.tsx";
+import { addNode } from "./add_node.tsx";
+import { nodeVersion, Upgrades } from "./upgrades.tsx";
 
 const STATES: Record<string, [Message, string]> = {
   offline: [msg("offline"), "bad"],
@@ -29,29 +29,29 @@ function NodeState({ node }: { node: NodeInfo }): JSX.Element {
   return <Badge of={[translate(words), tone]} />;
 }
 
-function why(node: NodeInfo): string {
+function statusReason(node: NodeInfo): string {
   if (node.status === "offline" && node.unreachable) {
     return t("The node is sending heartbeats, but no gateway can read from it.");
   }
   if (node.status === "offline") return t("No heartbeat for {time}.", { time: duration(num(node.heartbeatAgeS)) });
   if (node.status === "drained") return t("You can now remove this node.");
   if (node.status !== "draining") {
-    return say("problem", node.problem) ?? node.reason ?? "";
+    return translateCoded("problem", node.problem) ?? node.reason ?? "";
   }
   return t(plural("{n} copy to move", "{n} copies to move"), { n: num(node.copiesLeft) }) +
-    timeLeft(node.drainSecondsLeft);
+    timeLeftSuffix(node.drainSecondsLeft);
 }
 
-export function timeLeft(seconds = 0): string {
+export function timeLeftSuffix(seconds = 0): string {
   return seconds > 0 ? ` · ${t("about {time}", { time: duration(seconds) })}` : "";
 }
 
-function latency({ latencyMs = 0, status }: NodeInfo): string {
-  return latencyMs < 0 || status === "offline" ? "–" : `${count(Math.ceil(latencyMs))}\u00a0ms`;
+function formatLatency({ latencyMs = 0, status }: NodeInfo): string {
+  return latencyMs < 0 || status === "offline" ? "–" : `${formatCount(Math.ceil(latencyMs))}\u00a0ms`;
 }
 
 /** Use bits rather than bytes, because that is how internet connections are advertised. */
-function speed(bytesS = 0): string {
+function formatSpeed(bytesS = 0): string {
   const mbitS = (bytesS * 8 / 1e6).toLocaleString(language.value, { maximumSignificantDigits: 2 });
   return bytesS ? `${mbitS}\u00a0Mbit/s` : "–";
 }
@@ -76,12 +76,12 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
         [t("Node"), (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
         [t("Status"), (node) => <NodeState node={node} />],
         [t("Usage"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
-        [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
+        [t("Used"), (node) => formatUsage(node.storageUsed, node.storageCapacity), "num"],
         [t("Connection"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
-        [t("Version"), versionOf, "titled"],
-        [t("Latency"), latency, "num titled"],
-        [t("Read speed"), (node) => speed(node.readBytesS), "num titled"],
-        [t("Reason"), (node) => why(node) || null, "quiet full"],
+        [t("Version"), nodeVersion, "titled"],
+        [t("Latency"), formatLatency, "num titled"],
+        [t("Read speed"), (node) => formatSpeed(node.readBytesS), "num titled"],
+        [t("Reason"), (node) => statusReason(node) || null, "quiet full"],
         ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}
     />
@@ -91,7 +91,7 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
 export function NodesPage(): JSX.Element {
   const trust = useLive(() => call("ListCertificates", {}), nodes.value.length);
   return (
-    <Titled title={t("Nodes")} actions={<ActionButton class="main" name={t("Add node")} run={addNode} />}>
+    <Section title={t("Nodes")} actions={<ActionButton class="main" name={t("Add node")} run={addNode} />}>
       <NodeTable hasActions />
       <Upgrades />
       <ul class="items">
@@ -100,13 +100,13 @@ export function NodesPage(): JSX.Element {
             key={createdAt}
             icon="key"
             title={t("Waiting for {node}", { node })}
-            text={t("Code expires: {time}", { time: dated(expiresAt) })}
+            text={t("Code expires: {time}", { time: formatTimestamp(expiresAt) })}
           >
             <ActionButton class="plain" name={t("Revoke")} run={() => revokeNode(node)} />
           </Item>
         ))}
       </ul>
-    </Titled>
+    </Section>
   );
 }
 
@@ -120,7 +120,7 @@ export function NodePage({ id }: { id: string }): JSX.Element {
   );
   const state = <NodeState node={node} />;
   return (
-    <Titled
+    <Section
       title={id}
       actions={
         <>
@@ -128,7 +128,7 @@ export function NodePage({ id }: { id: string }): JSX.Element {
             name={t("Scrub")}
             run={() => scrub(id)}
           />
-          <ActionButton name={t("Limit")} run={() => limit(node)} />
+          <ActionButton name={t("Limit")} run={() => limitCapacity(node)} />
           {node.distrustedSince && <ActionButton name={t("Trust again")} run={() => trustAgain(node)} />}
           {certificate && <ActionButton name={t("Revoke")} run={() => revokeNode(id)} />}
           <NodeActions node={node} />
@@ -136,10 +136,10 @@ export function NodePage({ id }: { id: string }): JSX.Element {
       }
     >
       <Bar name={t("Used")} part={node.storageUsed} all={node.storageCapacity} />
-      <Pairs
+      <KeyValueList
         of={[
           [t("Status"), state],
-          [t("Reason"), why(node)],
+          [t("Reason"), statusReason(node)],
           [t("Copies that can't be moved"), node.copiesStuck],
           [t("Address"), `${node.host}:${node.port}`],
           [
@@ -150,24 +150,24 @@ export function NodePage({ id }: { id: string }): JSX.Element {
                 : "Inbound: the gateway connects to the node's address",
             ),
           ],
-          [t("Version"), versionOf(node)],
+          [t("Version"), nodeVersion(node)],
           [t("Zone"), node.zone],
           [t("Shares a machine or zone with"), mates.map((each) => each.nodeId).join(", ")],
-          [t("Share of data earned by passing checks"), percent(node.earned)],
-          [t("Used"), sizeOf(node.storageUsed, node.storageCapacity)],
-          [t("Chunks"), count(node.chunkCount)],
-          [t("Health"), percent(node.healthScore)],
-          [t("Latency"), latency(node)],
-          [t("Read speed"), speed(node.readBytesS)],
-          [t("Write speed"), speed(node.writeBytesS)],
-          [t("Failed requests"), percent(node.errorRate)],
-          [t("Last scrub"), dated(node.scrubbedAt)],
-          [t("Scrub progress"), node.scrubProgress && percent(node.scrubProgress)],
-          [t("Damaged copies"), count(node.scrubBad)],
-          [t("Joined"), dated(node.registeredAt)],
-          [t("Certificate expires"), certificate && dated(certificate.expiresAt)],
+          [t("Share of data earned by passing checks"), formatPercent(node.earned)],
+          [t("Used"), formatUsage(node.storageUsed, node.storageCapacity)],
+          [t("Chunks"), formatCount(node.chunkCount)],
+          [t("Health"), formatPercent(node.healthScore)],
+          [t("Latency"), formatLatency(node)],
+          [t("Read speed"), formatSpeed(node.readBytesS)],
+          [t("Write speed"), formatSpeed(node.writeBytesS)],
+          [t("Failed requests"), formatPercent(node.errorRate)],
+          [t("Last scrub"), formatTimestamp(node.scrubbedAt)],
+          [t("Scrub progress"), node.scrubProgress && formatPercent(node.scrubProgress)],
+          [t("Damaged copies"), formatCount(node.scrubBad)],
+          [t("Joined"), formatTimestamp(node.registeredAt)],
+          [t("Certificate expires"), certificate && formatTimestamp(certificate.expiresAt)],
         ]}
       />
-    </Titled>
+    </Section>
   );
 }

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { nodes, offer } from "../../lib/live.ts";
+import { nodeListResponse, nodes } from "../../lib/live_updates.ts";
 import { Copyable } from "../../ui/fields.tsx";
 import { Item } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 
 const STATES: Record<string, Message> = {
   refused: msg("This node's owner doesn't allow upgrades from the server."),
@@ -19,16 +19,16 @@ const STATES: Record<string, Message> = {
   failed: msg("Upgrade failed: {reason}"),
 };
 
-export function versionOf(node: NodeInfo): string {
+export function nodeVersion(node: NodeInfo): string {
   return node.version || t("old");
 }
 
 export function Upgrades(): JSX.Element | null {
-  const { offeredVersion: version, upgradeLine } = offer.value;
+  const { offeredVersion: version, upgradeLine } = nodeListResponse.value;
   const behind = nodes.value.filter((node) => node.version !== version);
   const due = behind.filter((node) => ["allowed", "failed"].includes(node.upgrade ?? "")).map((node) => node.nodeId);
   const upgrade = () =>
-    question({
+    confirmAction({
       title: t("Upgrade these nodes to {version}?", { version }),
       lines: [
         due.join(", "),

@@ -1,42 +1,42 @@
 /** Transfers that customers say they have sent, awaiting confirmation by the admin. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { lasting, money, size } from "../../../lib/format.ts";
+import { money, planLength, size } from "../../../lib/format.ts";
 import { t, translate } from "../../../lib/language.ts";
 import type { ImportTransactionsResponse, PaymentClaim, StatementFinding } from "../../../lib/rpc_types.ts";
-import { call, operator } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { dated } from "../../lib/texts.ts";
-import { Badge, Live, Titled } from "../../ui/parts.tsx";
-import { Fault } from "../../ui/questions.tsx";
-import { COMPARE, Decisions } from "./decisions.tsx";
-import { Forwarding } from "./forwarder.tsx";
-import { Alarms, Incoming } from "./incoming.tsx";
+import { call, currentAdmin } from "../../lib/api.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
+import { Badge, Live, Section } from "../../ui/parts.tsx";
+import { ErrorMessage } from "../../ui/confirmations.tsx";
+import { CHECK_STATEMENT_WARNING, DecisionButtons } from "./decisions.tsx";
+import { SmsForwarding } from "./forwarder.tsx";
+import { IncomingTransactions, MissingMoneyAlerts } from "./incoming_transactions.tsx";
 import { ConfirmMatches, Match } from "./matches.tsx";
-import { Places } from "./places.tsx";
-import { Statement } from "./statement.tsx";
+import { PaymentNumbers } from "./payment_numbers.tsx";
+import { StatementImport } from "./statement.tsx";
 
 /** Poll infrequently: these lists are long and rarely urgent, and the admin pays for the data they use. */
-const INCOMING_MS = 60_000;
+const INCOMING_POLL_MS = 60_000;
 
 export function ClaimsPage(): JSX.Element {
   const list = useLive(() => call("ListClaims", {}));
   const [search, setSearch] = useState("");
-  const incoming = useLive(() => call("ListTransactions", { search }), search, INCOMING_MS);
+  const incoming = useLive(() => call("ListTransactions", { search }), search, INCOMING_POLL_MS);
   const [imported, setImported] = useState<ImportTransactionsResponse>();
   return (
-    <Titled title={t("Transfers to confirm")}>
-      <Alarms {...incoming.data} />
-      {operator.value?.role !== "view" && <Statement imported={imported} setImported={setImported} />}
+    <Section title={t("Transfers to confirm")}>
+      <MissingMoneyAlerts {...incoming.data} />
+      {currentAdmin.value?.role !== "view" && <StatementImport imported={imported} setImported={setImported} />}
       <Live of={list}>
         {({ claims }) =>
           claims
             ? (
               <>
-                <p class="note warn">{translate(COMPARE)}</p>
+                <p class="note warn">{translate(CHECK_STATEMENT_WARNING)}</p>
                 <ConfirmMatches claims={claims} />
                 <ul class="claims">
-                  {withRivalsTogether(claims).map((claim) => (
+                  {groupCompetingClaims(claims).map((claim) => (
                     <Claim key={claim.payment!.paymentId} claim={claim} findings={imported?.comparison?.findings} />
                   ))}
                 </ul>
@@ -44,16 +44,16 @@ export function ClaimsPage(): JSX.Element {
             )
             : <p>{t("There are no transfers to confirm.")}</p>}
       </Live>
-      <Fault error={!list.error && incoming.error} />
-      <Incoming {...incoming.data} search={setSearch} />
-      <Places />
-      <Forwarding />
-    </Titled>
+      <ErrorMessage error={!list.error && incoming.error} />
+      <IncomingTransactions {...incoming.data} search={setSearch} />
+      <PaymentNumbers />
+      <SmsForwarding />
+    </Section>
   );
 }
 
 /** Preserve the order of the claims, but move competing claims so that they directly follow the first one. */
-function withRivalsTogether(claims: PaymentClaim[]): PaymentClaim[] {
+function groupCompetingClaims(claims: PaymentClaim[]): PaymentClaim[] {
   const rivalsOf = ({ rivalPaymentIds: ids }: PaymentClaim) =>
     ids ? claims.filter(({ payment }) => ids.includes(payment!.paymentId!)) : [];
   return [...new Set(claims.flatMap((claim) => [claim, ...rivalsOf(claim)]))];
@@ -77,8 +77,8 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
         )}
       </p>
       <p class="small quiet">
-        {payment.placeName} · {size(payment.storageBytes)} · {lasting(payment.days)} · {dated(payment.claimedAt)}{" "}
-        {wasRefused && <Badge of={[t("previously rejected"), "warn"]} />}
+        {payment.placeName} · {size(payment.storageBytes)} · {planLength(payment.days)} ·{" "}
+        {formatTimestamp(payment.claimedAt)} {wasRefused && <Badge of={[t("previously rejected"), "warn"]} />}
       </p>
       {rivalPaymentIds && (
         <p class="note bad">
@@ -94,7 +94,7 @@ function Claim({ claim, findings }: { claim: PaymentClaim; findings?: StatementF
       )}
       <Match claim={claim} findings={findings} />
       <p class="buttons">
-        <Decisions
+        <DecisionButtons
           payment={payment}
           transaction={transaction}
           hasRivals={!!rivalPaymentIds}

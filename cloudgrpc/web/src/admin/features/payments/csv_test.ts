@@ -1,8 +1,8 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { cell, csvOf } from "./csv.ts";
+import { escapeCell, toCsv } from "./csv.ts";
 
-Deno.test("what people typed stays text in a spreadsheet", () => {
-  assertEquals(["=1+1", "+a@b.cm", " @x", "a;-1", 'say "no"\n', "a-b@c.cm"].map(cell), [
+Deno.test("CSV export escapes user input so spreadsheets treat it as text", () => {
+  assertEquals(["=1+1", "+a@b.cm", " @x", "a;-1", 'say "no"\n', "a-b@c.cm"].map(escapeCell), [
     "'=1+1",
     "'+a@b.cm",
     `"' @x"`,
@@ -12,8 +12,8 @@ Deno.test("what people typed stays text in a spreadsheet", () => {
   ]);
 });
 
-Deno.test("a fee stays a number in a French spreadsheet", () => {
+Deno.test("CSV export uses a decimal comma for fees in French spreadsheets", () => {
   const rows = [{ amount: 1010, fee: 20.2 }];
-  assertEquals(csvOf(rows, ["amount", "fee"], ","), "\ufeffamount,fee\r\n1010,20.2\r\n");
-  assertEquals(csvOf(rows, ["amount", "fee"], ";"), "\ufeffamount;fee\r\n1010;20,2\r\n");
+  assertEquals(toCsv(rows, ["amount", "fee"], ","), "\ufeffamount,fee\r\n1010,20.2\r\n");
+  assertEquals(toCsv(rows, ["amount", "fee"], ";"), "\ufeffamount;fee\r\n1010;20,2\r\n");
 });

@@ -6,17 +6,19 @@ import { msg, plural, t, translate } from "../../../lib/language.ts";
 import type { IncomingTransaction, PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { Field, ReasonField, Select } from "../../ui/fields.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
-import { AmountField, wholeAmount } from "./amount_field.tsx";
-import { suspicionOf, Transaction } from "./transaction.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { AmountField, parseWholeAmount } from "./amount_field.tsx";
+import { Transaction, transactionWarning } from "./transaction.tsx";
 
-export const COMPARE = msg("Always check your own statement, never the customer's SMS. Anyone can fake an SMS.");
+export const CHECK_STATEMENT_WARNING = msg(
+  "Always check your own statement, never the customer's SMS. Anyone can fake an SMS.",
+);
 
 /**
  * `transaction` is the incoming transaction that should pay for the order. `hasRivals` means that other customers have
  * claimed the same ID.
  */
-interface Decision {
+interface DecisionProps {
   payment: PaymentRecord;
   transaction?: IncomingTransaction;
   hasRivals?: boolean;
@@ -25,42 +27,42 @@ interface Decision {
 }
 
 /** An order can be confirmed even if it was never claimed, or was rejected or cancelled. */
-export function Decisions(decision: Decision): JSX.Element | null {
+export function DecisionButtons(decision: DecisionProps): JSX.Element | null {
   const { payment, hasProposals } = decision;
   if (payment.receivedAmount) return null;
   return (
     <>
       <ActionButton class={hasProposals ? "" : "main"} name={t("Confirm")} run={() => askToConfirm(decision)} />
-      {payment.claimedAt && <ActionButton name={t("Reject")} run={() => askToRefuse(payment)} />}
+      {payment.claimedAt && <ActionButton name={t("Reject")} run={() => askToReject(payment)} />}
     </>
   );
 }
 
-function claimLine({ operatorReference, email, placeName }: PaymentRecord): string {
+function claimSummary({ operatorReference, email, placeName }: PaymentRecord): string {
   return [operatorReference, placeName, email].filter(Boolean).join(" · ");
 }
 
-export function askToConfirm({ payment, transaction, hasRivals }: Decision): void {
+export function askToConfirm({ payment, transaction, hasRivals }: DecisionProps): void {
   const { paymentId, operatorReference: claimedId, currency } = payment;
-  question({
+  confirmAction({
     title: t("Is this payment on your statement?"),
     lines: [
-      claimLine(payment),
-      !transaction && translate(COMPARE),
+      claimSummary(payment),
+      !transaction && translate(CHECK_STATEMENT_WARNING),
       hasRivals && t("Other claims for this transaction will be rejected."),
       !!payment.completedAt &&
       t("This order has already been paid. The transaction will be marked as used, and no storage will be added."),
     ],
     fields: (
       <>
-        {transaction ? <Transaction of={transaction} /> : <IdField payment={payment} />}
-        <ReceivedAmount payment={payment} first={reliableAmount(payment, transaction)} />
+        {transaction ? <Transaction of={transaction} /> : <TransactionIdField payment={payment} />}
+        <ReceivedAmount payment={payment} first={prefilledAmount(payment, transaction)} />
       </>
     ),
     button: t("Confirm"),
     submit: async ({ typedId, amount, difference }) => {
       const transactionId = transaction?.transactionId ?? typedId;
-      const receivedAmount = wholeAmount(amount, currency);
+      const receivedAmount = parseWholeAmount(amount, currency);
       await call("ConfirmPayment", { paymentId, transactionId, receivedAmount, difference, claimedId, attach: true });
       return t("Payment confirmed.");
     },
@@ -71,13 +73,13 @@ export function askToConfirm({ payment, transaction, hasRivals }: Decision): voi
  * Return the amount to prefill. If there is any doubt, leave it empty so that the admin has to look up the amount in
  * their own account instead of just accepting it.
  */
-function reliableAmount({ currency }: PaymentRecord, transaction?: IncomingTransaction): string {
-  if (!transaction || suspicionOf(transaction) || (transaction.currency ?? currency) !== currency) return "";
+function prefilledAmount({ currency }: PaymentRecord, transaction?: IncomingTransaction): string {
+  if (!transaction || transactionWarning(transaction) || (transaction.currency ?? currency) !== currency) return "";
   const { amount = "" } = transaction;
-  return wholeAmount(amount, currency) === Math.floor(Number(amount)) ? amount : "";
+  return parseWholeAmount(amount, currency) === Math.floor(Number(amount)) ? amount : "";
 }
 
-function IdField({ payment }: { payment: PaymentRecord }): JSX.Element {
+function TransactionIdField({ payment }: { payment: PaymentRecord }): JSX.Element {
   const label = t("Transaction ID on your statement");
   return (
     <div>
@@ -93,19 +95,19 @@ function IdField({ payment }: { payment: PaymentRecord }): JSX.Element {
 
 function ReceivedAmount({ payment, first }: { payment: PaymentRecord; first: string }): JSX.Element {
   const { amountXaf: ordered, currency } = payment;
-  const [received, setReceived] = useState(wholeAmount(first, currency));
+  const [received, setReceived] = useState(parseWholeAmount(first, currency));
   const label = t("Amount on your statement");
   const differs = received > 0 && received !== ordered && !payment.completedAt;
   return (
     <>
       <AmountField label={label} name="amount" currency={currency} first={first} changed={setReceived} />
-      {differs && <Difference key={received} payment={payment} received={received} />}
+      {differs && <AmountMismatch key={received} payment={payment} received={received} />}
     </>
   );
 }
 
 /** No option is preselected, so that a mistyped amount can't give anything away by accident. */
-function Difference({ payment, received }: { payment: PaymentRecord; received: number }): JSX.Element {
+function AmountMismatch({ payment, received }: { payment: PaymentRecord; received: number }): JSX.Element {
   const { amountXaf: ordered = 0, days = 0, currency } = payment;
   const amount = money(Math.abs(received - ordered), currency);
   const n = Math.floor(days * received / ordered);
@@ -126,35 +128,35 @@ function Difference({ payment, received }: { payment: PaymentRecord; received: n
   );
 }
 
-function askToRefuse(payment: PaymentRecord): void {
+function askToReject(payment: PaymentRecord): void {
   const { paymentId, currency } = payment;
-  question({
+  confirmAction({
     title: t("Reject this payment?"),
-    lines: [claimLine(payment)],
-    fields: <RefusalFields payment={payment} />,
+    lines: [claimSummary(payment)],
+    fields: <RejectionFields payment={payment} />,
     button: t("Reject"),
     isLoss: true,
     submit: ({ reason, returned, typedId: transactionId }) =>
-      call("RefusePayment", { paymentId, reason, transactionId, returnedAmount: wholeAmount(returned, currency) }),
+      call("RefusePayment", { paymentId, reason, transactionId, returnedAmount: parseWholeAmount(returned, currency) }),
   });
 }
 
-const CAUSES = {
+const REJECTION_REASONS = {
   missing: msg("It isn't on my statement"),
   returned: msg("It arrived, but I'm refunding it"),
   other: msg("Other reason"),
 };
 
-function RefusalFields({ payment }: { payment: PaymentRecord }): JSX.Element {
+function RejectionFields({ payment }: { payment: PaymentRecord }): JSX.Element {
   const [cause, setCause] = useState("missing");
   return (
     <>
       <div onInput={(event) => setCause((event.target as HTMLSelectElement).value)}>
-        <Select label={t("Reason")} name="cause" options={CAUSES} first="missing" />
+        <Select label={t("Reason")} name="cause" options={REJECTION_REASONS} first="missing" />
       </div>
       {cause === "returned" && (
         <>
-          <IdField payment={payment} />
+          <TransactionIdField payment={payment} />
           <AmountField label={t("Amount on your statement")} name="returned" currency={payment.currency} />
         </>
       )}

@@ -8,28 +8,28 @@ import { money } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { Forwarder } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { dated } from "../../lib/texts.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 import { Check, Copyable, Field } from "../../ui/fields.tsx";
-import { Live, Titled } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
-import { AmountField, wholeAmount } from "./amount_field.tsx";
+import { Live, Section } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { AmountField, parseWholeAmount } from "./amount_field.tsx";
 
-const APP = "Incoming SMS to URL forwarder";
+const APP_NAME = "Incoming SMS to URL forwarder";
 
-const DELIVERIES: Record<string, Message> = {
+const DELIVERY_MESSAGES: Record<string, Message> = {
   receipt: msg("Last payment SMS: {time}, from {sender}"),
   unknown_layout: msg("Last payment SMS in an unknown format: {time}, from {sender}"),
   unlisted_sender: msg("Last ignored SMS: {time} ({sender} isn't on your sender list)"),
   other: msg("Last non-payment message: {time}"),
 };
 
-export function Forwarding(): JSX.Element {
+export function SmsForwarding(): JSX.Element {
   return (
-    <Titled isPart title={t("SMS forwarding")}>
+    <Section isPart title={t("SMS forwarding")}>
       <Live of={useLive(() => call("GetForwarder", {}))}>
         {({ forwarder = {} }) =>
-          forwarder.hasKey ? <Connected {...forwarder} /> : (
+          forwarder.hasKey ? <ForwarderStatus {...forwarder} /> : (
             <>
               <p>
                 {t(
@@ -37,16 +37,16 @@ export function Forwarding(): JSX.Element {
                 )}
               </p>
               <p class="buttons">
-                <ActionButton needs="own" name={t("Connect your phone")} run={() => edit(forwarder)} />
+                <ActionButton needs="own" name={t("Connect your phone")} run={() => editForwarder(forwarder)} />
               </p>
             </>
           )}
       </Live>
-    </Titled>
+    </Section>
   );
 }
 
-function Connected(forwarder: Forwarder): JSX.Element {
+function ForwarderStatus(forwarder: Forwarder): JSX.Element {
   const { senders = [], confirms, maxPayment, maxDay, currency, deliveries, isSilent } = forwarder;
   const caps = { payment: money(maxPayment, currency), day: money(maxDay, currency) };
   return (
@@ -64,37 +64,37 @@ function Connected(forwarder: Forwarder): JSX.Element {
       <ul class="small quiet">
         <li>{t("Senders: {senders}", { senders: senders.join(", ") })}</li>
         {deliveries?.map(({ outcome = "", deliveredAt, sender = "" }) => (
-          <li key={outcome}>{translate(DELIVERIES[outcome], { time: dated(deliveredAt), sender })}</li>
+          <li key={outcome}>{translate(DELIVERY_MESSAGES[outcome], { time: formatTimestamp(deliveredAt), sender })}</li>
         ))}
         {!deliveries && <li>{t("Your phone hasn't forwarded any messages yet.")}</li>}
       </ul>
       <p class="buttons">
-        <ActionButton needs="own" name={t("Senders and limits")} run={() => edit(forwarder)} />
+        <ActionButton needs="own" name={t("Senders and limits")} run={() => editForwarder(forwarder)} />
         <ActionButton name={t("Disconnect phone")} run={askToDisconnect} />
       </p>
     </>
   );
 }
 
-function edit(old: Forwarder): void {
-  question({
+function editForwarder(old: Forwarder): void {
+  confirmAction({
     title: t(old.hasKey ? "Senders and limits" : "Connect your phone"),
-    fields: <Rules {...old} />,
+    fields: <ForwarderFields {...old} />,
     button: t(old.hasKey ? "Save" : "Continue"),
     submit: async (fields) => {
       const { url } = await call("SetForwarder", {
         senders: fields.senders.split(",").filter((sender) => sender.trim()),
         confirms: !!fields.confirms,
-        maxPayment: wholeAmount(fields.maxPayment, old.currency) || old.maxPayment,
-        maxDay: wholeAmount(fields.maxDay, old.currency) || old.maxDay,
+        maxPayment: parseWholeAmount(fields.maxPayment, old.currency) || old.maxPayment,
+        maxDay: parseWholeAmount(fields.maxDay, old.currency) || old.maxDay,
         newKey: !old.hasKey,
       });
-      if (url) return () => showAddress(url);
+      if (url) return () => showWebhookUrl(url);
     },
   });
 }
 
-function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forwarder): JSX.Element {
+function ForwarderFields({ senders = [], confirms, maxPayment, maxDay, currency }: Forwarder): JSX.Element {
   const [isAutomatic, setAutomatic] = useState(confirms);
   return (
     <>
@@ -129,13 +129,13 @@ function Rules({ senders = [], confirms, maxPayment, maxDay, currency }: Forward
   );
 }
 
-function showAddress(url: string): void {
-  question({
+function showWebhookUrl(url: string): void {
+  confirmAction({
     title: t("Set up the app"),
     lines: [
       t(
         "Install “{app}” from F-Droid. In the app, add a rule for each sender and enter the URL below as the webhook URL. Then tap Test.",
-        { app: APP },
+        { app: APP_NAME },
       ),
       t("Keep this URL secret. It won't be shown again."),
       t("Confirm the first payment manually so the server can record your balance from its SMS."),
@@ -147,7 +147,7 @@ function showAddress(url: string): void {
 }
 
 function askToDisconnect(): void {
-  question({
+  confirmAction({
     title: t("Disconnect phone"),
     lines: [
       t("The webhook URL will stop working immediately, and payments will no longer be confirmed automatically."),

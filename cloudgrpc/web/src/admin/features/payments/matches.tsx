@@ -4,16 +4,16 @@ import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { PaymentClaim, StatementFinding } from "../../../lib/rpc_types.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { call } from "../../lib/api.ts";
-import { changed } from "../../lib/live.ts";
+import { notifyChanged } from "../../lib/live_updates.ts";
 import { Badge } from "../../ui/parts.tsx";
-import { ActionButton } from "../../ui/questions.tsx";
+import { ActionButton } from "../../ui/confirmations.tsx";
 import { askToConfirm } from "./decisions.tsx";
 import { Transaction } from "./transaction.tsx";
 
 /**
  * Reasons why a claim doesn't match, keyed by the gateway's verdict. Other reasons are shown on the transaction itself.
  */
-const DOUBTS: Record<string, Message> = {
+const MISMATCH_REASONS: Record<string, Message> = {
   contested: msg("The money has arrived, but more than one person has claimed it. Check who the payer is."),
   other_amount: msg("The amount received doesn't match the order total."),
   other_currency: msg("The currency on the statement doesn't match the order."),
@@ -23,14 +23,14 @@ const DOUBTS: Record<string, Message> = {
 };
 
 /** Reasons why an ID on the latest statement doesn't count as an incoming transaction. */
-const EXPLANATIONS: Record<string, Message> = {
+const FINDING_MESSAGES: Record<string, Message> = {
   paid_out: msg("This is an outgoing payment."),
   failed: msg("This transaction failed or hasn't completed."),
   reversed: msg("This transaction was reversed."),
   unclear: msg("This ID is on the statement, but the transaction may not be an incoming payment."),
 };
 
-const CAPS: Record<string, Message> = {
+const LIMIT_MESSAGES: Record<string, Message> = {
   payment_cap: msg("This amount is over your per-payment limit for automatic confirmation."),
   daily_cap: msg("Your daily limit for automatic confirmation was reached."),
 };
@@ -43,11 +43,11 @@ export function Match({ claim, findings }: { claim: PaymentClaim; findings?: Sta
     return (
       <>
         {finding && payment.operatorReference && <Finding {...finding} />}
-        <Proposals {...claim} />
+        <SuggestedMatches {...claim} />
       </>
     );
   }
-  const reason = DOUBTS[verdict] ?? CAPS[transaction.hold ?? ""];
+  const reason = MISMATCH_REASONS[verdict] ?? LIMIT_MESSAGES[transaction.hold ?? ""];
   return (
     <div class="finding">
       <Badge of={verdict === "matched" ? [t("matches"), "ok"] : [t("needs review"), "warn"]} />
@@ -59,11 +59,11 @@ export function Match({ claim, findings }: { claim: PaymentClaim; findings?: Sta
 
 function Finding({ verdict = "", lineNumber = 0, row }: StatementFinding): JSX.Element | null {
   if (verdict === "not_found") return <Badge of={[t("not on this statement"), ""]} />;
-  if (!EXPLANATIONS[verdict]) return null;
+  if (!FINDING_MESSAGES[verdict]) return null;
   return (
     <div class="finding">
       <Badge of={[t("needs review"), "warn"]} />
-      <p>{translate(EXPLANATIONS[verdict])}</p>
+      <p>{translate(FINDING_MESSAGES[verdict])}</p>
       <p class="small quiet">
         {t("Line {n}:", { n: lineNumber })} <bdi>{row}</bdi>
       </p>
@@ -71,7 +71,7 @@ function Finding({ verdict = "", lineNumber = 0, row }: StatementFinding): JSX.E
   );
 }
 
-function Proposals({ payment = {}, proposals, areProposalsOfPayer }: PaymentClaim): JSX.Element | null {
+function SuggestedMatches({ payment = {}, proposals, areProposalsOfPayer }: PaymentClaim): JSX.Element | null {
   if (!proposals) return null;
   return (
     <>
@@ -98,7 +98,7 @@ export function ConfirmMatches({ claims }: { claims: PaymentClaim[] }): JSX.Elem
   const matched = claims.filter(({ verdict }) => verdict === "matched");
   if (!matched.length) return null;
   const name = t("Confirm matching claims ({n})", { n: matched.length });
-  return <ActionButton class="main" name={name} run={() => confirmAll(matched).finally(changed)} />;
+  return <ActionButton class="main" name={name} run={() => confirmAll(matched).finally(notifyChanged)} />;
 }
 
 /** Confirm the claims one at a time. If one is rejected, continue with the rest and throw its error at the end. */

@@ -4,26 +4,26 @@
  */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { day, listed, money, size } from "../../../lib/format.ts";
+import { day, formatList, money, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
 import type { PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
-import { cluster, useLive } from "../../lib/live.ts";
-import { dated, percent } from "../../lib/texts.ts";
+import { cluster, useLive } from "../../lib/live_updates.ts";
+import { formatPercent, formatTimestamp } from "../../lib/texts.ts";
 import { Chart } from "../../ui/charts.tsx";
 import { Field, Filters, Select } from "../../ui/fields.tsx";
-import { Badge, Item, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton, tell } from "../../ui/questions.tsx";
+import { Badge, Item, KeyValueList, Live, PagedList, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton, showInfoDialog } from "../../ui/confirmations.tsx";
 import { downloadPayments } from "./downloads.ts";
-import { Payment, PaymentActions, paymentLine } from "./payment.tsx";
+import { Payment, PaymentActions, paymentSummary } from "./payment.tsx";
 import { paymentState, STATES } from "./state.ts";
 import { reasonText } from "./reasons.ts";
 
 const DAY_MS = 86_400_000;
 const CHART_DAYS = 30;
-const TOTALS_MS = 60_000; // infrequent, because the gateway asks Campay for the balance each time
+const TOTALS_POLL_MS = 60_000; // infrequent, because the gateway asks Campay for the balance each time
 
 export function PaymentsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
@@ -34,9 +34,13 @@ export function PaymentsPage(): JSX.Element {
     until: to && new Date(Date.parse(to) + DAY_MS).toISOString(),
   };
   const filter = { ...period, status, paymentId: id?.toLowerCase(), reference };
-  const totals = useLive(() => call("GetPaymentTotals", period), [period, cluster.value.revenueTodayXaf], TOTALS_MS);
+  const totals = useLive(
+    () => call("GetPaymentTotals", period),
+    [period, cluster.value.revenueTodayXaf],
+    TOTALS_POLL_MS,
+  );
   return (
-    <Titled
+    <Section
       title={t("Payments")}
       actions={
         <ActionButton
@@ -51,7 +55,7 @@ export function PaymentsPage(): JSX.Element {
           <Link class="button main" href="/admin/claims">{t("Transfers to confirm")}</Link>
         </p>
       )}
-      {cluster.value.paymentsAttention && <Undecided />}
+      {cluster.value.paymentsAttention && <PaymentsNeedingDecision />}
       <details open={!!first}>
         <summary>{t("Filter")}</summary>
         <Filters apply={setFields}>
@@ -66,17 +70,17 @@ export function PaymentsPage(): JSX.Element {
       <Live of={totals}>
         {(found) => <Totals totals={found} lastDay={to || cluster.value.askedAt!.slice(0, 10)} />}
       </Live>
-      <Paged filter={filter} read={(pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 50 })}>
+      <PagedList filter={filter} read={(pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 50 })}>
         {({ payments }) => <PaymentTable payments={payments} />}
-      </Paged>
-    </Titled>
+      </PagedList>
+    </Section>
   );
 }
 
-function Undecided(): JSX.Element {
+function PaymentsNeedingDecision(): JSX.Element {
   return (
-    <Titled isPart title={t("Needs a decision")}>
-      <Paged
+    <Section isPart title={t("Needs a decision")}>
+      <PagedList
         filter={cluster.value.paymentsAttention}
         read={(pageToken) => call("ListPayments", { onlyAttention: true, pageToken, pageSize: 10 })}
       >
@@ -88,15 +92,15 @@ function Undecided(): JSX.Element {
                 icon="money"
                 tone="warn"
                 title={reasonText(payment)}
-                text={paymentLine(payment)}
+                text={paymentSummary(payment)}
               >
                 <PaymentActions payment={payment} />
               </Item>
             ))}
           </ul>
         )}
-      </Paged>
-    </Titled>
+      </PagedList>
+    </Section>
   );
 }
 
@@ -121,7 +125,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
           )}
         </p>
       )}
-      <Pairs
+      <KeyValueList
         class="sums"
         of={[
           [t("Revenue"), money(totals.revenueXaf, totals.currency)],
@@ -129,7 +133,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
           [t("Today"), lastDay >= today && money(revenue(today), totals.currency)],
           [t("Refunded"), money(totals.refundedXaf, totals.currency)],
           [t("Storage sold"), size(totals.bytesSold)],
-          [t("Success rate"), totals.payments && percent(totals.successRate)],
+          [t("Success rate"), totals.payments && formatPercent(totals.successRate)],
           [t("Campay fees"), totals.feesXaf && money(totals.feesXaf, totals.currency)],
           [
             t("Collected by Campay, after fees"),
@@ -141,7 +145,7 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
       {totals.otherCurrencies && (
         <p class="hint">
           {t("Amounts in {currencies} aren't included. You can find them under Sales.", {
-            currencies: listed(totals.otherCurrencies),
+            currencies: formatList(totals.otherCurrencies),
           })}
         </p>
       )}
@@ -166,14 +170,14 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
         [t("Account"), (payment) => payment.email ?? "–"],
         [t("Amount"), (payment) => money(payment.amountXaf, payment.currency), "num"],
         [t("Status"), (payment) => <Badge of={paymentState(payment)} />],
-        [t("Date"), (payment) => dated(payment.createdAt)],
+        [t("Date"), (payment) => formatTimestamp(payment.createdAt)],
         [t("Number"), (payment) => payment.phoneNumber ?? payment.placeName ?? t("Voucher")],
         ["", (payment) => (
           <ActionButton
             class="plain"
             needs="view"
             name={t("Details")}
-            run={() => tell(t("Details"), <Payment known={payment} />)}
+            run={() => showInfoDialog(t("Details"), <Payment known={payment} />)}
           />
         ), "num"],
       ]}

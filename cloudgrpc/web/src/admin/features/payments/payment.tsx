@@ -1,26 +1,26 @@
 /** A payment's details, and the actions that an admin can take on it. */
 import type { JSX } from "preact";
-import { day, lasting, money, size } from "../../../lib/format.ts";
+import { day, money, planLength, size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import { OPERATORS } from "../../../lib/mobile_money.ts";
+import { MOBILE_MONEY_NAMES } from "../../../lib/mobile_money.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { dated } from "../../lib/texts.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 import { Field, ReasonField } from "../../ui/fields.tsx";
-import { Badge, Pairs } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
-import { Decisions } from "./decisions.tsx";
+import { Badge, KeyValueList } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { DecisionButtons } from "./decisions.tsx";
 import { paymentState } from "./state.ts";
 import { reasonText } from "./reasons.ts";
 
 export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
   const payment = useLive(() => call("ListPayments", { paymentId: known.paymentId })).data?.payments?.[0] ?? known;
-  const bought = `${size(payment.storageBytes)} · ${lasting(payment.days)}`;
+  const bought = `${size(payment.storageBytes)} · ${planLength(payment.days)}`;
   const state = <Badge of={paymentState(payment)} />;
   return (
     <>
-      <Pairs
+      <KeyValueList
         of={[
           [t("Status"), state],
           [
@@ -36,18 +36,18 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
           [
             t("Number"),
             payment.phoneNumber
-              ? `${payment.phoneNumber} · ${OPERATORS[payment.provider!] ?? payment.provider}`
+              ? `${payment.phoneNumber} · ${MOBILE_MONEY_NAMES[payment.provider!] ?? payment.provider}`
               : !payment.placeName && t("Voucher"),
           ],
           [t("Sent to"), payment.placeName && `${payment.placeName} · ${payment.placeNumber}`],
           [t("Paid from"), payment.payer],
           [t("Amount received"), payment.receivedAmount && money(payment.receivedAmount, payment.currency)],
-          [t("Date"), dated(payment.createdAt)],
+          [t("Date"), formatTimestamp(payment.createdAt)],
           [t("Payment ID"), payment.paymentId],
           [t("Campay reference"), payment.transactionRef],
           [t("SMS reference"), payment.operatorReference],
           [t("Campay fees"), payment.feeXaf && money(payment.feeXaf, payment.currency)],
-          [t("Next check"), payment.looksAgainAt && dated(payment.looksAgainAt)],
+          [t("Next check"), payment.looksAgainAt && formatTimestamp(payment.looksAgainAt)],
         ]}
       />
       <p class="buttons">
@@ -57,8 +57,13 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
   );
 }
 
-export function paymentLine(payment: PaymentRecord): string {
-  return [payment.email, money(payment.amountXaf, payment.currency), payment.phoneNumber, dated(payment.createdAt)]
+export function paymentSummary(payment: PaymentRecord): string {
+  return [
+    payment.email,
+    money(payment.amountXaf, payment.currency),
+    payment.phoneNumber,
+    formatTimestamp(payment.createdAt),
+  ]
     .filter(Boolean).join(
       " · ",
     );
@@ -78,9 +83,9 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
       <ActionButton
         name={translate(name)}
         run={() =>
-          question({
+          confirmAction({
             title: translate(name),
-            lines: [paymentLine(payment), translate(text)],
+            lines: [paymentSummary(payment), translate(text)],
             fields,
             button: translate(name),
             submit,
@@ -103,7 +108,7 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
       <ReasonField required />,
     );
   }
-  if (payment.placeName) return <Decisions payment={payment} />;
+  if (payment.placeName) return <DecisionButtons payment={payment} />;
   return (
     <>
       {offer(msg("Check with Campay"), msg("If Campay confirms the payment, the storage will be added."), () =>

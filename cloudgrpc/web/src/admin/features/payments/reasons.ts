@@ -1,8 +1,8 @@
 /** Explain why a payment failed or needs an admin's attention. */
-import { say } from "../../../lib/catalogue.ts";
+import { translateCoded } from "../../../lib/catalogue.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 
 export function reasonText({ attention, attentionCoded, failure, status, message = "" }: PaymentRecord): string {
-  const translated = say("payment", attention ? attentionCoded : failure);
+  const translated = translateCoded("payment", attention ? attentionCoded : failure);
   return translated || attention || (status === "failed" ? message : "");
 }

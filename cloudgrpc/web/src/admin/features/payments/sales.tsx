@@ -1,38 +1,38 @@
 /** The sales report: monthly revenue, renewals, upcoming expiries, and free versus paid storage. */
 import type { JSX } from "preact";
-import { day, money, size, written } from "../../../lib/format.ts";
+import { day, formatDate, money, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import type { ShopMonth, ShopReportResponse } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { count, percent } from "../../lib/texts.ts";
-import { type Column, Live, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton } from "../../ui/questions.tsx";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatCount, formatPercent } from "../../lib/texts.ts";
+import { type Column, KeyValueList, Live, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton } from "../../ui/confirmations.tsx";
 import { downloadPayments, saveCsv } from "./downloads.ts";
 
-const REPORT_MS = 60_000; // infrequent, because the gateway has to read every account
+const REPORT_POLL_MS = 60_000; // infrequent, because the gateway has to read every account
 
 export function SalesPage(): JSX.Element {
-  const report = useLive(() => call("GetShopReport", {}), "", REPORT_MS);
+  const report = useLive(() => call("GetShopReport", {}), "", REPORT_POLL_MS);
   return (
-    <Titled
+    <Section
       title={t("Sales")}
       actions={<ActionButton needs="view" name={t("Export all as CSV")} run={() => downloadPayments({})} />}
     >
       <Live of={report}>
         {(found) => (
           <>
-            <Months months={found.months} />
+            <MonthlyRevenue months={found.months} />
             <Renewals report={found} />
-            <Groups report={found} />
+            <FreeAndPaidStorage report={found} />
           </>
         )}
       </Live>
-    </Titled>
+    </Section>
   );
 }
 
-function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Element {
+function MonthlyRevenue({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Element {
   const rows = months.map(({ month = "", currency, payments, revenueXaf, refundedXaf, feesXaf = 0 }) => ({
     id: `${month} ${currency}`,
     month,
@@ -47,7 +47,7 @@ function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Elem
   const save = () =>
     saveCsv("revenue", rows, ["month", "payments", "revenueXaf", "refundedXaf", "netXaf", "feesXaf", "currency"]);
   return (
-    <Titled
+    <Section
       isPart
       title={t("Revenue by month")}
       actions={rows.length > 0 && <ActionButton class="plain" needs="view" name={t("Download as CSV")} run={save} />}
@@ -56,15 +56,15 @@ function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Elem
         rows={rows}
         id="id"
         columns={[
-          [t("Month (UTC)"), ({ month }) => written(new Date(`${month}-15`), { month: "long", year: "numeric" })],
-          [t("Payments"), (row) => count(row.payments), "titled"],
+          [t("Month (UTC)"), ({ month }) => formatDate(new Date(`${month}-15`), { month: "long", year: "numeric" })],
+          [t("Payments"), (row) => formatCount(row.payments), "titled"],
           [t("Revenue"), (row) => money(row.revenueXaf, row.currency), "titled"],
           [t("Refunded"), (row) => money(row.refundedXaf, row.currency), "titled"],
           [t("After refunds"), (row) => money(row.netXaf, row.currency), "titled"],
           ...(rows.some((row) => row.feesXaf) ? [fees] : []),
         ]}
       />
-    </Titled>
+    </Section>
   );
 }
 
@@ -72,16 +72,16 @@ function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
   const [ended, renewed] = [num(report.periodsEnded), num(report.periodsRenewed)];
   return (
     <>
-      <Titled isPart title={t("Renewals in the last year")}>
-        <Pairs
+      <Section isPart title={t("Renewals in the last year")}>
+        <KeyValueList
           class="sums"
           of={[
-            [t("Expired plan periods"), count(ended)],
-            [t("Renewed within 30 days"), ended > 0 && `${count(renewed)} (${percent(renewed / ended)})`],
+            [t("Expired plan periods"), formatCount(ended)],
+            [t("Renewed within 30 days"), ended > 0 && `${formatCount(renewed)} (${formatPercent(renewed / ended)})`],
           ]}
         />
-      </Titled>
-      <Titled isPart title={t("Expiring within 14 days")}>
+      </Section>
+      <Section isPart title={t("Expiring within 14 days")}>
         <Table
           rows={report.ending}
           id="email"
@@ -91,24 +91,24 @@ function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
             [t("Expires"), (plan) => day(plan.until!)],
           ]}
         />
-      </Titled>
+      </Section>
     </>
   );
 }
 
-function Groups({ report }: { report: ShopReportResponse }): JSX.Element {
+function FreeAndPaidStorage({ report }: { report: ShopReportResponse }): JSX.Element {
   return (
-    <Titled isPart title={t("Free and paid storage")}>
+    <Section isPart title={t("Free and paid storage")}>
       <Table
         rows={[{ name: t("Free accounts"), ...report.free }, { name: t("Paying accounts"), ...report.paying }]}
         id="name"
         columns={[
           [t("Type"), (group) => group.name],
-          [t("Accounts"), (group) => count(group.accounts), "titled"],
+          [t("Accounts"), (group) => formatCount(group.accounts), "titled"],
           [t("Allocated"), (group) => size(group.quotaBytes), "titled"],
           [t("Used"), (group) => size(group.usedBytes), "titled"],
         ]}
       />
-    </Titled>
+    </Section>
   );
 }

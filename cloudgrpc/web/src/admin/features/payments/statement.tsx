@@ -4,28 +4,28 @@ import { useState } from "preact/hooks";
 import { isError } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import type { ImportTransactionsResponse } from "../../../lib/rpc_types.ts";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { call } from "../../lib/api.ts";
-import { changed } from "../../lib/live.ts";
-import { Field, Lines } from "../../ui/fields.tsx";
-import { Fault, question } from "../../ui/questions.tsx";
+import { notifyChanged } from "../../lib/live_updates.ts";
+import { Field, TextArea } from "../../ui/fields.tsx";
+import { confirmAction, ErrorMessage } from "../../ui/confirmations.tsx";
 
 /** The gateway's limit, defined in actions/payments/statement_files.py. */
 const MAX_BYTES = 700 << 10;
 
 const FILE_TYPES = ".csv,.tsv,.txt,.xlsx,.xls,.ods,.pdf,text/*";
 
-interface StatementProps {
+interface StatementImportProps {
   imported?: ImportTransactionsResponse;
   setImported: (imported?: ImportTransactionsResponse) => void;
 }
 
-export function Statement({ imported, setImported }: StatementProps): JSX.Element {
-  const work = useWork();
+export function StatementImport({ imported, setImported }: StatementImportProps): JSX.Element {
+  const work = useAsyncAction();
   const [isTooLong, setTooLong] = useState(false);
   const send = async (statement: Blob, password = "") => {
-    setImported(await call("ImportTransactions", { statement: await base64Of(statement), password }));
-    changed();
+    setImported(await call("ImportTransactions", { statement: await toBase64(statement), password }));
+    notifyChanged();
   };
   const add = (statement: Blob) =>
     work.run(async () => {
@@ -48,8 +48,8 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
   return (
     <details class="statement">
       <summary>{t("Add a statement or SMS messages")}</summary>
-      <form class="stack near" onSubmit={submitted(({ statement }) => add(new Blob([statement])))}>
-        <Lines
+      <form class="stack near" onSubmit={submitHandler(({ statement }) => add(new Blob([statement])))}>
+        <TextArea
           label={t("Paste your payment SMS messages, or a statement including its column headings")}
           name="statement"
           spellcheck={false}
@@ -66,10 +66,10 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
           </label>
         </p>
         {isTooLong && <p class="error" role="alert">{t("This statement is too long. Export a shorter date range.")}</p>}
-        <Fault error={work.error} />
+        <ErrorMessage error={work.error} />
         <div class="stack near" role="status">
           {work.isBusy && <p>{t("Reading statement…")}</p>}
-          {imported && <Outcome {...imported} />}
+          {imported && <ImportResult {...imported} />}
         </div>
       </form>
     </details>
@@ -77,7 +77,7 @@ export function Statement({ imported, setImported }: StatementProps): JSX.Elemen
 }
 
 function askForPassword(send: (password: string) => Promise<void>): void {
-  question({
+  confirmAction({
     title: t("This statement is password protected"),
     lines: [t("Your mobile network usually sends the password by SMS. The password won't be stored on the server.")],
     fields: <Field label={t("Statement password")} name="password" required />,
@@ -86,7 +86,7 @@ function askForPassword(send: (password: string) => Promise<void>): void {
   });
 }
 
-function Outcome({ added = 0, comparison = {} }: ImportTransactionsResponse): JSX.Element {
+function ImportResult({ added = 0, comparison = {} }: ImportTransactionsResponse): JSX.Element {
   return (
     <>
       {comparison.transactions
@@ -111,7 +111,7 @@ function Outcome({ added = 0, comparison = {} }: ImportTransactionsResponse): JS
  * Encode the raw bytes as base64 for JSON. The gateway detects the text encoding, whereas the browser would assume
  * UTF-8.
  */
-async function base64Of(statement: Blob): Promise<string> {
+async function toBase64(statement: Blob): Promise<string> {
   const bytes = new Uint8Array(await statement.arrayBuffer());
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""));
 }

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { money } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { IncomingTransaction } from "../../../lib/rpc_types.ts";
-import { dated } from "../../lib/texts.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
 
 /** Reasons why a forwarded SMS may be fake, keyed by the transaction's `hold` value. */
-const SUSPICIONS: Record<string, Message> = {
+const SMS_WARNINGS: Record<string, Message> = {
   unknown_layout: msg("This SMS is in an unknown format. Check your mobile money account."),
   balance: msg(
     "The balance in this SMS is inconsistent with your last known balance. Check your mobile money account.",
@@ -15,13 +15,13 @@ const SUSPICIONS: Record<string, Message> = {
 };
 
 /** Return the reason why the admin shouldn't trust a transaction, or "" if there isn't one. */
-export function suspicionOf({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
+export function transactionWarning({ isReversed, source, hold = "", paymentId }: IncomingTransaction): string {
   if (isReversed) {
     return t(
       "This transaction may have been reversed. A reversal matches either this transaction or another with the same payer and amount.",
     );
   }
-  return source !== "statement" && !paymentId && SUSPICIONS[hold] ? translate(SUSPICIONS[hold]) : "";
+  return source !== "statement" && !paymentId && SMS_WARNINGS[hold] ? translate(SMS_WARNINGS[hold]) : "";
 }
 
 export function amountText({ amount, currency }: IncomingTransaction): string {
@@ -32,7 +32,7 @@ export function amountText({ amount, currency }: IncomingTransaction): string {
 export function Transaction({ of: transaction }: { of: IncomingTransaction }): JSX.Element {
   const { transactionId, payer, occurredAt, source, sender, email } = transaction;
   const sources: Record<string, string> = { statement: t("statement"), sms: `SMS ${sender ?? ""}` };
-  const suspicion = suspicionOf(transaction);
+  const suspicion = transactionWarning(transaction);
   return (
     <div class="small">
       <p>
@@ -43,7 +43,7 @@ export function Transaction({ of: transaction }: { of: IncomingTransaction }): J
           <bdi>{payer}</bdi>
         </p>
       )}
-      <p class="quiet">{[email, dated(occurredAt), sources[source!]].filter(Boolean).join(" · ")}</p>
+      <p class="quiet">{[email, formatTimestamp(occurredAt), sources[source!]].filter(Boolean).join(" · ")}</p>
       {suspicion && <p class="error">{suspicion}</p>}
     </div>
   );

@@ -1,62 +1,65 @@
 /** Create, print, list and revoke vouchers. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { lasting, money, size } from "../../../lib/format.ts";
+import { money, planLength, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { askBeforeLeaving } from "../../../lib/leaving.ts";
+import { askBeforeLeaving } from "../../../lib/unload_warning.ts";
 import type { VoucherInfo } from "../../../lib/rpc_types.ts";
 import { siteName } from "../../../ui/brand.tsx";
 import { call, num } from "../../lib/api.ts";
-import { dated, tierLine } from "../../lib/texts.ts";
+import { formatTier, formatTimestamp } from "../../lib/texts.ts";
 import { Check, Field, Select } from "../../ui/fields.tsx";
-import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
+import { Badge, PagedList, Section, Table } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { saveCsv } from "./downloads.ts";
 
 /** The gateway doesn't store voucher codes, so keep them here even while the admin visits other pages. */
-const created = signal<VoucherInfo[]>([]);
-askBeforeLeaving(() => created.value.length > 0);
+const newVouchers = signal<VoucherInfo[]>([]);
+askBeforeLeaving(() => newVouchers.value.length > 0);
 
 export function VouchersPage(): JSX.Element {
-  if (created.value.length) return <Codes vouchers={created.value} />;
+  if (newVouchers.value.length) return <VoucherCodes vouchers={newVouchers.value} />;
   return (
-    <Titled title={t("Vouchers")} actions={<ActionButton class="main" name={t("Create vouchers")} run={create} />}>
-      <Paged read={(pageToken) => call("ListVouchers", { pageToken })}>
+    <Section
+      title={t("Vouchers")}
+      actions={<ActionButton class="main" name={t("Create vouchers")} run={createVouchers} />}
+    >
+      <PagedList read={(pageToken) => call("ListVouchers", { pageToken })}>
         {({ vouchers }) => (
           <Table
             rows={vouchers}
             id="voucherId"
             columns={[
               [t("Voucher"), (voucher) => <span class="mono">{voucher.voucherId}</span>],
-              [t("Storage"), worth],
+              [t("Storage"), voucherValue],
               [t("Amount"), (voucher) => voucher.amountXaf ? money(voucher.amountXaf, voucher.currency) : t("gift")],
               [t("Status"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("unused"), ""]} />],
-              [t("Date"), (voucher) => dated(voucher.createdAt)],
+              [t("Date"), (voucher) => formatTimestamp(voucher.createdAt)],
               [t("Note"), (voucher) => <bdi>{voucher.note}</bdi>],
               ["", (voucher) =>
                 !voucher.paymentId && (
                   <ActionButton
                     class="plain"
                     name={t("Revoke")}
-                    run={() => revoke(voucher)}
+                    run={() => revokeVoucher(voucher)}
                   />
                 ), "num"],
             ]}
           />
         )}
-      </Paged>
-    </Titled>
+      </PagedList>
+    </Section>
   );
 }
 
-function worth({ storageBytes, days }: VoucherInfo): string {
-  return `${size(storageBytes)} · ${lasting(days)}`;
+function voucherValue({ storageBytes, days }: VoucherInfo): string {
+  return `${size(storageBytes)} · ${planLength(days)}`;
 }
 
-async function create(): Promise<void> {
+async function createVouchers(): Promise<void> {
   const { tiers = [], currency } = (await call("GetSite", {})).settings ?? {};
-  const options = Object.fromEntries(tiers.map((tier) => [tier.tierId!, tierLine(tier, currency)]));
-  question({
+  const options = Object.fromEntries(tiers.map((tier) => [tier.tierId!, formatTier(tier, currency)]));
+  confirmAction({
     title: t("Create vouchers"),
     fields: (
       <>
@@ -69,22 +72,22 @@ async function create(): Promise<void> {
     button: t("Create vouchers"),
     submit: async ({ tierId, count, note, isGift }) => {
       const { vouchers = [] } = await call("CreateVouchers", { tierId, count: num(count), note, isGift: !!isGift });
-      created.value = vouchers;
+      newVouchers.value = vouchers;
     },
   });
 }
 
-function revoke(voucher: VoucherInfo): void {
-  question({
+function revokeVoucher(voucher: VoucherInfo): void {
+  confirmAction({
     title: t("Revoke voucher {id}?", { id: voucher.voucherId }),
-    lines: [worth(voucher), t("The voucher code will stop working.")],
+    lines: [voucherValue(voucher), t("The voucher code will stop working.")],
     button: t("Revoke"),
     isLoss: true,
     submit: () => call("RevokeVoucher", { voucherId: voucher.voucherId }),
   });
 }
 
-function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
+function VoucherCodes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
   const save = () =>
     saveCsv("vouchers", vouchers, [
       "code",
@@ -98,16 +101,16 @@ function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
       "currency",
     ]);
   const close = () =>
-    question({
+    confirmAction({
       title: t("Have you printed or saved the codes?"),
       lines: [t("You won't be able to see them again.")],
       button: t("Hide codes"),
       isLoss: true,
-      submit: () => Promise.resolve(created.value = []),
+      submit: () => Promise.resolve(newVouchers.value = []),
     });
   return (
     <div class="stack codes">
-      <Titled
+      <Section
         title={t("Vouchers")}
         actions={
           <>
@@ -118,11 +121,11 @@ function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
         }
       >
         <p class="note warn">{t("Print or save the codes now.")} {t("You won't be able to see them again.")}</p>
-      </Titled>
+      </Section>
       <ul class="slips">
         {vouchers.map((voucher) => (
           <li key={voucher.voucherId}>
-            <b>{siteName} · {worth(voucher)}</b>
+            <b>{siteName} · {voucherValue(voucher)}</b>
             <code>{voucher.code}</code>
             <span>{t("Go to {address} and select “I have a voucher”.", { address: `${location.host}/storage` })}</span>
             <span class="quiet">

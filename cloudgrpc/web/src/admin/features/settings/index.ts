@@ -1,2 +1,2 @@
 /** Public exports of the settings feature. */
-export { JoiningNote, SettingsPage } from "./settings.tsx";
+export { SettingsPage, SignUpPolicyNote } from "./settings.tsx";

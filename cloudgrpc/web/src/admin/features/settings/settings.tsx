@@ -6,12 +6,12 @@ import { currencyName } from "../../../lib/format.ts";
 import { language, type Message, msg, t, translate } from "../../../lib/language.ts";
 import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { useLive } from "../../lib/live.ts";
-import { tierLine } from "../../lib/texts.ts";
-import { Check, Field, Lines, listed, Select } from "../../ui/fields.tsx";
-import { Item, Live, Titled } from "../../ui/parts.tsx";
-import { OwnTextFields, ownTextsOf } from "../../ui/own_texts.tsx";
-import { ActionButton, question } from "../../ui/questions.tsx";
+import { useLive } from "../../lib/live_updates.ts";
+import { formatTier } from "../../lib/texts.ts";
+import { Check, Field, Select, splitList, TextArea } from "../../ui/fields.tsx";
+import { Item, Live, Section } from "../../ui/parts.tsx";
+import { CustomTextFields, readCustomTexts } from "../../ui/custom_texts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
 import { countryName, RegionFields } from "./region.tsx";
 
 const MAX_LOGO_BYTES = 128 << 10;
@@ -36,14 +36,14 @@ interface SettingProps {
 /** A row in the settings list. `children` are the fields of its edit dialog. */
 function Setting({ site, icon, title, text, names, read = (fields) => fields, children }: SettingProps): JSX.Element {
   const change = () =>
-    question({
+    confirmAction({
       title: translate(title),
       fields: children,
       button: t("Save"),
       submit: async (fields) => call("SetSite", { settings: await read(fields), change: names }),
     });
   const reset = () =>
-    question({
+    confirmAction({
       title: translate(title),
       lines: [t("This setting will go back to the value in the gateway's configuration.")],
       button: t("Reset"),
@@ -63,9 +63,9 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
 export function SettingsPage(): JSX.Element {
   const site = useLive(() => call("GetSite", { language: language.value }), language.value);
   return (
-    <Titled title={t("Settings")}>
+    <Section title={t("Settings")}>
       <Live of={site}>{(found) => <Settings site={found} />}</Live>
-    </Titled>
+    </Section>
   );
 }
 
@@ -85,16 +85,21 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       >
         <RegionFields first={site.settings ?? {}} />
       </Setting>
-      <Joining site={site} />
+      <SignUpPolicySetting site={site} />
       <Setting
         site={site}
         icon="close"
         title={msg("Blocked domains")}
         text={blockedDomains.join(", ")}
         names={["blocked_domains"]}
-        read={(fields) => ({ blockedDomains: listed(fields.domains) })}
+        read={(fields) => ({ blockedDomains: splitList(fields.domains) })}
       >
-        <Lines label={t("Domains")} name="domains" placeholder="example.org" defaultValue={blockedDomains.join("\n")} />
+        <TextArea
+          label={t("Domains")}
+          name="domains"
+          placeholder="example.org"
+          defaultValue={blockedDomains.join("\n")}
+        />
         <p class="hint">
           {t("People with email addresses at these domains or their subdomains can only sign up by invitation.")}{" "}
           {t("Existing accounts aren't affected.")}
@@ -109,7 +114,7 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         title={msg("Logo")}
         text={site.logoPath && <img class="own-logo" src={site.logoPath} alt={name ?? "CloudGrpc"} />}
         names={["logo"]}
-        read={({ file }) => logoOf(new Blob([file]))}
+        read={({ file }) => readLogo(new Blob([file]))}
       >
         <Field
           label={t("PNG, JPEG, WebP or SVG, up to 128 KB")}
@@ -125,9 +130,9 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         title={msg("Sign-in page text")}
         text={text || Object.values(textTranslations)[0]}
         names={["text", "text_translations"]}
-        read={signInTextsOf}
+        read={readSignInTexts}
       >
-        <OwnTextFields first={{ english: text, translations: textTranslations }} maxLength={1000} />
+        <CustomTextFields first={{ english: text, translations: textTranslations }} maxLength={1000} />
         <p class="hint">
           {t("If you leave the text for a language empty, the first text you've filled in will be shown instead.")}
         </p>
@@ -167,9 +172,9 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         title={msg("Terms and privacy")}
         text={version && <a href="/terms">Version {version}</a>}
         names={["terms_en", "terms_fr", "terms_translations"]}
-        read={termsOf}
+        read={readTerms}
       >
-        <OwnTextFields first={site.terms} rows={9} maxLength={20000} />
+        <CustomTextFields first={site.terms} rows={9} maxLength={20000} />
         <p class="hint">
           {t(
             "Your text replaces the template. Each time you change the terms, everyone will be asked to accept them again.",
@@ -213,7 +218,7 @@ function ShopSettings({ site }: { site: SiteResponse }): JSX.Element {
         site={site}
         icon="money"
         title={msg("Prices")}
-        text={tiers.map((tier) => tierLine(tier, currency)).join("\n") || t("Nothing is for sale. Set your prices.")}
+        text={tiers.map((tier) => formatTier(tier, currency)).join("\n") || t("Nothing is for sale. Set your prices.")}
         names={["tiers"]}
         read={(fields) => ({ tiers: JSON.parse(fields.tiers), currency })}
       >
@@ -235,12 +240,12 @@ function ShopSettings({ site }: { site: SiteResponse }): JSX.Element {
   );
 }
 
-export function JoiningNote(): JSX.Element {
+export function SignUpPolicyNote(): JSX.Element {
   const site = useLive(() => call("GetSite", {})).data;
-  return <ul class="items">{site && <Joining site={site} />}</ul>;
+  return <ul class="items">{site && <SignUpPolicySetting site={site} />}</ul>;
 }
 
-function Joining({ site }: { site: SiteResponse }): JSX.Element {
+function SignUpPolicySetting({ site }: { site: SiteResponse }): JSX.Element {
   const { join = "open", domains = [] } = site.settings ?? {};
   return (
     <Setting
@@ -249,7 +254,7 @@ function Joining({ site }: { site: SiteResponse }): JSX.Element {
       title={msg("Who can sign up")}
       text={[translate(RULES[join]), ...join === "domain" ? domains : []].join(" · ")}
       names={["join", "domains"]}
-      read={(fields) => ({ join: fields.join, domains: listed(fields.domains) })}
+      read={(fields) => ({ join: fields.join, domains: splitList(fields.domains) })}
     >
       <Select label={t("Allow")} name="join" options={RULES} first={join} />
       <Field
@@ -263,17 +268,17 @@ function Joining({ site }: { site: SiteResponse }): JSX.Element {
   );
 }
 
-function signInTextsOf(fields: Record<string, string>): SiteSettings {
-  const { english, french = "", translations } = ownTextsOf(fields);
+function readSignInTexts(fields: Record<string, string>): SiteSettings {
+  const { english, french = "", translations } = readCustomTexts(fields);
   return { text: english, textTranslations: { fr: french, ...translations } };
 }
 
-function termsOf(fields: Record<string, string>): SiteSettings {
-  const { english, french, translations } = ownTextsOf(fields);
+function readTerms(fields: Record<string, string>): SiteSettings {
+  const { english, french, translations } = readCustomTexts(fields);
   return { termsEn: english, termsFr: french, termsTranslations: translations };
 }
 
-async function logoOf(file: Blob): Promise<SiteSettings> {
+async function readLogo(file: Blob): Promise<SiteSettings> {
   if (!file.size || file.size > MAX_LOGO_BYTES) throw new ApiError("logo_size", t("This file is empty or too large."));
   return {
     logo: btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join("")),

@@ -6,26 +6,26 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { day, when } from "../../../lib/format.ts";
+import { day, shortDate } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
-import { account, offer, refreshAccount, refreshPurchases, start } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { account, offer, refreshAccount, refreshPurchases, startupData } from "../../../lib/session.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { Contact, Terms } from "../../../ui/brand.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { Disclosure } from "../../../ui/disclosure.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { LanguageSelect } from "../../../ui/language_switch.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { follow } from "../../files/index.ts";
+import { downloadUrl } from "../../files/index.ts";
 import { OnThisDayChoices } from "../../on_this_day/later.ts";
-import { ReopenButton } from "../closed.tsx";
-import { CodeQuestion } from "../code_form.tsx";
-import { endStep, prove, sendCode, stepOf, withProofs } from "../code_step.ts";
-import { endKeys } from "../keys/ending.tsx";
+import { ReopenButton } from "../closed_account.tsx";
+import { CodePrompt } from "../code_form.tsx";
+import { clearStep, getStep, sendCode, verifyEmail, withVerification } from "../code_step.ts";
+import { revokeKeys } from "../keys/revoke_keys.tsx";
 import { AccessKeys } from "../keys/keys.tsx";
 import { LastPhoto, MissingFiles } from "./backup_state.tsx";
 import { deviceName, isPhone } from "./devices.ts";
@@ -33,16 +33,16 @@ import { EmailDialog } from "./email_dialog.tsx";
 import { History } from "./history.tsx";
 import { confirmIfLastDevice, showPairingCode } from "./pairing.tsx";
 import { Passkeys } from "./passkeys.tsx";
-import { hasNoMail } from "../sign_in_link.ts";
-import { askAndSignOut } from "../signing_out.ts";
+import { hasNoEmail } from "../sign_in_link.ts";
+import { confirmAndSignOut } from "../signing_out.ts";
 
 export function AccountPage(): JSX.Element {
   const { email, closesAt } = account.value ?? {};
   const [endings, setEndings] = useState(0);
   useEffect(() => {
     // Reopen the dialog if the page was reloaded while it was waiting for a code.
-    if (email && stepOf("close")) closeAccount();
-    if (email && stepOf("changeAddress")) changeAddress();
+    if (email && getStep("close")) closeAccount();
+    if (email && getStep("changeAddress")) changeAddress();
   }, [!email]);
   return (
     <div class="column account">
@@ -54,15 +54,15 @@ export function AccountPage(): JSX.Element {
             {t("Help")}
           </Link>
         </div>
-        {closesAt && <Closed at={closesAt} />}
-        <Person />
+        {closesAt && <ClosedBanner at={closesAt} />}
+        <ProfileForm />
       </section>
       <section>
         <div>
           <h2>{t("Devices")}</h2>
           <p class="hint">
             {t(
-              hasNoMail(email)
+              hasNoEmail(email)
                 ? "Browsers are signed out automatically after more than a year of inactivity."
                 : "Browsers are signed out automatically after 30 days of inactivity.",
             )}
@@ -99,18 +99,20 @@ export function AccountPage(): JSX.Element {
 
 function changeAddress(): void {
   // Without emailed codes, there's no way to verify the new address.
-  if (start.hasNoCodes) return toast(t("This server doesn't send email. Ask the admin to change your email address."));
-  openDialog((close) => <EmailDialog close={close} />).then(endStep);
+  if (startupData.hasNoCodes) {
+    return toast(t("This server doesn't send email. Ask the admin to change your email address."));
+  }
+  openDialog((close) => <EmailDialog close={close} />).then(clearStep);
 }
 
 function closeAccount(): void {
-  openDialog((close) => <CloseDialog close={close} />).then(endStep);
+  openDialog((close) => <CloseAccountDialog close={close} />).then(clearStep);
 }
 
-function Person(): JSX.Element {
+function ProfileForm(): JSX.Element {
   const { fullName = "", email = "" } = account.value ?? {};
-  const work = useWork();
-  const save = submitted(({ name }) => {
+  const work = useAsyncAction();
+  const save = submitHandler(({ name }) => {
     if (name.trim() === fullName) return;
     work.run(async () => {
       await call("AuthService/ChangeName", { fullName: name.trim() });
@@ -161,21 +163,21 @@ function Person(): JSX.Element {
 }
 
 /** A signed-in device: either a session or a sync app's access key. */
-type Connected = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
+type ConnectedDevice = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
 
 function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   const isOpen = !account.value?.closesAt;
-  const devices = useFresh(async (): Promise<Connected[]> => {
+  const devices = useFresh(async (): Promise<ConnectedDevice[]> => {
     const [{ sessions = [] }, keys = []] = await Promise.all([
       call("AuthService/ListSessions", {}),
       isOpen ? call("AuthService/ListAccessKeys", {}).then(({ keys }) => keys) : [],
     ]);
     return [...sessions, ...keys.filter((key) => key.forDevice)];
   });
-  const work = useWork();
-  const end = (which: { sessionId: string } | { others: true } | undefined, apps: Connected[] = []) =>
+  const work = useAsyncAction();
+  const end = (which: { sessionId: string } | { others: true } | undefined, apps: ConnectedDevice[] = []) =>
     work.run(async () => {
-      if (!await endKeys(apps)) return;
+      if (!await revokeKeys(apps)) return;
       const { ended = 0 } = which ? await call("AuthService/EndSession", which) : {};
       onEnded();
       await devices.reload();
@@ -184,16 +186,16 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
   const pair = () => work.run(() => showPairingCode().then(devices.reload));
   const endCurrent = () =>
     work.run(async () => {
-      if (await confirmIfLastDevice()) await askAndSignOut();
+      if (await confirmIfLastDevice()) await confirmAndSignOut();
     });
-  const endOne = (one: Connected) =>
+  const endOne = (one: ConnectedDevice) =>
     one.isCurrent ? endCurrent() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
   return (
     <Shown of={devices}>
       {(all) => (
         <>
           <ul class="items devices">
-            {inOrder(all).map((one) => (
+            {sortDevices(all).map((one) => (
               <Device
                 key={one.sessionId ?? one.keyId}
                 device={one}
@@ -202,13 +204,13 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
             ))}
           </ul>
           <div class="buttons">
-            {isOpen && hasNoMail(account.value?.email) && (
+            {isOpen && hasNoEmail(account.value?.email) && (
               <button type="button" class="button" onClick={pair}>
                 <Icon name="laptop" />
                 {t("Sign in on another device")}
               </button>
             )}
-            {start.appColor && isOpen && (
+            {startupData.appColor && isOpen && (
               <Link class="button" href="/connect">
                 <Icon name="plus" />
                 {t("Connect a device")}
@@ -232,14 +234,17 @@ function Devices({ onEnded }: { onEnded: () => void }): JSX.Element {
 }
 
 /** Sort devices with the current one first, then by most recent use. */
-function inOrder(devices: Connected[]): Connected[] {
-  const rank = (each: Connected) => each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? each.createdAt ?? "");
+function sortDevices(devices: ConnectedDevice[]): ConnectedDevice[] {
+  const rank = (each: ConnectedDevice) =>
+    each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? each.createdAt ?? "");
   return [...devices].sort((a, b) => rank(b) - rank(a));
 }
 
-function Device({ device, end }: { device: Connected; end: () => void }): JSX.Element {
+function Device({ device, end }: { device: ConnectedDevice; end: () => void }): JSX.Element {
   const name = device.keyId ? withoutMarks(device.name ?? "") : deviceName(device.client);
-  const use = device.lastUsedAt ? t("Last used {when}", { when: when(device.lastUsedAt) }) : t("Not connected yet");
+  const use = device.lastUsedAt
+    ? t("Last used {when}", { when: shortDate(device.lastUsedAt) })
+    : t("Not connected yet");
   return (
     <li>
       <Icon name={isPhone(device.client ?? name) ? "phone" : "laptop"} />
@@ -265,7 +270,7 @@ function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
     <button
       type="button"
       class="button"
-      onClick={() => refreshAccount().then(() => follow(href), (error) => toast(errorText(error)))}
+      onClick={() => refreshAccount().then(() => downloadUrl(href), (error) => toast(errorText(error)))}
     >
       <Icon name="download" />
       {label}
@@ -286,7 +291,7 @@ function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
   );
 }
 
-function Closed({ at }: { at: string }): JSX.Element {
+function ClosedBanner({ at }: { at: string }): JSX.Element {
   return (
     <div class="note warn">
       <Icon name="warning" />
@@ -319,17 +324,17 @@ function Close(): JSX.Element {
 }
 
 /** The dialog for closing the account. It requires a new code, so that an unlocked phone isn't enough. */
-function CloseDialog({ close }: { close: () => void }): JSX.Element {
+function CloseAccountDialog({ close }: { close: () => void }): JSX.Element {
   const email = account.value?.email ?? "";
-  const work = useWork();
-  const step = stepOf("close");
+  const work = useAsyncAction();
+  const step = getStep("close");
   useEffect(() => void (step || work.run(() => sendCode({ purpose: "close", email }))), []);
   useEffect(() => void refreshPurchases(), []);
   const paidUntil = offer.value?.sources?.flatMap(({ validUntil }) => validUntil || []).sort().at(-1);
-  const submit = submitted(({ code }) =>
+  const submit = submitHandler(({ code }) =>
     work.run(async () => {
-      const verificationToken = await prove(step ?? { purpose: "close", email }, { otp: code });
-      await withProofs(call("AuthService/CloseAccount", { verificationToken }));
+      const verificationToken = await verifyEmail(step ?? { purpose: "close", email }, { otp: code });
+      await withVerification(call("AuthService/CloseAccount", { verificationToken }));
       await refreshAccount();
       close();
     })
@@ -354,7 +359,7 @@ function CloseDialog({ close }: { close: () => void }): JSX.Element {
         )}
         <p>{t("Download your files first. You can't download them while your account is closed.")}</p>
         <Downloads withFiles />
-        <CodeQuestion email={email} step={step} error={work.error} />
+        <CodePrompt email={email} step={step} error={work.error} />
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>

@@ -1,8 +1,8 @@
 /** A device's backup status: its latest photo and any files that were rejected. */
 import type { JSX } from "preact";
-import { when } from "../../../lib/format.ts";
+import { shortDate } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { DeviceBackup } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 
@@ -10,7 +10,7 @@ export function LastPhoto({ lastPhoto = "", lastPhotoAt }: DeviceBackup): JSX.El
   if (!lastPhotoAt) return null;
   return (
     <small class="last-photo">
-      {t("Last photo: {when}", { when: when(lastPhotoAt) })} · <bdi>{withoutMarks(lastPhoto)}</bdi>
+      {t("Last photo: {when}", { when: shortDate(lastPhotoAt) })} · <bdi>{withoutMarks(lastPhoto)}</bdi>
     </small>
   );
 }

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing.ts";
 import { deviceName } from "./devices.ts";
 
-Deno.test("a device is named by its browser and system, also when the gateway kept only 100 letters", () => {
+Deno.test("device name shows browser and OS, even with a user agent cut to 100 characters", () => {
   const agents = {
     "Mozilla/5.0 (Linux; Android 10; K) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/131.0.0.0 Mobile":
       "Chrome, Android",

@@ -8,37 +8,37 @@ import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { account, refreshAccount } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
-import { CodeQuestion } from "../code_form.tsx";
-import { prove, sendCode, stepOf, withProofs } from "../code_step.ts";
+import { CodePrompt } from "../code_form.tsx";
+import { getStep, sendCode, verifyEmail, withVerification } from "../code_step.ts";
 
 export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   const [present] = useState(account.value?.email ?? "");
-  const step = stepOf("changeAddress");
+  const step = getStep("changeAddress");
   const [wanted, setWanted] = useState(step?.newEmail ?? "");
-  const work = useWork();
+  const work = useAsyncAction();
   const [isAsking, setAsking] = useState(!!step && !step.proofs?.[step.email]);
   const asked = isAsking ? step : undefined;
 
   const advance = async (newEmail: string) => {
-    const { proofs = {} } = stepOf("changeAddress") ?? {};
+    const { proofs = {} } = getStep("changeAddress") ?? {};
     const email = [present, newEmail].find((each) => !proofs[each]);
     if (email) {
       await sendCode({ purpose: "changeAddress", email, newEmail, proofs });
       return setAsking(true);
     }
     const [verificationToken, newVerificationToken] = [proofs[present], proofs[newEmail]];
-    await withProofs(call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken }));
+    await withVerification(call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken }));
     await refreshAccount();
     toast(t("Your email address was changed to {mail}.", { mail: newEmail }));
     close();
   };
-  const submit = submitted(({ email = wanted, code }) =>
+  const submit = submitHandler(({ email = wanted, code }) =>
     work.run(async () => {
-      if (asked) await prove(asked, { otp: code });
-      setWanted(stored(email));
-      await advance(stored(email)).catch((error) => {
+      if (asked) await verifyEmail(asked, { otp: code });
+      setWanted(normalizeEmail(email));
+      await advance(normalizeEmail(email)).catch((error) => {
         setAsking(false);
         throw error;
       });
@@ -55,10 +55,10 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
           ? (
             <>
               <p>{t(isLast ? "Code 2 of 2: your new email address" : "Code 1 of 2: your current email address")}</p>
-              <CodeQuestion email={asked.email} step={asked} error={work.error} />
+              <CodePrompt email={asked.email} step={asked} error={work.error} />
             </>
           )
-          : <AddressStep present={present} wanted={wanted} error={work.error} />}
+          : <NewEmailStep present={present} wanted={wanted} error={work.error} />}
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
@@ -70,9 +70,9 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   );
 }
 
-function AddressStep({ present, wanted, error }: { present: string; wanted: string; error: unknown }): JSX.Element {
+function NewEmailStep({ present, wanted, error }: { present: string; wanted: string; error: unknown }): JSX.Element {
   const check = ({ currentTarget: input }: TargetedInputEvent<HTMLInputElement>) =>
-    input.setCustomValidity(stored(input.value) === present ? t("That's already your email address.") : "");
+    input.setCustomValidity(normalizeEmail(input.value) === present ? t("That's already your email address.") : "");
   return (
     <>
       <p>
@@ -105,6 +105,6 @@ function focus(input: HTMLInputElement | null): void {
   input?.focus();
 }
 
-function stored(email: string): string {
+function normalizeEmail(email: string): string {
   return email.trim().toLowerCase();
 }

@@ -3,18 +3,18 @@ import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { accountEventText } from "../../../lib/account_events.ts";
 import { type Answers, call } from "../../../lib/api.ts";
-import { moment } from "../../../lib/format.ts";
+import { shortDateTime } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { account } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { deviceName } from "./devices.ts";
 
 type Page = Answers["HistoryService/ListHistory"];
-type Happened = NonNullable<Page["entries"]>[number];
+type HistoryEvent = NonNullable<Page["entries"]>[number];
 
 const FIRST_ROWS = 8;
 const MORE_ROWS = 100;
@@ -37,7 +37,7 @@ export function History(): JSX.Element {
   const shownCount = useRef(0);
   const history = useFresh(() => readAtLeast(shownCount.current), `${email} ${fullName}`);
   shownCount.current = history.data?.entries?.length ?? 0;
-  const work = useWork();
+  const work = useAsyncAction();
   const more = () => work.run(async () => history.set(await readMore(history.data!)));
   return (
     <Shown of={history}>
@@ -58,11 +58,13 @@ export function History(): JSX.Element {
   );
 }
 
-function Row({ eventType = "", timestamp = "", message = "", details = "{}", byEmail, coded }: Happened): JSX.Element {
+function Row(
+  { eventType = "", timestamp = "", message = "", details = "{}", byEmail, coded }: HistoryEvent,
+): JSX.Element {
   const facts = JSON.parse(details);
   return (
     <>
-      <dt>{moment(new Date(timestamp))}</dt>
+      <dt>{shortDateTime(new Date(timestamp))}</dt>
       <dd>
         {accountEventText(coded ?? { code: eventType, facts: details }) ?? withoutMarks(message)}
         {eventType === "session.started" && (

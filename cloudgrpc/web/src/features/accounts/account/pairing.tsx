@@ -6,13 +6,13 @@ import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import type { SessionInfo } from "../../../lib/rpc_types.ts";
-import { account, NO_MAIL_ENDING, serverNow, start } from "../../../lib/session.ts";
-import { ask, openDialog } from "../../../ui/dialogs.tsx";
+import { account, NO_EMAIL_SUFFIX, serverNow, startupData } from "../../../lib/session.ts";
+import { confirmAction, openDialog } from "../../../ui/dialogs.tsx";
 import { loadQrEncoder, QrCode, type Squares } from "../../../ui/qr_code.tsx";
-import { hasNoMail } from "../sign_in_link.ts";
+import { hasNoEmail } from "../sign_in_link.ts";
 
 /** A browser that has been inactive for this long may have been replaced or lost its cookie. */
-const IN_USE_MS = 7 * 86_400_000;
+const MAX_IDLE_MS = 7 * 86_400_000;
 
 /** Create a pairing code and show it until the user closes the dialog. */
 export async function showPairingCode(): Promise<void> {
@@ -20,7 +20,7 @@ export async function showPairingCode(): Promise<void> {
   const { qrPath } = await loadQrEncoder();
   const { code = "" } = await call("AuthService/MakePairingCode", {});
   const squares = qrPath(`${location.origin}/signin#${new URLSearchParams({ for: email, code })}`);
-  const name = start.hasNoCodes ? email.replace(NO_MAIL_ENDING, "") : email;
+  const name = startupData.hasNoCodes ? email.replace(NO_EMAIL_SUFFIX, "") : email;
   await openDialog((close) => <PairingDialog name={name} code={code} squares={squares} close={() => close()} />);
 }
 
@@ -57,10 +57,10 @@ function PairingDialog(
 
 /** Return whether to continue signing out. Confirm first if the user would need an admin to get back in. */
 export async function confirmIfLastDevice(): Promise<boolean> {
-  if (!hasNoMail(account.value?.email)) return true;
+  if (!hasNoEmail(account.value?.email)) return true;
   const { sessions = [] } = await call("AuthService/ListSessions", {});
   if (sessions.some(isOtherBrowserInUse)) return true;
-  return await ask({
+  return await confirmAction({
     title: t("Sign out of your last device?"),
     text: t(
       "We can't email you a sign-in code. Unless you sign in on another device first, you'll need a link from the admin to get back in.",
@@ -76,5 +76,5 @@ export async function confirmIfLastDevice(): Promise<boolean> {
  */
 function isOtherBrowserInUse({ isCurrent, lastUsedAt = "", expiresAt = "" }: SessionInfo): boolean {
   const now = serverNow();
-  return !isCurrent && Date.parse(lastUsedAt) > now - IN_USE_MS && Date.parse(expiresAt) > now + IN_USE_MS;
+  return !isCurrent && Date.parse(lastUsedAt) > now - MAX_IDLE_MS && Date.parse(expiresAt) > now + MAX_IDLE_MS;
 }

@@ -1,16 +1,23 @@
 /** The passkeys section of the account page. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
-import { day, when } from "../../../lib/format.ts";
+import { day, shortDate } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { start } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
-import { ask } from "../../../ui/dialogs.tsx";
+import { startupData } from "../../../lib/session.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction } from "../../../ui/dialogs.tsx";
 import { Disclosure } from "../../../ui/disclosure.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Icon } from "../../../ui/parts.tsx";
-import { addPasskey, canUsePasskeys, choice, choose, PasskeyError, signalAccepted } from "../../passkeys/index.ts";
+import {
+  addPasskey,
+  canUsePasskeys,
+  passkeyChoice,
+  PasskeyError,
+  setPasskeyChoice,
+  signalAccepted,
+} from "../../passkeys/index.ts";
 import { deviceName } from "./devices.ts";
 
 export function Passkeys(): JSX.Element | null {
@@ -18,15 +25,15 @@ export function Passkeys(): JSX.Element | null {
     const { passkeys = [], options } = await call("AuthService/ListPasskeys", {});
     // The list is reloaded after a passkey is removed, so this makes the browser forget that passkey immediately.
     signalAccepted(options);
-    if (!passkeys.length && choice.peek() === "has") choose("");
+    if (!passkeys.length && passkeyChoice.peek() === "has") setPasskeyChoice("");
     return passkeys;
   });
-  const work = useWork();
+  const work = useAsyncAction();
   const remove = async (passkeyId = "") => {
     const text = t(
       "You won't be able to sign in with this passkey any more. Other devices that signed in with it will be signed out.",
     );
-    if (!await ask({ title: t("Remove this passkey?"), text, button: t("Remove") })) return;
+    if (!await confirmAction({ title: t("Remove this passkey?"), text, button: t("Remove") })) return;
     await call("AuthService/RemovePasskey", { passkeyId }).finally(listed.reload);
   };
   if (isSecureContext && !canUsePasskeys() && !listed.data?.length) return null;
@@ -49,9 +56,9 @@ export function Passkeys(): JSX.Element | null {
                   <b>{deviceName(client)}</b>
                   <small>
                     {t("Added on {day}", { day: day(createdAt ?? "") })}
-                    {host !== start.passkeyHost
+                    {host !== startupData.passkeyHost
                       ? ` · ${t("Only works on {host}", { host })}`
-                      : lastUsedAt && ` · ${t("Last used {when}", { when: when(lastUsedAt) })}`}
+                      : lastUsedAt && ` · ${t("Last used {when}", { when: shortDate(lastUsedAt) })}`}
                   </small>
                 </div>
                 <button

@@ -6,13 +6,13 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
-import { start } from "../../../lib/session.ts";
-import { Empty } from "../../../ui/answers.tsx";
+import { startupData } from "../../../lib/session.ts";
+import { Empty } from "../../../ui/loading_states.tsx";
 import { siteName } from "../../../ui/brand.tsx";
 import { Option } from "../../../ui/options.tsx";
 import { Copyable } from "../../../ui/copyable.tsx";
-import { Allow } from "./allow.tsx";
-import { PhoneCautions } from "./phone_cautions.tsx";
+import { Allow } from "./device_approval.tsx";
+import { PhoneWarnings } from "./phone_cautions.tsx";
 import { PhoneCode } from "./phone_code.tsx";
 
 interface System {
@@ -21,7 +21,7 @@ interface System {
   isPhone?: boolean;
 }
 
-const DESKTOP = { "nextcloud.com": "https://nextcloud.com/install/" };
+const DESKTOP_SOURCES = { "nextcloud.com": "https://nextcloud.com/install/" };
 /** Order matters: Android's user agent also contains "Linux". */
 const SYSTEMS: Record<string, System> = {
   Android: {
@@ -37,16 +37,16 @@ const SYSTEMS: Record<string, System> = {
     sources: { "App Store": "https://apps.apple.com/app/nextcloud/id1125420102" },
     isPhone: true,
   },
-  Windows: { agent: /Windows/, sources: DESKTOP },
-  macOS: { agent: /Macintosh/, sources: DESKTOP },
-  Linux: { agent: /Linux|X11/, sources: DESKTOP },
+  Windows: { agent: /Windows/, sources: DESKTOP_SOURCES },
+  macOS: { agent: /Macintosh/, sources: DESKTOP_SOURCES },
+  Linux: { agent: /Linux|X11/, sources: DESKTOP_SOURCES },
 };
 
 export function ConnectPage(): JSX.Element {
   const [token] = address.value.parts;
   return (
     <div class="column">
-      {!start.appColor
+      {!startupData.appColor
         ? (
           <Empty icon="info">
             <h1>{t("This server doesn't support apps.")}</h1>
@@ -54,12 +54,12 @@ export function ConnectPage(): JSX.Element {
         )
         : token
         ? <Allow token={token} />
-        : <Steps />}
+        : <SetupSteps />}
     </div>
   );
 }
 
-function Steps(): JSX.Element {
+function SetupSteps(): JSX.Element {
   const names = Object.keys(SYSTEMS);
   const [name, setName] = useState(names.find((one) => SYSTEMS[one].agent.test(navigator.userAgent)) ?? names[0]);
   const { sources, isPhone } = SYSTEMS[name];
@@ -68,7 +68,7 @@ function Steps(): JSX.Element {
       <div>
         <h1 class="title">{t("Connect a device")}</h1>
         <svg class="app-color" aria-hidden="true">
-          <rect width="100%" height="100%" fill={start.appColor} />
+          <rect width="100%" height="100%" fill={startupData.appColor} />
         </svg>
         <p>{t("Sync a folder on your computer with {site}, or back up your phone.", { site: siteName })}</p>
       </div>
@@ -96,7 +96,7 @@ function Steps(): JSX.Element {
         </li>
         <li>
           {t(
-            start.hasNoCodes
+            startupData.hasNoCodes
               ? "When your browser opens, allow the device. If you aren't signed in on that browser, go to Account on this device to get a sign-in code."
               : "When your browser opens, sign in with your email address and allow the device.",
           )}
@@ -104,7 +104,7 @@ function Steps(): JSX.Element {
         <li>
           {isPhone
             ? t(
-              start.isAtHome
+              startupData.isAtHome
                 ? "To back up your photos, turn on Auto upload in the app's settings."
                 : "To back up your photos, turn on Auto upload in the app's settings. You can set it to upload only on Wi-Fi.",
             )
@@ -115,7 +115,7 @@ function Steps(): JSX.Element {
       </ol>
       {isPhone && (
         <>
-          <PhoneCautions name={name} />
+          <PhoneWarnings name={name} />
           <p>{t("To skip steps 2 and 3, tap the QR icon next to the app's address field and scan a QR code.")}</p>
           <PhoneCode key={name} name={name} />
         </>

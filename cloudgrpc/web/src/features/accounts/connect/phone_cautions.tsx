@@ -1,12 +1,12 @@
 /** Warnings that users should read before relying on the Nextcloud app on their phone. */
 import type { JSX } from "preact";
 import { t } from "../../../lib/language.ts";
-import { start } from "../../../lib/session.ts";
+import { startupData } from "../../../lib/session.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 
 /** `name` is the name of the phone or its operating system. */
-export function PhoneCautions({ name }: { name: string }): JSX.Element {
+export function PhoneWarnings({ name }: { name: string }): JSX.Element {
   // The app keeps using the URL it was set up with, and plain HTTP means that URL is on the home network.
   const maySkipPhotos = name.includes("Android") && !isSecureContext;
   const isApple = /iOS|iPhone|iPad/.test(name);
@@ -44,7 +44,7 @@ export function PhoneCautions({ name }: { name: string }): JSX.Element {
         <Icon name="bell" />
         <p>
           {t(
-            start.hasNoCodes
+            startupData.hasNoCodes
               ? "The app only shows notifications while it's open. Open it regularly to check that your backup is running."
               : "The app only shows notifications while it's open. We'll email you if your backup stops.",
           )}

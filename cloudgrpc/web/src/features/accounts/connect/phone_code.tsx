@@ -4,12 +4,12 @@ import { useEffect, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { account } from "../../../lib/session.ts";
-import { useWork } from "../../../ui/forms.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { loadQrEncoder, QrCode, type Squares } from "../../../ui/qr_code.tsx";
-import { AutoFreeOffer } from "../storage/freeing.tsx";
+import { AutoFreeOffer } from "../storage/free_up_storage.tsx";
 
-const LOOK_MS = 3000;
+const POLL_MS = 3000;
 
 interface Code {
   keyId: string;
@@ -18,7 +18,7 @@ interface Code {
   link: string;
 }
 
-async function newCode(name: string): Promise<Code> {
+async function createCode(name: string): Promise<Code> {
   const { qrPath } = await loadQrEncoder();
   const { key, info } = await call("AuthService/AddAccessKey", { options: { name, forDevice: true } });
   // The iOS app expects the fields in this order. We use the user ID because the Android app would read a + in an email
@@ -31,7 +31,7 @@ async function newCode(name: string): Promise<Code> {
 export function PhoneCode({ name }: { name: string }): JSX.Element {
   const [code, setCode] = useState<Code | undefined>(undefined);
   const [isUsed, setUsed] = useState(false);
-  const work = useWork();
+  const work = useAsyncAction();
   useEffect(() => {
     if (!code) return;
     const look = async () => {
@@ -41,7 +41,7 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
       setUsed(!!key);
       setCode(undefined);
     };
-    const timer = setInterval(() => document.hidden || look().catch(() => {}), LOOK_MS);
+    const timer = setInterval(() => document.hidden || look().catch(() => {}), POLL_MS);
     return () => clearInterval(timer);
   }, [code]);
   if (isUsed) {
@@ -62,7 +62,7 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
           type="button"
           class="button"
           aria-disabled={work.isBusy}
-          onClick={() => work.run(async () => setCode(await newCode(name)))}
+          onClick={() => work.run(async () => setCode(await createCode(name)))}
         >
           {t("Show QR code")}
         </button>

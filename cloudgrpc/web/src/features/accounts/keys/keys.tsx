@@ -5,21 +5,21 @@ import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh, useLoaded } from "../../../lib/loading.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
-import { Shown } from "../../../ui/answers.tsx";
-import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, openDialog, toast } from "../../../ui/dialogs.tsx";
 import { Disclosure } from "../../../ui/disclosure.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { Connecting } from "./connecting.tsx";
-import { endKeys } from "./ending.tsx";
-import { KeyFields, KeyList, optionsOf, showKey } from "./parts.tsx";
+import { WebDavInstructions } from "./webdav_setup.tsx";
+import { revokeKeys } from "./revoke_keys.tsx";
+import { KeyFields, KeyList, readKeyOptions, showKey } from "./parts.tsx";
 
 export function AccessKeys(): JSX.Element {
   const listed = useFresh(() => call("AuthService/ListAccessKeys", {}));
   const end = async ({ keyId, name = "" }: AccessKeyInfo) => {
     const text = t("Apps that use this key will lose access immediately. Your files won't be deleted.");
-    if (!await ask({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
-    await endKeys([{ keyId }]).catch((error) => toast(errorText(error)));
+    if (!await confirmAction({ title: t("Revoke the key {name}?", { name }), text, button: t("Revoke key") })) return;
+    await revokeKeys([{ keyId }]).catch((error) => toast(errorText(error)));
     await listed.reload();
   };
   const button = (key: AccessKeyInfo) => (
@@ -44,28 +44,28 @@ export function AccessKeys(): JSX.Element {
         <button
           type="button"
           class="button"
-          onClick={() => openDialog((close) => <NewKey close={close} reload={listed.reload} />)}
+          onClick={() => openDialog((close) => <NewKeyDialog close={close} reload={listed.reload} />)}
         >
           <Icon name="plus" />
           {t("New key")}
         </button>
       </div>
-      <Connecting />
+      <WebDavInstructions />
     </Disclosure>
   );
 }
 
-function NewKey({ close, reload }: { close: () => void; reload: () => unknown }): JSX.Element {
-  const work = useWork();
+function NewKeyDialog({ close, reload }: { close: () => void; reload: () => unknown }): JSX.Element {
+  const work = useAsyncAction();
   const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100, naturalOrder: true }));
-  const submit = submitted((fields) =>
+  const submit = submitHandler((fields) =>
     work.run(async () => {
       // Reload even after a failure: if only the response was lost, the key appears in the list and can be revoked.
-      const { key } = await call("AuthService/AddAccessKey", { options: optionsOf(fields) }).finally(() =>
+      const { key } = await call("AuthService/AddAccessKey", { options: readKeyOptions(fields) }).finally(() =>
         void reload()
       );
       close();
-      setTimeout(() => showKey(key, <Connecting />)); // wait until this dialog has restored focus
+      setTimeout(() => showKey(key, <WebDavInstructions />)); // wait until this dialog has restored focus
     })
   );
   return (

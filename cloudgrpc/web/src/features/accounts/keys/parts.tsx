@@ -1,9 +1,9 @@
 /** The list of access keys and the form for creating one. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { day, when } from "../../../lib/format.ts";
+import { day, shortDate } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { AccessKeyInfo, AccessKeyOptions } from "../../../lib/rpc_types.ts";
 import { Copyable } from "../../../ui/copyable.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
@@ -21,9 +21,9 @@ export function KeyList(
           <Icon name={key.state === "active" ? "key" : "warning"} />
           <div>
             <b>{withoutMarks(key.name ?? "")}</b>
-            <small class="mail">{termsOf(key)}</small>
+            <small class="mail">{describeKey(key)}</small>
             <small class="mail">
-              {key.lastUsedAt ? t("Last used {when}", { when: when(key.lastUsedAt) }) : t("Never used")}
+              {key.lastUsedAt ? t("Last used {when}", { when: shortDate(key.lastUsedAt) }) : t("Never used")}
               {key.peer && ` · ${withoutMarks(key.peer)}`}
             </small>
           </div>
@@ -34,7 +34,7 @@ export function KeyList(
   );
 }
 
-function termsOf({ folder, readOnly, forBackups, until, state, byOperator }: AccessKeyInfo): string {
+function describeKey({ folder, readOnly, forBackups, until, state, byOperator }: AccessKeyInfo): string {
   return [
     folder === "/" ? t("All files") : folder ? withoutMarks(folder) : t("Folder deleted"),
     t(readOnly ? "read-only" : "read and write"),
@@ -44,7 +44,7 @@ function termsOf({ folder, readOnly, forBackups, until, state, byOperator }: Acc
   ].filter(Boolean).join(" · ");
 }
 
-/** The form fields read by `optionsOf`. `folders` contains the paths to suggest. */
+/** The form fields read by `readKeyOptions`. `folders` contains the paths to suggest. */
 export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element {
   const [until, setUntil] = useState("");
   const [access, setAccess] = useState("write");
@@ -113,7 +113,7 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
   );
 }
 
-export function optionsOf({ name, folder, access, backups, until }: Record<string, string>): AccessKeyOptions {
+export function readKeyOptions({ name, folder, access, backups, until }: Record<string, string>): AccessKeyOptions {
   return { name, folder: folder.trim(), readOnly: access === "read", forBackups: !!backups, until };
 }
 

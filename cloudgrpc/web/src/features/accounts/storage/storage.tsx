@@ -3,20 +3,20 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
-import { type Kind, kindOf } from "../../../lib/kinds.ts";
+import { fileKind, type Kind } from "../../../lib/kinds.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { useShortage } from "../../../lib/needed.ts";
+import { useShortage } from "../../../lib/storage_needed.ts";
 import { hasNoShop, isSelling, refreshPurchases, refreshStorage, storage } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
-import { rich } from "../../../ui/rich.tsx";
+import { rich } from "../../../ui/rich_text.tsx";
 import { CleanupLink } from "../../cleanup/later.ts";
 import { History, Prices, Sources, UnfinishedPayments } from "../../payments/later.ts";
-import { BuyLink, warning } from "../full_note.tsx";
-import { AutoFree, DeleteOlder, setAutoFree } from "./freeing.tsx";
-import { UnfinishedUploads } from "./unfinished.tsx";
+import { BuyLink, getStorageWarning } from "../storage_banner.tsx";
+import { AutoFreeCheckbox, DeletePreviousVersions, setAutoFree } from "./free_up_storage.tsx";
+import { UnfinishedUploads } from "./unfinished_uploads.tsx";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 
@@ -30,7 +30,7 @@ const NAMES: Record<Exclude<Kind, "folder">, Message> = {
   audio: msg("Audio"),
   other: msg("Other files"),
 };
-const GAP = 0.3; // gap between file types, in percent of the bar's width
+const GAP_PERCENT = 0.3; // gap between file types, in percent of the bar's width
 
 export function StoragePage(): JSX.Element {
   const usage = useFresh(() => call("StorageService/GetStorageUsage", {}));
@@ -54,14 +54,14 @@ export function StoragePage(): JSX.Element {
 function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.Element | null {
   if (!storage.value) return null;
   const { usedBytes, quotaBytes } = storage.value;
-  const kinds = byKind(usage);
+  const kinds = sumByKind(usage);
   return (
     <>
       <p class="figure">
         {rich(msg("{used} of {quota} used"), { used: <b>{size(usedBytes)}</b>, quota: size(quotaBytes) })}
       </p>
-      <Bar kinds={kinds} quotaBytes={Math.max(quotaBytes, usedBytes)} />
-      <WayOut />
+      <UsageBar kinds={kinds} quotaBytes={Math.max(quotaBytes, usedBytes)} />
+      <StorageAdvice />
       <ul class="legend kinds">
         {kinds.map(([kind, bytes]) => (
           <li key={kind}>
@@ -96,15 +96,15 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
           </li>
         )}
       </ul>
-      {Number(usage.versionBytes ?? 0) > 0 && <DeleteOlder reload={reload} />}
-      <AutoFree />
+      {Number(usage.versionBytes ?? 0) > 0 && <DeletePreviousVersions reload={reload} />}
+      <AutoFreeCheckbox />
     </>
   );
 }
 
 /** Show the one action that fixes a storage shortage. Emails about a full drive link here. */
-function WayOut(): JSX.Element | null {
-  const found = warning();
+function StorageAdvice(): JSX.Element | null {
+  const found = getStorageWarning();
   const { neededBytes, isFreeingEnough } = useShortage(0) ?? {};
   const buy = isSelling.value ? <BuyLink of={found} class="button main" /> : null;
   if (!found && !neededBytes) return buy && <div class="buttons">{buy}</div>;
@@ -144,20 +144,22 @@ function WayOut(): JSX.Element | null {
 type Share = [kind: Exclude<Kind, "folder">, bytes: number];
 
 /** Sum the usage of MIME types by file kind, largest first. */
-export function byKind(usage: Usage): Share[] {
+export function sumByKind(usage: Usage): Share[] {
   const sums = new Map<Share[0], number>();
   for (const [mime, bytes] of Object.entries(usage.usageByType ?? {})) {
-    const kind = kindOf("", mime) as Share[0];
+    const kind = fileKind("", mime) as Share[0];
     sums.set(kind, (sums.get(kind) ?? 0) + Number(bytes));
   }
   return [...sums].filter(([, bytes]) => bytes > 0).sort((a, b) => b[1] - a[1]);
 }
 
-function Bar({ kinds, quotaBytes }: { kinds: Share[]; quotaBytes: number }): JSX.Element {
+function UsageBar({ kinds, quotaBytes }: { kinds: Share[]; quotaBytes: number }): JSX.Element {
   let from = 0;
   const parts = kinds.map(([kind, bytes]) => {
     const width = 100 * bytes / quotaBytes;
-    const part = <rect key={kind} class={kind} x={`${from}%`} width={`${Math.max(width - GAP, 0.1)}%`} height="100%" />;
+    const part = (
+      <rect key={kind} class={kind} x={`${from}%`} width={`${Math.max(width - GAP_PERCENT, 0.1)}%`} height="100%" />
+    );
     from += width;
     return part;
   });

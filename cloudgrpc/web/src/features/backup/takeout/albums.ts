@@ -4,14 +4,14 @@
  * An album from an earlier import is recognised by its photos, because it may have been renamed or shared by link since
  * then.
  */
-import { call, pages } from "../../../lib/api.ts";
-import { beforeNumber, compared } from "../../../lib/free_names.ts";
+import { call, paginate } from "../../../lib/api.ts";
+import { normalizeName, numberedPrefix } from "../../../lib/free_names.ts";
 import type { AlbumInfo } from "../../../lib/rpc_types.ts";
 import { allAlbums, changeMembers } from "../../links/later.ts";
-import { persistently, takeName } from "../../transfers/index.ts";
+import { reserveName, withRetries } from "../../transfers/index.ts";
 
 // The fraction of photos that two albums with different names must have in common to count as the same album, renamed.
-const RENAMED_SHARE = 0.75;
+const MIN_RENAMED_OVERLAP = 0.75;
 
 export interface AlbumFiles {
   title: string;
@@ -33,13 +33,13 @@ interface Run {
 }
 
 /** Create or update the albums, and return the ones that couldn't be completed. */
-export async function makeAlbums(albums: AlbumFiles[]): Promise<AlbumFailure[]> {
+export async function importAlbums(albums: AlbumFiles[]): Promise<AlbumFailure[]> {
   const failures: AlbumFailure[] = [];
-  const titles = new Set(albums.map(({ title }) => compared(title)));
+  const titles = new Set(albums.map(({ title }) => normalizeName(title)));
   const run: Run = { titles, usedIds: new Set(), membersByAlbum: new Map() };
   for (const album of albums) {
     try {
-      const isComplete = await persistently(() => fillAlbum(album, run));
+      const isComplete = await withRetries(() => fillAlbum(album, run));
       if (!isComplete) failures.push({ title: album.title });
     } catch (error) {
       failures.push({ title: album.title, error });
@@ -52,24 +52,26 @@ export async function makeAlbums(albums: AlbumFiles[]): Promise<AlbumFailure[]> 
 async function fillAlbum(wanted: AlbumFiles, run: Run): Promise<boolean> {
   // List the albums on every attempt, because an earlier attempt may have created one but lost the response.
   const existing = await allAlbums();
-  const album = await earlierImport(wanted, existing, run) ?? await albumByTitle(wanted.title, existing, run);
+  const album = await findImportedAlbum(wanted, existing, run) ?? await getOrCreateAlbum(wanted.title, existing, run);
   const { albumId = "", hasLink } = album;
   if (!hasLink) await changeMembers(albumId, "addedIds", wanted.fileIds);
   run.usedIds.add(albumId);
   return !hasLink || await countInAlbum(albumId, wanted.fileIds, run) === wanted.fileIds.length;
 }
 
-async function earlierImport(wanted: AlbumFiles, existing: AlbumInfo[], run: Run): Promise<AlbumInfo | undefined> {
+async function findImportedAlbum(wanted: AlbumFiles, existing: AlbumInfo[], run: Run): Promise<AlbumInfo | undefined> {
   const { fileIds } = wanted;
-  const title = compared(wanted.title);
+  const title = normalizeName(wanted.title);
   const unused = existing.filter(({ albumId = "" }) => !run.usedIds.has(albumId));
-  const namesakes = unused.filter((album) => nameOf(album) === title || nameOf(album).startsWith(beforeNumber(title)));
+  const namesakes = unused.filter((album) =>
+    comparableName(album) === title || comparableName(album).startsWith(numberedPrefix(title))
+  );
   for (const album of namesakes) {
     if (await countInAlbum(album.albumId ?? "", fileIds, run) >= fileIds.length / 2) return album;
   }
-  for (const album of unused.filter((one) => !run.titles.has(nameOf(one)))) {
+  for (const album of unused.filter((one) => !run.titles.has(comparableName(one)))) {
     const { albumId = "", fileCount = 0 } = album;
-    const neededCount = RENAMED_SHARE * Math.max(fileCount, fileIds.length);
+    const neededCount = MIN_RENAMED_OVERLAP * Math.max(fileCount, fileIds.length);
     // Comparing sizes rules out most albums without having to fetch their contents.
     if (Math.min(fileCount, fileIds.length) < neededCount) continue;
     if (await countInAlbum(albumId, fileIds, run) >= neededCount) return album;
@@ -77,10 +79,10 @@ async function earlierImport(wanted: AlbumFiles, existing: AlbumInfo[], run: Run
 }
 
 /** Find or create the album with this title. Add a number if that album has a link or is already matched. */
-async function albumByTitle(title: string, existing: AlbumInfo[], run: Run): Promise<AlbumInfo> {
+async function getOrCreateAlbum(title: string, existing: AlbumInfo[], run: Run): Promise<AlbumInfo> {
   const taken = existing.filter(({ albumId = "", hasLink }) => hasLink || run.usedIds.has(albumId));
-  const name = takeName(title, new Set(taken.map(nameOf)));
-  const album = existing.find((one) => nameOf(one) === compared(name));
+  const name = reserveName(title, new Set(taken.map(comparableName)));
+  const album = existing.find((one) => comparableName(one) === normalizeName(name));
   return album ?? (await call("SharingService/CreateAlbum", { name })).album ?? {};
 }
 
@@ -92,12 +94,14 @@ async function countInAlbum(albumId: string, fileIds: string[], { membersByAlbum
 
 async function readMembers(albumId: string): Promise<Set<string>> {
   const members = new Set<string>();
-  for await (const { found = [] } of pages((pageToken) => call("SharingService/OpenAlbum", { albumId, pageToken }))) {
+  for await (
+    const { found = [] } of paginate((pageToken) => call("SharingService/OpenAlbum", { albumId, pageToken }))
+  ) {
     for (const { file } of found) members.add(file?.fileId ?? "");
   }
   return members;
 }
 
-function nameOf({ name = "" }: AlbumInfo): string {
-  return compared(name);
+function comparableName({ name = "" }: AlbumInfo): string {
+  return normalizeName(name);
 }

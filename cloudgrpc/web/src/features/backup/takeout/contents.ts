@@ -7,8 +7,8 @@
  * user's language, so we rely on them as little as possible.
  */
 import { isPhoto } from "../../../lib/kinds.ts";
-import type { Item } from "../kept.ts";
-import { fitsTitle, shotOf, sideNamesOf } from "./side_names.ts";
+import type { Item } from "../staged_files.ts";
+import { generateSidecarNames, matchesTitle, shotOf } from "./sidecar_names.ts";
 
 // Matches the gateway's size limit for sidecar files.
 const MAX_JSON_BYTES = 1 << 20;
@@ -22,7 +22,7 @@ const IN_LOCKED_FOLDER = /(^|\/)(Locked\sFolder|Dossier\sverrouillé)\//i;
 const MAX_TIMESTAMP_S = 2 ** 33;
 
 /** A photo's metadata, read from its sidecar file. */
-export interface Facts {
+export interface PhotoMetadata {
   /** An RFC 3339 timestamp, or "". */
   takenAt: string;
   isArchived: boolean;
@@ -44,7 +44,7 @@ export interface Contents {
   photos: Item[];
   /** The sidecar file for each photo that has a readable one. */
   sideFiles: Map<Item, Item>;
-  facts: Map<Item, Facts>;
+  facts: Map<Item, PhotoMetadata>;
   /** The files in Google's Locked Folder. */
   locked: Set<Item>;
   albums: Album[];
@@ -56,7 +56,7 @@ export interface Contents {
 }
 
 /** The fields we use from sidecar and album files. Older exports nest the album's title in `albumData`. */
-interface Fields {
+interface JsonFields {
   photoTakenTime?: { timestamp?: unknown };
   trashed?: unknown;
   archived?: unknown;
@@ -73,10 +73,10 @@ interface Matched {
   name: string;
   item: Item;
   side?: Item;
-  fields?: Fields;
+  fields?: JsonFields;
 }
 
-export async function contentsOf(items: Item[]): Promise<Contents> {
+export async function readContents(items: Item[]): Promise<Contents> {
   const contents: Contents = {
     photos: [],
     sideFiles: new Map(),
@@ -87,7 +87,7 @@ export async function contentsOf(items: Item[]): Promise<Contents> {
     unreadable: [],
     others: [],
   };
-  for (const files of byFolder(items)) await addFolder(contents, files);
+  for (const files of groupByFolder(items)) await addFolder(contents, files);
   // Google's index page lists every file, including the locked ones.
   const index = contents.others.find(({ file }) => file.name === "archive_browser.html");
   if (index && contents.locked.size) contents.locked.add(index);
@@ -110,7 +110,7 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
     }
     photos.push(item);
     contents.photos.push(item);
-    if (fields) contents.facts.set(item, factsOf(fields));
+    if (fields) contents.facts.set(item, parseMetadata(fields));
     if (fields?.inLockedFolder === true) contents.locked.add(item);
     if (!side) continue;
     if (fields?.photoTakenTime?.timestamp) contents.sideFiles.set(item, side);
@@ -133,20 +133,20 @@ async function addFolder(contents: Contents, files: Map<string, Item>): Promise<
   for (const item of others) contents.others.push(item);
 }
 
-function factsOf({ photoTakenTime, archived, favorited, description, people }: Fields): Facts {
+function parseMetadata({ photoTakenTime, archived, favorited, description, people }: JsonFields): PhotoMetadata {
   const seconds = Number(photoTakenTime?.timestamp);
   const names: unknown[] = Array.isArray(people) ? people.map((person) => person?.name) : [];
   return {
     takenAt: Math.abs(seconds) < MAX_TIMESTAMP_S ? new Date(seconds * 1000).toISOString() : "",
     isArchived: archived === true,
     isFavourite: favorited === true,
-    caption: textOf(description),
-    people: names.map(textOf).filter(Boolean),
+    caption: cleanText(description),
+    people: names.map(cleanText).filter(Boolean),
   };
 }
 
 /** Return the value as text, without lone surrogates, which would make the gateway reject the whole request. */
-function textOf(value: unknown): string {
+function cleanText(value: unknown): string {
   return typeof value === "string" ? value.replace(/\p{Cs}/gu, "") : "";
 }
 
@@ -155,31 +155,31 @@ function textOf(value: unknown): string {
  *
  * If the sidecar file might belong to a different photo, return false so that this photo is imported.
  */
-function isTrashed(photoName: string, { trashed, title }: Fields): boolean {
+function isTrashed(photoName: string, { trashed, title }: JsonFields): boolean {
   if (trashed !== true) return false;
-  return typeof title !== "string" || fitsTitle(photoName, title);
+  return typeof title !== "string" || matchesTitle(photoName, title);
 }
 
 /** Return a folder's photos with their side files. A side file that fits several photos needs a title to choose one. */
 async function withSideFiles(files: Map<string, Item>): Promise<Matched[]> {
   const photos = [...files]
     .filter(([, item]) => item.aside !== "hidden" && isPhoto(item.file))
-    .map(([name, item]) => ({ name, item, ...findSideFile(name, files) }));
+    .map(([name, item]) => ({ name, item, ...findSidecar(name, files) }));
   const shotsBySide = new Map<Item | undefined, Set<string>>();
   for (const { name, side } of photos) shotsBySide.set(side, (shotsBySide.get(side) ?? new Set()).add(shotOf(name)));
 
   const matched: Matched[] = [];
   for (const { name, item, side, isTruncated } of photos) {
-    const fields = side && await fieldsOf(side);
+    const fields = side && await readJson(side);
     const isAmbiguous = isTruncated && shotsBySide.get(side)?.size !== 1;
-    const isNamedInTitle = typeof fields?.title === "string" && fitsTitle(name, fields.title);
+    const isNamedInTitle = typeof fields?.title === "string" && matchesTitle(name, fields.title);
     matched.push(isAmbiguous && !isNamedInTitle ? { name, item } : { name, item, side, fields });
   }
   return matched;
 }
 
-function findSideFile(photoName: string, files: Map<string, Item>): { side?: Item; isTruncated: boolean } {
-  for (const { name, isTruncated } of sideNamesOf(photoName)) {
+function findSidecar(photoName: string, files: Map<string, Item>): { side?: Item; isTruncated: boolean } {
+  for (const { name, isTruncated } of generateSidecarNames(photoName)) {
     if (files.has(name)) return { side: files.get(name), isTruncated };
   }
   return { isTruncated: false };
@@ -189,26 +189,26 @@ function findSideFile(photoName: string, files: Map<string, Item>): { side?: Ite
 async function findAlbumFile(items: Item[]): Promise<{ album?: { item: Item; title: string }; broken: Item[] }> {
   const broken: Item[] = [];
   for (const item of items) {
-    const fields = await fieldsOf(item);
+    const fields = await readJson(item);
     if (!fields) broken.push(item);
-    else if (describesAlbum(fields)) return { album: { item, title: titleOf(fields) }, broken };
+    else if (describesAlbum(fields)) return { album: { item, title: getAlbumTitle(fields) }, broken };
   }
   return { broken };
 }
 
-function describesAlbum(fields: Fields): boolean {
+function describesAlbum(fields: JsonFields): boolean {
   if (fields.photoTakenTime || typeof (fields.albumData?.title ?? fields.title) !== "string") return false;
   const keys = Object.keys(fields);
   return keys.length === 1 || keys.some((key) => ALBUM_FIELDS.includes(key));
 }
 
 /** Return an album's title, or "" for year folders and the untitled albums Google creates for conversations. */
-function titleOf(fields: Fields): string {
+function getAlbumTitle(fields: JsonFields): string {
   const title = fields.albumData?.title ?? fields.title;
   return typeof title === "string" && !YEAR_TITLE.test(title) ? title.trim() : "";
 }
 
-async function fieldsOf({ file }: Item): Promise<Fields | undefined> {
+async function readJson({ file }: Item): Promise<JsonFields | undefined> {
   if (file.size > MAX_JSON_BYTES) return;
   try {
     return JSON.parse(await file.text()) ?? undefined;
@@ -218,7 +218,7 @@ async function fieldsOf({ file }: Item): Promise<Fields | undefined> {
 }
 
 /** Group files by folder, keyed by filename. Sort them by path so that the browser's order doesn't matter. */
-function byFolder(items: Item[]): Map<string, Item>[] {
+function groupByFolder(items: Item[]): Map<string, Item>[] {
   const folders = new Map<string, Map<string, Item>>();
   for (const item of [...items].sort((one, other) => one.path < other.path ? -1 : 1)) {
     const folder = item.path.slice(0, item.path.lastIndexOf("/") + 1);

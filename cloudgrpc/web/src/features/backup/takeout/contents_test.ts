@@ -1,12 +1,12 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import type { Item } from "../kept.ts";
-import { contentsOf } from "./contents.ts";
+import type { Item } from "../staged_files.ts";
+import { readContents } from "./contents.ts";
 
-const SIDE = '{"photoTakenTime": {"timestamp": "1550140200"}}';
+const SIDECAR = '{"photoTakenTime": {"timestamp": "1550140200"}}';
 const TRASHED = '{"photoTakenTime": {"timestamp": "1550140200"}, "trashed": true}';
 
-function read(files: Record<string, string>): ReturnType<typeof contentsOf> {
-  return contentsOf(
+function read(files: Record<string, string>): ReturnType<typeof readContents> {
+  return readContents(
     Object.entries(files).map(([path, content]) => {
       return { key: path, path, file: new File([content], path.split("/")[1]), isConfirmed: false };
     }),
@@ -15,7 +15,7 @@ function read(files: Record<string, string>): ReturnType<typeof contentsOf> {
 
 const paths = (items: Item[]) => items.map(({ path }) => path);
 
-Deno.test("an album has the title in its file, and its photos come after those of the years", async () => {
+Deno.test("album title comes from its metadata, and album photos are listed after year folders", async () => {
   const { albums, photos, others } = await read({
     "L_été/métadonnées.json": '{"title": "L\'été"}',
     "L_été/a.jpg": "a",
@@ -31,28 +31,28 @@ Deno.test("an album has the title in its file, and its photos come after those o
   assertEquals(others, []);
 });
 
-Deno.test("a trashed photo takes its edits and its motion along, but no photo with a side file of its own", async () => {
+Deno.test("trashed photo includes its edits and motion video, but not files with own sidecars", async () => {
   const { trashed, photos, others } = await read({
     "2019/a.jpg": "",
     "2019/a-effects.jpg": "",
     "2019/a.mp4": "",
     "2019/a.jpg.json": TRASHED,
     "2019/a.mov": "",
-    "2019/a.mov.json": SIDE,
+    "2019/a.mov.json": SIDECAR,
     "2019/a(1).jpg": "",
   });
   assertEquals(paths(trashed), ["2019/a-effects.jpg", "2019/a.jpg", "2019/a.mp4"]);
   assertEquals([paths(photos), others], [["2019/a(1).jpg", "2019/a.mov"], []]);
 });
 
-Deno.test("a photo is not trashed by the side file of another, whose long name begins like its own", async () => {
+Deno.test("trashed flag in a sidecar doesn't apply to another photo with the same long prefix", async () => {
   const start = "Screenshot_2023-07-04-18-30-12-345_com.whatsap";
   const trashedAs = (title: string) => JSON.stringify({ ...JSON.parse(TRASHED), title });
   const { trashed, photos } = await read({
     [`2023/${start}p.a.jpg`]: "",
     [`2023/${start}.json`]: trashedAs(`${start}p.a.very.long.jpg`),
     [`2023/${start}p.b.jpg`]: "",
-    [`2023/${start}(1).json`]: SIDE,
+    [`2023/${start}(1).json`]: SIDECAR,
     "2023/l_été-edited(1).jpg": "",
     "2023/l_été.jpg(1).json": trashedAs("l'été.jpg"),
   });
@@ -60,23 +60,23 @@ Deno.test("a photo is not trashed by the side file of another, whose long name b
   assertEquals(paths(photos), [`2023/${start}p.b.jpg`]);
 });
 
-Deno.test("a file that cannot be read is named, and its photo is imported all the same", async () => {
+Deno.test("unreadable sidecar file is reported, and its photo is still imported", async () => {
   const { unreadable, photos, others, sideFiles } = await read({
     "x/a.jpg": "",
     "x/a.jpg.json": '{"photoTakenTime": [',
     "x/b.jpg": "",
     "x/b.json": "null",
-    "x/elsewhere.jpg.json": SIDE,
+    "x/elsewhere.jpg.json": SIDECAR,
     "x/metadata.json": "",
   });
   assertEquals(paths(unreadable), ["x/a.jpg.json", "x/b.json", "x/metadata.json"]);
   assertEquals([paths(photos), paths(others), sideFiles.size], [["x/a.jpg", "x/b.jpg"], ["x/elsewhere.jpg.json"], 0]);
 });
 
-Deno.test("an album file is recognised by its fields, whatever its name", async () => {
+Deno.test("album metadata file is recognised by its fields, regardless of its name", async () => {
   const { albums, others } = await read({
     "旅行/a.jpg": "",
-    "旅行/elsewhere.jpg.json": JSON.stringify({ ...JSON.parse(SIDE), title: "elsewhere.jpg", description: "" }),
+    "旅行/elsewhere.jpg.json": JSON.stringify({ ...JSON.parse(SIDECAR), title: "elsewhere.jpg", description: "" }),
     "旅行/メタデータ.json": '{"title": "旅行", "description": "", "access": "protected"}',
     "Keep/b.jpg": "",
     "Keep/note.json": '{"title": "Shopping", "textContent": "rice"}',
@@ -85,22 +85,22 @@ Deno.test("an album file is recognised by its fields, whatever its name", async 
   assertEquals(paths(others), ["Keep/note.json", "旅行/elsewhere.jpg.json"]);
 });
 
-Deno.test("a large sidecar file locks its photo and the edited copy, but no photo with its own", async () => {
+Deno.test("locked flag in a large sidecar covers edited copies, not photos with their own", async () => {
   const { locked } = await read({
     "x/a.jpg": "",
     "x/a-bewerkt.jpg": "",
     "x/a-beach.jpg": "",
-    "x/a-beach.jpg.json": SIDE,
-    "x/a.jpg.json": JSON.stringify({ ...JSON.parse(SIDE), inLockedFolder: true, description: "x".repeat(100_000) }),
+    "x/a-beach.jpg.json": SIDECAR,
+    "x/a.jpg.json": JSON.stringify({ ...JSON.parse(SIDECAR), inLockedFolder: true, description: "x".repeat(100_000) }),
   });
   assertEquals(paths([...locked]), ["x/a-bewerkt.jpg", "x/a.jpg"]);
 });
 
-Deno.test("a truncated sidecar name that fits several photos applies only to the one in its title", async () => {
+Deno.test("truncated sidecar name matching several photos applies only to the one in its title", async () => {
   const start = "Screenshot_2023-07-04-18-30-12-345_com.whatsap";
   const photos = { [`x/${start}p1.jpg`]: "", [`x/${start}p2.jpg`]: "" };
   for (const [title, expected] of [[undefined, []], [`${start}p2.jpg`, [`x/${start}p2.jpg`]]]) {
-    const { facts } = await read({ ...photos, [`x/${start}.json`]: JSON.stringify({ ...JSON.parse(SIDE), title }) });
+    const { facts } = await read({ ...photos, [`x/${start}.json`]: JSON.stringify({ ...JSON.parse(SIDECAR), title }) });
     assertEquals(paths([...facts.keys()]), expected);
   }
 });

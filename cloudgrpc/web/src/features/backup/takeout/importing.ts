@@ -6,16 +6,16 @@
  * again resumes an interrupted import.
  */
 import { signal } from "@preact/signals";
-import { go } from "../../../lib/router.ts";
-import { addRuled, type Upload, type UploadItem } from "../../transfers/index.ts";
-import { newItem } from "../folder.ts";
-import { rulesForOriginals } from "../rules.ts";
-import { FOLDER, uploadOf } from "../running.ts";
-import { compare, findTwins, having, type Photo } from "../survey.ts";
-import { type AlbumFailure, type AlbumFiles, makeAlbums } from "./albums.ts";
-import { type Contents, contentsOf } from "./contents.ts";
-import { LOCKED_FOLDER, prepareLockedFolder } from "./locked.ts";
-import { sendMarks } from "./marks.ts";
+import { navigate } from "../../../lib/router.ts";
+import { addFilesWithRules, type Upload, type UploadItem } from "../../transfers/index.ts";
+import { createItem } from "../folder.ts";
+import { importRules } from "../rules.ts";
+import { FOLDER, toUpload } from "../active_backup.ts";
+import { compareWithDrive, filterByState, findDuplicates, type Photo } from "../missing_files.ts";
+import { type AlbumFailure, type AlbumFiles, importAlbums } from "./albums.ts";
+import { type Contents, readContents } from "./contents.ts";
+import { LOCKED_FOLDER, prepareLockedFolder } from "./locked_folder.ts";
+import { applyMetadata } from "./imported_metadata.ts";
 
 export interface Plan {
   contents: Contents;
@@ -40,7 +40,7 @@ export const uploadUnchanged = signal<(() => void) | undefined>(undefined);
 
 /** Show a preview of importing these files. If another import is still uploading, show that one instead. */
 export async function planImport(given: UploadItem[], upload?: () => void): Promise<void> {
-  go("/backup/takeout");
+  navigate("/backup/takeout");
   if (currentImport.value?.step === "sending") return;
   cancelImport();
   uploadUnchanged.value = upload;
@@ -49,7 +49,7 @@ export async function planImport(given: UploadItem[], upload?: () => void): Prom
   const progress = (doneShare: number) => show({ step: "comparing", doneShare, stop });
   progress(0);
   try {
-    show({ step: "ready", plan: await planOf(given, progress, stop.signal) });
+    show({ step: "ready", plan: await buildPlan(given, progress, stop.signal) });
   } catch (error) {
     show({ step: "failed", error, retry: () => planImport(given, upload) });
   }
@@ -66,14 +66,14 @@ export async function includeOriginals(plan: Plan): Promise<void> {
   const { contents, photos, others } = plan;
   const stop = new AbortController();
   currentImport.value = { step: "comparing", doneShare: 1, stop };
-  const originals = having(photos, "smaller");
+  const originals = filterByState(photos, "smaller");
   for (const photo of originals) {
     photo.state = "absent";
     photo.fileId = undefined;
   }
-  await findTwins(originals);
+  await findDuplicates(originals);
   if (stop.signal.aborted) return;
-  currentImport.value = { step: "ready", plan: { ...plan, uploads: uploadsOf([...photos, ...others], contents) } };
+  currentImport.value = { step: "ready", plan: { ...plan, uploads: buildUploads([...photos, ...others], contents) } };
 }
 
 export async function startImport(plan: Plan): Promise<void> {
@@ -92,7 +92,7 @@ function queueUploads(plan: Plan): void {
   const openPaths = new Set(plan.uploads.map(({ path }) => path));
   const advance = () => {
     currentImport.value = { step: "sending", plan, endedCount: plan.uploads.length - openPaths.size };
-    if (!openPaths.size) finish(plan);
+    if (!openPaths.size) finishImport(plan);
   };
   const end = ({ path, stored }: Upload) => {
     if (!openPaths.delete(path)) return;
@@ -101,71 +101,71 @@ function queueUploads(plan: Plan): void {
     advance();
   };
   uploadUnchanged.value = undefined;
-  if (plan.uploads.length) addRuled(plan.uploads, { ...rulesForOriginals, end });
+  if (plan.uploads.length) addFilesWithRules(plan.uploads, { ...importRules, end });
   advance();
 }
 
-async function planOf(given: UploadItem[], progress: (share: number) => void, signal: AbortSignal): Promise<Plan> {
-  const contents = await contentsOf(given.map(({ file, path }) => newItem(file, path)));
+async function buildPlan(given: UploadItem[], progress: (share: number) => void, signal: AbortSignal): Promise<Plan> {
+  const contents = await readContents(given.map(({ file, path }) => createItem(file, path)));
   const items = [...contents.photos, ...contents.others];
-  const compared = await compare(items, {
+  const compared = await compareWithDrive(items, {
     progress: (done) => progress(done / items.length),
     signal,
     withFileIds: true,
   });
   const photos = compared.slice(0, contents.photos.length);
   const others = compared.slice(contents.photos.length);
-  await findTwins(photos, signal);
-  return { contents, photos, others, uploads: uploadsOf([...photos, ...others], contents) };
+  await findDuplicates(photos, signal);
+  return { contents, photos, others, uploads: buildUploads([...photos, ...others], contents) };
 }
 
 /** Return the uploads for the absent files and their sidecar files. */
-function uploadsOf(files: Photo[], contents: Contents): Plan["uploads"] {
+function buildUploads(files: Photo[], contents: Contents): Plan["uploads"] {
   // Keyed by path, so a sidecar file shared by several photos is only uploaded once.
   const uploads = new Map<string, Plan["uploads"][number]>();
-  for (const photo of having(files, "absent")) {
+  for (const photo of filterByState(files, "absent")) {
     // Upload the sidecar file first: once a photo is in the drive, a resumed import won't upload anything else for it.
-    const side = sideUploadOf(photo, contents);
+    const side = getSidecarUpload(photo, contents);
     if (side) uploads.set(side.path, side);
     const path = pathInDrive(photo, contents);
-    uploads.set(path, { ...uploadOf(photo), path });
+    uploads.set(path, { ...toUpload(photo), path });
   }
   return [...uploads.values()];
 }
 
 /** Return the sidecar file that the gateway will use to date a photo, or a duplicate's if it has none. */
-function sideUploadOf(photo: Photo, contents: Contents): UploadItem | undefined {
+function getSidecarUpload(photo: Photo, contents: Contents): UploadItem | undefined {
   const { item, twins } = photo;
   const own = contents.sideFiles.get(item);
-  if (own) return { file: own.file, path: `${folderFor(photo, contents)}/${own.path}` };
+  if (own) return { file: own.file, path: `${getTargetFolder(photo, contents)}/${own.path}` };
   const lent = twins.map((twin) => contents.sideFiles.get(twin.item)).find(Boolean);
   return lent && { file: lent.file, path: `${pathInDrive(photo, contents)}.json` };
 }
 
 function pathInDrive(photo: Photo, contents: Contents): string {
-  return `${folderFor(photo, contents)}/${photo.item.path}`;
+  return `${getTargetFolder(photo, contents)}/${photo.item.path}`;
 }
 
 /** Return a photo's destination folder. A photo counts as locked if any of its duplicates is locked. */
-function folderFor(photo: Photo, { locked }: Contents): string {
+function getTargetFolder(photo: Photo, { locked }: Contents): string {
   return [photo, ...photo.twins].some(({ item }) => locked.has(item)) ? LOCKED_FOLDER : FOLDER;
 }
 
-async function finish(plan: Plan): Promise<void> {
+async function finishImport(plan: Plan): Promise<void> {
   currentImport.value = { step: "sending", plan, endedCount: plan.uploads.length };
   try {
-    await sendMarks(plan.photos, plan.contents);
+    await applyMetadata(plan.photos, plan.contents);
   } catch (error) {
-    currentImport.value = { step: "failed", error, retry: () => finish(plan) };
+    currentImport.value = { step: "failed", error, retry: () => finishImport(plan) };
     return;
   }
-  const albums = albumsOf(plan);
-  const failures = await makeAlbums(albums);
+  const albums = collectAlbums(plan);
+  const failures = await importAlbums(albums);
   currentImport.value = { step: "done", plan, albumCount: albums.length - failures.length, failures };
 }
 
 /** Return the albums with the files that have been uploaded. Locked photos are never added to albums. */
-function albumsOf({ photos, contents }: Plan): AlbumFiles[] {
+function collectAlbums({ photos, contents }: Plan): AlbumFiles[] {
   const lockedIds = new Set(photos.filter(({ item }) => contents.locked.has(item)).map(({ fileId }) => fileId));
   const unlocked = photos.filter(({ fileId }) => !lockedIds.has(fileId));
   const fileIds = new Map(unlocked.map(({ item, fileId }) => [item, fileId]));

@@ -3,17 +3,17 @@ import type { JSX } from "preact";
 import { errorText } from "../../../lib/errors.ts";
 import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { go } from "../../../lib/router.ts";
-import { Failed } from "../../../ui/answers.tsx";
+import { navigate } from "../../../lib/router.ts";
+import { LoadError } from "../../../ui/loading_states.tsx";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Estimate } from "../estimate.tsx";
 import { chooseFolder } from "../folder.ts";
-import type { Item } from "../kept.ts";
-import { LeftOut } from "../left_out.tsx";
+import type { Item } from "../staged_files.ts";
+import { SkippedFiles } from "../skipped_files.tsx";
 import { Button, Note, Progress } from "../parts.tsx";
-import { FOLDER } from "../running.ts";
-import { having, type Photo } from "../survey.ts";
+import { FOLDER } from "../active_backup.ts";
+import { filterByState, type Photo } from "../missing_files.ts";
 import {
   cancelImport,
   currentImport,
@@ -24,18 +24,18 @@ import {
   startImport,
   uploadUnchanged,
 } from "./importing.ts";
-import { LOCKED_FOLDER } from "./locked.ts";
+import { LOCKED_FOLDER } from "./locked_folder.ts";
 
 export function TakeoutImport(): JSX.Element {
   return (
     <section>
       <h1 class="title">{t("Import from Google Photos")}</h1>
-      <Step current={currentImport.value} />
+      <ImportStep current={currentImport.value} />
     </section>
   );
 }
 
-function Step({ current }: { current: Import | undefined }): JSX.Element {
+function ImportStep({ current }: { current: Import | undefined }): JSX.Element {
   switch (current?.step) {
     case undefined:
       return <Start />;
@@ -44,18 +44,18 @@ function Step({ current }: { current: Import | undefined }): JSX.Element {
         <>
           <p>{t("Comparing with your drive…")}</p>
           <Progress name={t("Comparing with your drive…")} share={current.doneShare} />
-          <Choices />
+          <ImportButtons />
         </>
       );
     case "failed":
       return (
         <>
-          <Failed error={current.error} retry={current.retry} />
-          <Choices />
+          <LoadError error={current.error} retry={current.retry} />
+          <ImportButtons />
         </>
       );
     case "ready":
-      return <Ready plan={current.plan} />;
+      return <ReviewStep plan={current.plan} />;
     case "sending":
       return (
         <>
@@ -99,16 +99,16 @@ async function chooseTakeout(): Promise<void> {
   if (read) await planImport(read.items);
 }
 
-function Ready({ plan }: { plan: Plan }): JSX.Element {
+function ReviewStep({ plan }: { plan: Plan }): JSX.Element {
   const { contents, photos, others, uploads } = plan;
-  const repeatCount = having(photos, "twin").length;
-  const otherPaths = having(others, "absent").map(({ item }) => item.path);
+  const repeatCount = filterByState(photos, "twin").length;
+  const otherPaths = filterByState(others, "absent").map(({ item }) => item.path);
   return (
     <>
       <Estimate
         files={uploads.map(({ file }) => file)}
-        photoCount={having(photos, "absent").length}
-        presentCount={countOnce(having(photos, "safe", "smaller"))}
+        photoCount={filterByState(photos, "absent").length}
+        presentCount={countDistinct(filterByState(photos, "safe", "smaller"))}
         isSmaller={false}
       />
       <div class="outcome">
@@ -127,18 +127,18 @@ function Ready({ plan }: { plan: Plan }): JSX.Element {
             })}
           </Note>
         )}
-        <Exceptions plan={plan} sendOriginals={() => includeOriginals(plan)} />
+        <ImportNotes plan={plan} sendOriginals={() => includeOriginals(plan)} />
       </div>
-      <Choices plan={plan} />
+      <ImportButtons plan={plan} />
     </>
   );
 }
 
-function Choices({ plan }: { plan?: Plan }): JSX.Element {
+function ImportButtons({ plan }: { plan?: Plan }): JSX.Element {
   const upload = uploadUnchanged.value;
   const uploadInstead = () => {
     cancelImport();
-    go("/");
+    navigate("/");
     upload?.();
   };
   return (
@@ -151,7 +151,7 @@ function Choices({ plan }: { plan?: Plan }): JSX.Element {
 }
 
 function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>): JSX.Element {
-  const wanted = having(plan.photos, "absent");
+  const wanted = filterByState(plan.photos, "absent");
   const unsentPaths = wanted.filter(({ fileId }) => !fileId).map(({ item }) => item.path);
   return (
     <>
@@ -172,7 +172,7 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
               : t("New photos weren't added because the album is shared by link. You can add them yourself.")}
           </Note>
         ))}
-        <Exceptions plan={plan} />
+        <ImportNotes plan={plan} />
       </div>
       <div class="buttons">
         <Link class="button main" href="/photos">{t("Photos")}</Link>
@@ -184,7 +184,7 @@ function Done({ plan, albumCount, failures }: Extract<Import, { step: "done" }>)
 }
 
 /** List the files that are skipped, or imported without all of their Google Photos metadata. */
-function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () => void }): JSX.Element {
+function ImportNotes({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () => void }): JSX.Element {
   const { contents, photos, others } = plan;
   const { trashed, unreadable } = contents;
   const locked = contents.photos.filter((item) => contents.locked.has(item));
@@ -192,7 +192,7 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
   return (
     <>
       {locked.length > 0 && (
-        <Note kind="warn" icon="hidden" paths={pathsOf(locked)}>
+        <Note kind="warn" icon="hidden" paths={getPaths(locked)}>
           {t(
             plural(
               "{n} locked photo is stored in “{folder}” and hidden from Photos. Unlike in Google Photos, this folder isn't locked.",
@@ -205,12 +205,12 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
       {archived.length > 0 && (
         <Note icon="hidden">
           {t(plural("{n} archived photo is hidden from Photos.", "{n} archived photos are hidden from Photos."), {
-            n: countOnce(archived),
+            n: countDistinct(archived),
           })}
         </Note>
       )}
       {trashed.length > 0 && (
-        <Note icon="trash" paths={pathsOf(trashed)}>
+        <Note icon="trash" paths={getPaths(trashed)}>
           {t(
             plural(
               "{n} item from your Google Photos trash isn't included.",
@@ -223,7 +223,7 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
         </Note>
       )}
       {unreadable.length > 0 && (
-        <Note kind="warn" icon="warning" paths={pathsOf(unreadable)}>
+        <Note kind="warn" icon="warning" paths={getPaths(unreadable)}>
           {t(
             plural(
               "Couldn't read {n} of the files in your Google export, so some dates or albums may be missing.",
@@ -233,17 +233,17 @@ function Exceptions({ plan, sendOriginals }: { plan: Plan; sendOriginals?: () =>
           )}
         </Note>
       )}
-      <LeftOut photos={having(photos, "smaller")} send={sendOriginals} />
-      <LeftOut photos={[...photos, ...others].filter(({ state }) => state !== "absent" && state !== "smaller")} />
+      <SkippedFiles photos={filterByState(photos, "smaller")} send={sendOriginals} />
+      <SkippedFiles photos={[...photos, ...others].filter(({ state }) => state !== "absent" && state !== "smaller")} />
     </>
   );
 }
 
 /** Count distinct photos in the drive. The export may contain several copies of the same photo. */
-function countOnce(photos: Photo[]): number {
+function countDistinct(photos: Photo[]): number {
   return new Set(photos.map(({ fileId, item }) => fileId ?? item)).size;
 }
 
-function pathsOf(items: Item[]): string[] {
+function getPaths(items: Item[]): string[] {
   return items.map(({ path }) => path);
 }

@@ -3,14 +3,14 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { t } from "../../../lib/language.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { listing, nameOf } from "../browse/listing.ts";
-import { contentUrl, type Entry, withMotions } from "../entries.ts";
+import { getFolderName, listing } from "../browse/listing.ts";
+import { contentUrl, type Entry, withLiveVideos } from "../entries.ts";
 
-const IDS_IN_ADDRESS = 100; // Proxies reject URLs longer than a few kilobytes.
+const MAX_IDS_IN_URL = 100; // Proxies reject URLs longer than a few kilobytes.
 
 /** Download a single file directly, or anything else as a zip file. */
 export async function download(chosen: Entry[]): Promise<void> {
-  const entries = withMotions(chosen);
+  const entries = withLiveVideos(chosen);
   const [first] = entries;
   try {
     // Check first, because the browser would report an expired session or a deleted file only as "Failed".
@@ -21,24 +21,24 @@ export async function download(chosen: Entry[]): Promise<void> {
   if (!isSecureContext) {
     toast(t("Your browser may block the download because this site doesn't use HTTPS. If it does, choose “Keep”."));
   }
-  if (entries.length === 1 && !first.isFolder) return follow(`${contentUrl(first)}&download=1`);
+  if (entries.length === 1 && !first.isFolder) return downloadUrl(`${contentUrl(first)}&download=1`);
   const { id, entries: listed } = listing.value;
-  const isWholeFolder = id !== undefined && entries.length > IDS_IN_ADDRESS && entries.length === listed.length;
+  const isWholeFolder = id !== undefined && entries.length > MAX_IDS_IN_URL && entries.length === listed.length;
   const fields = (isWholeFolder ? [{ id }] : entries).map(({ id }) => ["id", id]);
   if (entries.length > 1) {
-    fields.push(["name", listing.value.months ? t("Photos") : nameOf(listing.value).replaceAll("/", "-")]);
+    fields.push(["name", listing.value.months ? t("Photos") : getFolderName(listing.value).replaceAll("/", "-")]);
   }
   if (isSecureContext) toast(t("Preparing download…"));
-  if (fields.length <= IDS_IN_ADDRESS) follow(`/zip?${new URLSearchParams(fields)}`);
-  else post("/zip", fields);
+  if (fields.length <= MAX_IDS_IN_URL) downloadUrl(`/zip?${new URLSearchParams(fields)}`);
+  else downloadWithPost("/zip", fields);
 }
 
-export function follow(href: string): void {
+export function downloadUrl(href: string): void {
   Object.assign(document.createElement("a"), { href, download: "" }).click();
 }
 
 /** Submit a form into a hidden frame, so that the response doesn't unload the app and interrupt its uploads. */
-function post(action: string, fields: string[][]): void {
+function downloadWithPost(action: string, fields: string[][]): void {
   const frame = Object.assign(document.createElement("iframe"), { name: `download ${Date.now()}`, hidden: true });
   const form = Object.assign(document.createElement("form"), { action, method: "post", target: frame.name });
   for (const [name, value] of fields) {

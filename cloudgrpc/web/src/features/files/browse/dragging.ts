@@ -3,60 +3,64 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { withLater } from "../../../ui/lazy.tsx";
-import { type Entry, namesIn, type Parent } from "../entries.ts";
-import { nameOf } from "./listing.ts";
-import { entryAt, meantBy } from "./pointing.ts";
+import { type Entry, type Parent, splitPath } from "../entries.ts";
+import { getFolderName } from "./listing.ts";
+import { getEventEntry, getTargets } from "./pointer_events.ts";
 
-const TYPE = "application/x-cloudgrpc";
+const DRAG_DATA_TYPE = "application/x-cloudgrpc";
 
 let dragged: Entry[] = [];
 
-export const dragging = {
+export const dragHandlers = {
   onDragStart(event: DragEvent): void {
-    const entry = entryAt(event);
+    const entry = getEventEntry(event);
     if (!entry || !event.dataTransfer) return;
-    dragged = meantBy(entry);
-    event.dataTransfer.setData(TYPE, entry.id);
+    dragged = getTargets(entry);
+    event.dataTransfer.setData(DRAG_DATA_TYPE, entry.id);
     event.dataTransfer.effectAllowed = "move";
   },
   onDragEnd(): void {
     dragged = [];
-    mark(null);
+    highlightDropTarget(null);
   },
-  ...dropping("[data-id]", (event) => {
-    const folder = entryAt(event);
+  ...createDropHandlers("[data-id]", (event) => {
+    const folder = getEventEntry(event);
     if (folder?.isFolder && !dragged.some(({ id }) => id === folder.id)) return (entries) => moveTo(entries, folder);
   }),
 };
 
 /** Return the drop handlers for a breadcrumb link to an ancestor folder. */
-export function dropOnCrumb(above: Parent): ReturnType<typeof dropping> {
-  return dropping("a", () => async (entries) => {
-    const place = { folderId: namesIn(above.base)[1], path: `/${above.names.join("/")}` };
+export function crumbDropHandlers(above: Parent): ReturnType<typeof createDropHandlers> {
+  return createDropHandlers("a", () => async (entries) => {
+    const place = { folderId: splitPath(above.base)[1], path: `/${above.names.join("/")}` };
     const { folder } = await call("FileService/ResolvePath", place);
-    if (folder?.folderId) await moveTo(entries, { id: folder.folderId, name: nameOf(above) });
+    if (folder?.folderId) await moveTo(entries, { id: folder.folderId, name: getFolderName(above) });
   });
 }
 
 function moveTo(entries: Entry[], folder: { id: string; name: string }): Promise<void> {
-  return withLater<typeof import("../actions/placing.ts")>((later) => later.moveTo(entries, folder));
+  return withLater<typeof import("../actions/file_placement.ts")>((later) => later.moveTo(entries, folder));
 }
 
 /** Return drop handlers. `moveAt` returns the action for a drop at the event's target, or undefined to reject it. */
-function dropping(selector: string, moveAt: (event: DragEvent) => ((entries: Entry[]) => Promise<void>) | undefined) {
+function createDropHandlers(
+  selector: string,
+  moveAt: (event: DragEvent) => ((entries: Entry[]) => Promise<void>) | undefined,
+) {
   const accepted = (event: DragEvent) => {
-    const move = dragged.length && event.dataTransfer?.types.includes(TYPE) ? moveAt(event) : undefined;
+    const move = dragged.length && event.dataTransfer?.types.includes(DRAG_DATA_TYPE) ? moveAt(event) : undefined;
     if (move) event.preventDefault();
     return move;
   };
   return {
-    onDragOver: (event: DragEvent) => mark(accepted(event) ? (event.target as Element).closest(selector) : null),
-    onDragLeave: () => mark(null),
+    onDragOver: (event: DragEvent) =>
+      highlightDropTarget(accepted(event) ? (event.target as Element).closest(selector) : null),
+    onDragLeave: () => highlightDropTarget(null),
     onDrop: (event: DragEvent) => accepted(event)?.(dragged).catch((error) => toast(errorText(error))),
   };
 }
 
-function mark(target: Element | null): void {
+function highlightDropTarget(target: Element | null): void {
   document.querySelector("[data-drop]")?.removeAttribute("data-drop");
   target?.setAttribute("data-drop", "");
 }

@@ -3,31 +3,31 @@ import type { JSX } from "preact";
 import { isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { size } from "../../../lib/format.ts";
-import { kindOf } from "../../../lib/kinds.ts";
+import { fileKind } from "../../../lib/kinds.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { go, pathTo } from "../../../lib/router.ts";
-import { hasNoShop, start, storage } from "../../../lib/session.ts";
-import { Empty } from "../../../ui/answers.tsx";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { navigate, pathTo } from "../../../lib/router.ts";
+import { hasNoShop, startupData, storage } from "../../../lib/session.ts";
+import { Empty } from "../../../ui/loading_states.tsx";
 import { withLater } from "../../../ui/lazy.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
-import { newFolder } from "../actions/changes.ts";
-import { addressOfShare } from "../entries.ts";
-import { dropOnCrumb } from "./dragging.ts";
-import { LayoutButtons } from "./heads.tsx";
+import { createFolder } from "../actions/changes.ts";
+import { sharedItemUrl } from "../entries.ts";
+import { crumbDropHandlers } from "./dragging.ts";
+import { LayoutButtons } from "./list_header.tsx";
 import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
-import { listing, nameOf, refresh } from "./listing.ts";
-import { foldersWithSideFiles } from "./reading.ts";
+import { getFolderName, listing, refresh } from "./listing.ts";
+import { foldersShowingSidecars } from "./queries.ts";
 
-type Later = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
+type LazyExports = typeof import("../history/history.tsx") & typeof import("../trash/rewind.tsx");
 
 const MAX_CRUMBS = 5;
 const MAX_SHARES = 3;
 /** The pages that don't have their own tab on phones. */
-const NEARBY = [
+const QUICK_LINKS = [
   { href: "/recent", icon: "clock", name: msg("Recent") },
   { href: "/favourites", icon: "star", name: msg("Favourites") },
   { href: "/trash", icon: "trash", name: msg("Trash") },
@@ -39,17 +39,17 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
   return (
     <>
       <div class="head">
-        <Crumbs />
+        <Breadcrumbs />
         <div class="buttons">
           {id && hasMembers && (
             <IconButton
               icon="clock"
               name={t("History")}
-              onClick={() => withLater<Later>(({ showHistory }) => showHistory(id, nameOf(listing.value)))}
+              onClick={() => withLater<LazyExports>(({ showHistory }) => showHistory(id, getFolderName(listing.value)))}
             />
           )}
           {permission !== "read" && entries.length > 0 && (
-            <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={newFolder} />
+            <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={createFolder} />
           )}
           <LayoutButtons />
           {permission === "own" && !error && (
@@ -64,7 +64,7 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
       </div>
       {path === "/" && !isDriveUnused() && (
         <div class="chips tab-only">
-          {NEARBY.map(({ href, icon, name }) => (
+          {QUICK_LINKS.map(({ href, icon, name }) => (
             <Link key={href} class="button" href={href}>
               <Icon name={icon} class="s" />
               {translate(name)}
@@ -73,9 +73,9 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
         </div>
       )}
       <Shares />
-      <SideFiles />
+      <ShowSidecarsButton />
       {error
-        ? <NotOpened error={error} />
+        ? <FolderError error={error} />
         : <List name={t("Files in this folder")} empty={<EmptyFolder addFiles={addFiles} />} />}
     </>
   );
@@ -94,11 +94,11 @@ function isDriveUnused(): boolean {
 /** Open the folder menu. Rewind is here, not on its own button, because an icon can't convey how much it changes. */
 function openFolderMenu(beside: Element): void {
   const { id, names } = listing.value;
-  const rewind = () => withLater<Later>(({ showRewind }) => showRewind(id, names.at(-1)));
+  const rewind = () => withLater<LazyExports>(({ showRewind }) => showRewind(id, names.at(-1)));
   // An unused drive doesn't show buttons for these pages above the welcome message, so link to them here.
-  const places = isDriveUnused() ? NEARBY : [];
+  const places = isDriveUnused() ? QUICK_LINKS : [];
   openMenu(beside, t("Folder options"), [
-    places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => go(href) })),
+    places.map(({ href, icon, name }) => ({ icon, text: translate(name), run: () => navigate(href) })),
     [{ icon: "clock", text: t("Rewind…"), run: rewind }],
   ]);
 }
@@ -109,11 +109,11 @@ function openFolderMenu(beside: Element): void {
  * They're hidden by default because Google and photo editors save one next to each photo, which would fill every other
  * row.
  */
-function SideFiles(): JSX.Element | null {
+function ShowSidecarsButton(): JSX.Element | null {
   const { id, sideFileCount } = listing.value;
   if (!sideFileCount) return null;
   const show = () => {
-    foldersWithSideFiles.add(id);
+    foldersShowingSidecars.add(id);
     refresh();
   };
   return (
@@ -144,8 +144,8 @@ function Shares(): JSX.Element | null {
       <ul>
         {shares.slice(0, MAX_SHARES).map((share) => (
           <li key={share.shareToken}>
-            <Link href={addressOfShare(share)}>
-              <KindIcon kind={share.isFolder ? "folder" : kindOf(share.filename ?? "")} />
+            <Link href={sharedItemUrl(share)}>
+              <KindIcon kind={share.isFolder ? "folder" : fileKind(share.filename ?? "")} />
               <span>
                 <span class="label-row">
                   <FileName name={share.filename ?? ""} isFolder={!!share.isFolder} />
@@ -160,7 +160,7 @@ function Shares(): JSX.Element | null {
   );
 }
 
-function Crumbs(): JSX.Element {
+function Breadcrumbs(): JSX.Element {
   const here = listing.value;
   const above = here.names.map((_, depth) => ({ ...here, names: here.names.slice(0, depth) }));
   if (here.top) above.unshift({ ...here, base: "/shared", names: [], top: "" });
@@ -171,18 +171,18 @@ function Crumbs(): JSX.Element {
           <li key={pathTo(folder.names, folder.base)}>
             <Link
               href={pathTo(folder.names, folder.base)}
-              title={withoutMarks(nameOf(folder))}
-              {...folder.base === here.base && dropOnCrumb(folder)}
+              title={withoutMarks(getFolderName(folder))}
+              {...folder.base === here.base && crumbDropHandlers(folder)}
             >
               <Icon name="back" class="up turns" />
-              <bdi class="to">{withoutMarks(nameOf(folder))}</bdi>
+              <bdi class="to">{withoutMarks(getFolderName(folder))}</bdi>
             </Link>
             <Icon name="next" class="s turns" />
           </li>
         ))}
         <li>
           <h1>
-            <bdi>{withoutMarks(nameOf(here))}</bdi>
+            <bdi>{withoutMarks(getFolderName(here))}</bdi>
           </h1>
         </li>
       </ol>
@@ -193,7 +193,7 @@ function Crumbs(): JSX.Element {
 /** The welcome message shown in the root folder of a new drive. */
 function Welcome({ addFiles }: { addFiles: () => void }): JSX.Element {
   const quota = storage.value?.quotaBytes;
-  const isFree = quota === Number(start.newAccountBytes) && !hasNoShop.value;
+  const isFree = quota === Number(startupData.newAccountBytes) && !hasNoShop.value;
   return (
     <Empty icon="photos">
       <h2>{t("Welcome")}</h2>
@@ -234,7 +234,7 @@ function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element | null
               <Icon name="plus" />
               {t("Add files")}
             </button>
-            <button type="button" class="button" onClick={newFolder}>{t("New folder")}</button>
+            <button type="button" class="button" onClick={createFolder}>{t("New folder")}</button>
           </div>
         </>
       )}
@@ -242,7 +242,7 @@ function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element | null
   );
 }
 
-function NotOpened({ error }: { error: unknown }): JSX.Element {
+function FolderError({ error }: { error: unknown }): JSX.Element {
   return (
     <div role="alert">
       <Empty icon="warning">

@@ -3,20 +3,20 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { countdown, size, when } from "../../../lib/format.ts";
+import { countdown, shortDate, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { rename } from "../actions/changes.ts";
 import { selectStem } from "../dialogs/name.tsx";
-import { addressOf, contentUrl, type Entry, isChangeable } from "../entries.ts";
+import { contentUrl, type Entry, entryUrl, isChangeable } from "../entries.ts";
 import { useWasInView } from "../thumbnails/in_view.ts";
 import { useThumbnail } from "../thumbnails/thumbnail.ts";
 import { HAS_MOUSE } from "./layout.ts";
-import { isFolderList, listing, nameOf } from "./listing.ts";
-import { renaming } from "./selection.ts";
+import { getFolderName, isFolderList, listing } from "./listing.ts";
+import { renamingId } from "./selection.ts";
 
 interface Props {
   entry: Entry;
@@ -28,12 +28,12 @@ interface Props {
   isRenamed: boolean;
 }
 
-const SMALL_DRAWING_BYTES = 128 << 10;
+const MAX_SVG_THUMBNAIL_BYTES = 128 << 10;
 
 export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: Props): JSX.Element {
   const { id, name, kind, isFolder } = entry;
   const link = {
-    href: addressOf(entry, listing.peek().path),
+    href: entryUrl(entry, listing.peek().path),
     title: withoutMarks(name),
     tabIndex: -1,
     draggable: false,
@@ -67,8 +67,8 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       <div class={isPhoto ? "tile of-photo" : "tile"} role="row" {...row}>
         <div role="gridcell">
           <Link {...link}>
-            <Look key={entry.version} entry={entry} />
-            <span class="label-row">{label}{entry.isShared && <SharedMark />}</span>
+            <FileThumbnail key={entry.version} entry={entry} />
+            <span class="label-row">{label}{entry.isShared && <SharedIcon />}</span>
           </Link>
           {isRenamed && <NameInput entry={entry} />}
         </div>
@@ -77,8 +77,8 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </div>
     );
   }
-  const [changed, bytes] = [when(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
-  const where = !isFolderList(listing.peek().path) && nameOf(entry.parent);
+  const [changed, bytes] = [shortDate(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
+  const where = !isFolderList(listing.peek().path) && getFolderName(entry.parent);
   return (
     <div class="row" role="row" {...row}>
       {pick}
@@ -88,7 +88,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
             <Link {...link}>
               {label}
               {entry.isFavourite && <Star />}
-              {entry.isShared && <SharedMark />}
+              {entry.isShared && <SharedIcon />}
               {entry.isHidden && (
                 <>
                   <Icon name="hidden" class="s" />
@@ -108,7 +108,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
   );
 }
 
-function SharedMark(): JSX.Element {
+function SharedIcon(): JSX.Element {
   return (
     <>
       <Icon name="people" class="s" />
@@ -126,21 +126,21 @@ function Star(): JSX.Element {
   );
 }
 
-function isDrawing(entry: Entry): boolean {
+function isSvg(entry: Entry): boolean {
   return entry.mime.startsWith("image/svg");
 }
 
 function hasThumbnail(entry: Entry): boolean {
   // The server doesn't render SVGs, so a small SVG is used as its own thumbnail.
-  return isDrawing(entry) ? entry.size <= SMALL_DRAWING_BYTES : ["picture", "video", "pdf"].includes(entry.kind);
+  return isSvg(entry) ? entry.size <= MAX_SVG_THUMBNAIL_BYTES : ["picture", "video", "pdf"].includes(entry.kind);
 }
 
 /** A file's thumbnail, or its icon if there isn't one. */
-export function Look({ entry }: { entry: Entry }): JSX.Element {
+export function FileThumbnail({ entry }: { entry: Entry }): JSX.Element {
   const look = useRef<HTMLSpanElement>(null);
   const isWanted = useWasInView(look) && hasThumbnail(entry);
-  const thumbnail = useThumbnail(entry.id, entry.version, isWanted && !isDrawing(entry));
-  const url = isWanted && isDrawing(entry) ? contentUrl(entry) : thumbnail;
+  const thumbnail = useThumbnail(entry.id, entry.version, isWanted && !isSvg(entry));
+  const url = isWanted && isSvg(entry) ? contentUrl(entry) : thumbnail;
   const [failed, setFailed] = useState("");
   useLayoutEffect(() => void (isOnline.value && setFailed("")), [isOnline.value]); // Retry after reconnecting.
   return (
@@ -171,12 +171,12 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const [isRefused, setRefused] = useState(false);
   useLayoutEffect(() => selectStem(input.current, entry.isFolder), []);
   const end = () => {
-    if (renaming.value === entry.id) renaming.value = "";
+    if (renamingId.value === entry.id) renamingId.value = "";
   };
   useLayoutEffect(() => end, []); // The row may disappear during editing.
   const save = async () => {
     const name = input.current?.value.trim();
-    if (renaming.value !== entry.id || !name || name === tried.current || name === entry.name) return end();
+    if (renamingId.value !== entry.id || !name || name === tried.current || name === entry.name) return end();
     tried.current = name;
     try {
       await rename(entry, name);

@@ -1,11 +1,11 @@
 /** List display preferences for this device, saved in the browser. */
 import { type Signal, signal } from "@preact/signals";
-import { BY_NAME, type Order } from "./sorting.ts";
+import { BY_NAME, type SortOrder } from "./sorting.ts";
 
-export const order = stored<Order>("order", BY_NAME);
-export const isGrid = stored("grid", false);
+export const order = createStoredSignal<SortOrder>("order", BY_NAME);
+export const isGrid = createStoredSignal("grid", false);
 
-function stored<T>(key: string, first: T): Signal<T> {
+function createStoredSignal<T>(key: string, first: T): Signal<T> {
   const choice = signal<T>(JSON.parse(globalThis.localStorage?.getItem(key) ?? "null") ?? first);
   choice.subscribe((value) => globalThis.localStorage?.setItem(key, JSON.stringify(value)));
   return choice;

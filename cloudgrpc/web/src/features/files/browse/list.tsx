@@ -3,19 +3,19 @@ import type { JSX, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { plural, t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
-import { Waiting } from "../../../ui/answers.tsx";
-import { dragging } from "./dragging.ts";
-import { ColumnHeads, SelectionBar } from "./heads.tsx";
+import { Waiting } from "../../../ui/loading_states.tsx";
+import { dragHandlers } from "./dragging.ts";
+import { ColumnHeaders, SelectionBar } from "./list_header.tsx";
 import { Item } from "./item.tsx";
-import { pressed } from "./keyboard.ts";
+import { handleListKey } from "./keyboard.ts";
 import { isGrid } from "./layout.ts";
-import { listing, shown, shownIds } from "./listing.ts";
-import { pointing } from "./pointing.ts";
-import { pieces, rowsInView } from "./rows_in_view.ts";
-import { renaming, selection } from "./selection.ts";
+import { listing, shownEntries, shownIds } from "./listing.ts";
+import { pointerHandlers } from "./pointer_events.ts";
+import { getVisibleRows, layOutRows } from "./rows_in_view.ts";
+import { renamingId, selection } from "./selection.ts";
 
 /** The scroll position of each list, by URL. */
-const scrolled = new Map<string, number>();
+const scrollPositions = new Map<string, number>();
 
 export function List({ name, empty, asTiles }: { name: string; empty: JSX.Element; asTiles?: boolean }): JSX.Element {
   const { entries, isComplete, path } = listing.value;
@@ -32,13 +32,13 @@ export function List({ name, empty, asTiles }: { name: string; empty: JSX.Elemen
 
 function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
-  const entries = shown.value;
-  const { first, end, columns, rowHeight } = useView(body, entries.length);
+  const entries = shownEntries.value;
+  const { first, end, columns, rowHeight } = useVisibleRows(body, entries.length);
   const current = Math.max(0, shownIds.value.indexOf(selection.value.current));
-  useFocus(body, entries[current]?.id, rowHeight > 0);
+  useRowFocus(body, entries[current]?.id, rowHeight > 0);
   const count = Math.ceil(entries.length / columns);
   const heads = isTile ? 0 : 1;
-  const drawn = pieces([Math.min(first, count), Math.min(end, count)], count, Math.floor(current / columns));
+  const drawn = layOutRows([Math.min(first, count), Math.min(end, count)], count, Math.floor(current / columns));
   let gaps = 0;
   return (
     <div
@@ -48,14 +48,14 @@ function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element 
       aria-multiselectable="true"
       aria-busy={!listing.value.isComplete}
     >
-      {!isTile && <ColumnHeads />}
+      {!isTile && <ColumnHeaders />}
       <div
         ref={body}
         role="rowgroup"
         class={isTile ? "tiles" : ""}
-        onKeyDown={(event) => pressed(event, columns, Math.floor(innerHeight / rowHeight) - 2)}
-        {...pointing}
-        {...dragging}
+        onKeyDown={(event) => handleListKey(event, columns, Math.floor(innerHeight / rowHeight) - 2)}
+        {...pointerHandlers}
+        {...dragHandlers}
       >
         {drawn.flatMap((piece) =>
           "gap" in piece
@@ -68,7 +68,7 @@ function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element 
                 isTile={isTile}
                 isPicked={selection.value.picked.has(entry.id)}
                 isCurrent={entry === entries[current]}
-                isRenamed={renaming.value === entry.id}
+                isRenamed={renamingId.value === entry.id}
               />
             ))
         )}
@@ -82,7 +82,7 @@ function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element 
  *
  * Sizes are measured because they depend on the screen and the font size.
  */
-function useView(body: RefObject<HTMLElement | null>, entries: number) {
+function useVisibleRows(body: RefObject<HTMLElement | null>, entries: number) {
   const [view, setView] = useState({ first: 0, end: 1, columns: 1, rowHeight: 0 });
   const { path } = address.peek();
   useLayoutEffect(() => {
@@ -93,7 +93,7 @@ function useView(body: RefObject<HTMLElement | null>, entries: number) {
       // Bounding rectangles lose precision far down a list, but the computed height doesn't.
       const rowHeight = parseFloat(getComputedStyle(row).height);
       const top = -body.current.getBoundingClientRect().top;
-      const [first, end] = rowsInView(
+      const [first, end] = getVisibleRows(
         { top, height: innerHeight, rowHeight, count: Math.ceil(entries / columns) },
         columns,
       );
@@ -101,7 +101,7 @@ function useView(body: RefObject<HTMLElement | null>, entries: number) {
       setView((last) => JSON.stringify(last) === JSON.stringify(next) ? last : next);
     };
     const scroll = () => {
-      if (address.peek().path === path) scrolled.set(path, scrollY);
+      if (address.peek().path === path) scrollPositions.set(path, scrollY);
       measure();
     };
     measure();
@@ -113,18 +113,18 @@ function useView(body: RefObject<HTMLElement | null>, entries: number) {
     };
   }, [entries]);
   useLayoutEffect(() => {
-    if (view.rowHeight) scrollTo(0, scrolled.get(path) ?? 0);
+    if (view.rowHeight) scrollTo(0, scrollPositions.get(path) ?? 0);
   }, [view.rowHeight > 0]);
   return view;
 }
 
 /** Keep focus on the current row, unless the user has focused another part of the page. */
-function useFocus(body: RefObject<HTMLElement | null>, id: string | undefined, isMeasured: boolean): void {
+function useRowFocus(body: RefObject<HTMLElement | null>, id: string | undefined, isMeasured: boolean): void {
   useLayoutEffect(() => {
     const active = document.activeElement;
-    if (!isMeasured || renaming.value || !(active?.matches("body, h1") || body.current?.contains(active))) return;
+    if (!isMeasured || renamingId.value || !(active?.matches("body, h1") || body.current?.contains(active))) return;
     const row = body.current?.querySelector<HTMLElement>('[tabindex="0"]');
     row?.focus({ preventScroll: true });
     if (selection.value.current === id) row?.scrollIntoView({ block: "nearest" });
-  }, [id, isMeasured, renaming.value, selection.value.current]);
+  }, [id, isMeasured, renamingId.value, selection.value.current]);
 }

@@ -9,7 +9,7 @@ export interface PhotoFilter {
   search?: PhotoSearch;
 }
 
-export function photoFilterAt(path: string): PhotoFilter {
+export function parsePhotoFilter(path: string): PhotoFilter {
   const { parts, query } = parse(path);
   const [folderId, words, kind, date] = ["folder", "words", "kind", "date"].map((name) => query.get(name) ?? "");
   const [year = 0, month = 0, day = 0] = date.split("-").map((part) => parseInt(part) || 0);
@@ -21,7 +21,7 @@ export function photoFilterAt(path: string): PhotoFilter {
 }
 
 /** Return a timeline's URL. If an `album` ID is given, the timeline lets the user choose photos for that album. */
-export function timelineAddress({ folderId = "", onlyFavourites, search = {} }: PhotoFilter, album = ""): string {
+export function timelineUrl({ folderId = "", onlyFavourites, search = {} }: PhotoFilter, album = ""): string {
   const { words = "", kind = "", year = 0, month = 0, day = 0 } = search;
   const date = year || month ? `${year}-${month}-${day}` : "";
   const fields = Object.entries({ folder: folderId, words, kind, date, album }).filter(([, value]) => value);

@@ -2,10 +2,10 @@
 import type { ComponentChildren, JSX } from "preact";
 import { t } from "../../../lib/language.ts";
 import { address } from "../../../lib/router.ts";
-import { Empty, Failed } from "../../../ui/answers.tsx";
+import { Empty, LoadError } from "../../../ui/loading_states.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { LayoutButtons } from "./heads.tsx";
+import { LayoutButtons } from "./list_header.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";
 
@@ -57,7 +57,7 @@ export function Found(
         </div>
       </div>
       {children}
-      {error ? <Failed error={error} retry={refresh} /> : <List name={name} empty={empty} />}
+      {error ? <LoadError error={error} retry={refresh} /> : <List name={name} empty={empty} />}
     </>
   );
 }

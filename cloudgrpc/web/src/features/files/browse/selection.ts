@@ -12,40 +12,40 @@ export interface Selection {
   before: ReadonlySet<string>;
 }
 
-const NOBODY: ReadonlySet<string> = new Set();
-export const NOTHING: Selection = { picked: NOBODY, current: "", anchor: "", before: NOBODY };
+const NO_IDS: ReadonlySet<string> = new Set();
+export const NO_SELECTION: Selection = { picked: NO_IDS, current: "", anchor: "", before: NO_IDS };
 
-export const selection = signal(NOTHING);
+export const selection = signal(NO_SELECTION);
 /** The ID of the entry being renamed. */
-export const renaming = signal("");
+export const renamingId = signal("");
 
 /** Return a selection containing only this entry. */
-export function only(id: string): Selection {
-  return { picked: new Set([id]), current: id, anchor: id, before: NOBODY };
+export function selectOnly(id: string): Selection {
+  return { picked: new Set([id]), current: id, anchor: id, before: NO_IDS };
 }
 
 /** Add an entry to the selection, or remove it if it's already selected. */
-export function toggled({ picked }: Selection, id: string): Selection {
+export function toggleSelection({ picked }: Selection, id: string): Selection {
   const before = new Set(picked);
   before.delete(id);
   return { picked: picked.has(id) ? before : new Set(before).add(id), current: id, anchor: id, before };
 }
 
 /** Select from the anchor to this entry, replacing the previous range. */
-export function extended(selection: Selection, order: readonly string[], id: string): Selection {
+export function extendSelection(selection: Selection, order: readonly string[], id: string): Selection {
   const { anchor, before } = selection;
   const [from, to] = [order.indexOf(anchor), order.indexOf(id)];
-  if (from < 0) return { ...toggled(selection, id), picked: new Set(selection.picked).add(id) };
+  if (from < 0) return { ...toggleSelection(selection, id), picked: new Set(selection.picked).add(id) };
   const range = order.slice(Math.min(from, to), Math.max(from, to) + 1);
   return { picked: new Set([...before, ...range]), current: id, anchor, before };
 }
 
-export function all(selection: Selection, order: readonly string[]): Selection {
-  return { ...selection, picked: new Set(order), before: NOBODY };
+export function withAllSelected(selection: Selection, order: readonly string[]): Selection {
+  return { ...selection, picked: new Set(order), before: NO_IDS };
 }
 
 /** Add `ids` to the selection. With `toggles`, deselect them instead if they're all already selected. */
-export function withAll(selection: Selection, ids: readonly string[], toggles: boolean): Selection {
+export function addToSelection(selection: Selection, ids: readonly string[], toggles: boolean): Selection {
   const picked = new Set(selection.picked);
   const removes = toggles && ids.every((id) => picked.has(id));
   for (const id of ids) picked[removes ? "delete" : "add"](id);
@@ -53,15 +53,15 @@ export function withAll(selection: Selection, ids: readonly string[], toggles: b
 }
 
 /** Clear the selection, but keep the keyboard focus where it is. */
-export function none({ current }: Selection): Selection {
-  return { ...NOTHING, current, anchor: current };
+export function clearSelection({ current }: Selection): Selection {
+  return { ...NO_SELECTION, current, anchor: current };
 }
 
 /** Move the focus by `steps` entries. Pass Infinity or -Infinity to jump to the end or start. */
-export function moved(selection: Selection, order: readonly string[], steps: number, extends_ = false): Selection {
+export function moveFocus(selection: Selection, order: readonly string[], steps: number, extends_ = false): Selection {
   const at = order.indexOf(selection.current);
   const current = order[Math.max(0, Math.min(order.length - 1, at < 0 ? 0 : at + steps))] ?? "";
-  if (extends_) return extended(selection, order, current);
+  if (extends_) return extendSelection(selection, order, current);
   return { picked: selection.picked, current, anchor: current, before: selection.picked };
 }
 
@@ -70,7 +70,7 @@ export function moved(selection: Selection, order: readonly string[], steps: num
  *
  * `order` must still include the removed entries.
  */
-export function without(selection: Selection, order: readonly string[], gone: ReadonlySet<string>): Selection {
+export function pruneSelection(selection: Selection, order: readonly string[], gone: ReadonlySet<string>): Selection {
   const { picked, current } = selection;
   const left = new Set([...picked].filter((id) => !gone.has(id)));
   const at = order.indexOf(current);
@@ -80,7 +80,7 @@ export function without(selection: Selection, order: readonly string[], gone: Re
 }
 
 /** Return the ID of the next entry whose name starts with the typed letters, searching from the focused entry. */
-export function typed(
+export function findByPrefix(
   { current }: Selection,
   entries: readonly { id: string; name: string }[],
   letters: string,

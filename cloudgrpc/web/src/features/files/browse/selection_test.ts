@@ -1,52 +1,67 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { all, extended, moved, none, NOTHING, only, type Selection, toggled, typed, without } from "./selection.ts";
+import {
+  clearSelection,
+  extendSelection,
+  findByPrefix,
+  moveFocus,
+  NO_SELECTION,
+  pruneSelection,
+  type Selection,
+  selectOnly,
+  toggleSelection,
+  withAllSelected,
+} from "./selection.ts";
 
 const order = ["a", "b", "c", "d", "e", "f"];
-const picked = (selection: Selection) => order.filter((id) => selection.picked.has(id)).join("");
+const selectedIds = (selection: Selection) => order.filter((id) => selection.picked.has(id)).join("");
 
-Deno.test("shift selects from the last click, and can be made smaller again", () => {
-  const wide = extended(only("b"), order, "e");
-  assertEquals([picked(wide), picked(extended(wide, order, "c")), picked(extended(wide, order, "a"))], [
+Deno.test("Shift-click selects a range from the last click, and can shrink it again", () => {
+  const wide = extendSelection(selectOnly("b"), order, "e");
+  assertEquals([
+    selectedIds(wide),
+    selectedIds(extendSelection(wide, order, "c")),
+    selectedIds(extendSelection(wide, order, "a")),
+  ], [
     "bcde",
     "bc",
     "ab",
   ]);
 });
 
-Deno.test("a range keeps what was selected before it", () => {
-  const two = toggled(only("a"), "d");
-  const range = extended(two, order, "f");
-  assertEquals([picked(range), picked(extended(range, order, "e"))], ["adef", "ade"]);
+Deno.test("range selection keeps previously selected files", () => {
+  const two = toggleSelection(selectOnly("a"), "d");
+  const range = extendSelection(two, order, "f");
+  assertEquals([selectedIds(range), selectedIds(extendSelection(range, order, "e"))], ["adef", "ade"]);
 });
 
-Deno.test("a second click on the checkbox takes a file out", () => {
-  assertEquals(picked(toggled(all(NOTHING, order), "c")), "abdef");
+Deno.test("checkbox click deselects a selected file", () => {
+  assertEquals(selectedIds(toggleSelection(withAllSelected(NO_SELECTION, order), "c")), "abdef");
 });
 
-Deno.test("arrows move without selecting, and shift selects from where they stopped", () => {
-  const there = moved(moved(moved(NOTHING, order, 1), order, 1), order, 1);
-  assertEquals([there.current, picked(there)], ["c", ""]);
-  const range = moved(moved(there, order, 1, true), order, 1, true);
-  assertEquals([range.current, picked(range), picked(moved(range, order, -1, true))], ["e", "cde", "cd"]);
-  assertEquals([moved(range, order, Infinity).current, moved(range, order, -Infinity).current], ["f", "a"]);
+Deno.test("arrow keys move focus without selecting, and Shift+arrow selects from there", () => {
+  const there = moveFocus(moveFocus(moveFocus(NO_SELECTION, order, 1), order, 1), order, 1);
+  assertEquals([there.current, selectedIds(there)], ["c", ""]);
+  const range = moveFocus(moveFocus(there, order, 1, true), order, 1, true);
+  assertEquals([range.current, selectedIds(range), selectedIds(moveFocus(range, order, -1, true))], ["e", "cde", "cd"]);
+  assertEquals([moveFocus(range, order, Infinity).current, moveFocus(range, order, -Infinity).current], ["f", "a"]);
 });
 
-Deno.test("after a deletion the focus goes to the next row, and at the end to the one before", () => {
-  assertEquals(without(extended(only("b"), order, "c"), order, new Set(["b", "c"])).current, "d");
-  assertEquals(without(only("f"), order, new Set(["f"])).current, "e");
-  assertEquals(without(only("a"), ["a"], new Set(["a"])).current, "");
+Deno.test("focus moves to the next row after a deletion, or the previous row at the end", () => {
+  assertEquals(pruneSelection(extendSelection(selectOnly("b"), order, "c"), order, new Set(["b", "c"])).current, "d");
+  assertEquals(pruneSelection(selectOnly("f"), order, new Set(["f"])).current, "e");
+  assertEquals(pruneSelection(selectOnly("a"), ["a"], new Set(["a"])).current, "");
 });
 
-Deno.test("Escape ends the selection, not the place", () => {
-  const ended = none(only("d"));
-  assertEquals([picked(ended), ended.current], ["", "d"]);
+Deno.test("Escape clears the selection but keeps the focus", () => {
+  const ended = clearSelection(selectOnly("d"));
+  assertEquals([selectedIds(ended), ended.current], ["", "d"]);
 });
 
-Deno.test("typing goes to a name, without regard to accents", () => {
+Deno.test("type-ahead jumps to a matching name, ignoring accents", () => {
   const entries = ["Été", "Elan", "Photo", "Plan"].map((name) => ({ id: name, name }));
-  const at = (current: string) => ({ ...NOTHING, current });
-  assertEquals(typed(at("Photo"), entries, "e"), "Été");
-  assertEquals(typed(at("Été"), entries, "e"), "Elan");
-  assertEquals(typed(at("Photo"), entries, "pl"), "Plan");
-  assertEquals(typed(at("Photo"), entries, "x"), undefined);
+  const at = (current: string) => ({ ...NO_SELECTION, current });
+  assertEquals(findByPrefix(at("Photo"), entries, "e"), "Été");
+  assertEquals(findByPrefix(at("Été"), entries, "e"), "Elan");
+  assertEquals(findByPrefix(at("Photo"), entries, "pl"), "Plan");
+  assertEquals(findByPrefix(at("Photo"), entries, "x"), undefined);
 });

@@ -3,21 +3,21 @@ import { naturalOrder } from "../../../lib/collation.ts";
 import type { Entry } from "../entries.ts";
 
 export type Column = "name" | "changed" | "size";
-export interface Order {
+export interface SortOrder {
   column: Column;
   isDown: boolean;
 }
-export type Compare = (one: Entry, other: Entry) => number;
+export type Comparator = (one: Entry, other: Entry) => number;
 
-export const BY_NAME: Order = { column: "name", isDown: false };
+export const BY_NAME: SortOrder = { column: "name", isDown: false };
 
 /** Return the sort order after a click on a column header: the default direction first, then the reverse. */
-export function clicked(order: Order, column: Column): Order {
+export function nextSortOrder(order: SortOrder, column: Column): SortOrder {
   return { column, isDown: order.column === column ? !order.isDown : column !== "name" };
 }
 
 /** Return a comparator that puts folders first, then sorts names naturally: "é" next to "e", 2 before 10. */
-export function comparing(): Compare {
+export function createComparator(): Comparator {
   const compare = naturalOrder();
   return (one, other) =>
     Number(other.isFolder) - Number(one.isFolder) || compare(one.name, other.name) || (one.id < other.id ? -1 : 1);
@@ -28,7 +28,7 @@ export function comparing(): Compare {
  *
  * Only new and renamed entries are sorted, because comparing 10,000 names causes a noticeable delay.
  */
-export function sortedAgain(known: Entry[], fresh: Entry[], compare: Compare): Entry[] {
+export function sortIncrementally(known: Entry[], fresh: Entry[], compare: Comparator): Entry[] {
   const left = new Map(fresh.map((entry) => [entry.id, entry]));
   const kept: Entry[] = [];
   for (const { id, name } of known) {
@@ -37,11 +37,11 @@ export function sortedAgain(known: Entry[], fresh: Entry[], compare: Compare): E
     kept.push(entry);
     left.delete(id);
   }
-  return merged(kept, [...left.values()].sort(compare), compare);
+  return mergeSorted(kept, [...left.values()].sort(compare), compare);
 }
 
 /** Merge two sorted lists. */
-export function merged(one: Entry[], other: Entry[], compare: Compare): Entry[] {
+export function mergeSorted(one: Entry[], other: Entry[], compare: Comparator): Entry[] {
   if (!one.length || !other.length) return one.length ? one : other;
   if (compare(one[one.length - 1], other[0]) < 0) return [...one, ...other];
   const all: Entry[] = [];
@@ -53,14 +53,14 @@ export function merged(one: Entry[], other: Entry[], compare: Compare): Entry[] 
 }
 
 /** Return name-sorted entries in the requested order, keeping folders first. */
-export function ordered(byName: Entry[], { column, isDown }: Order): Entry[] {
+export function sortEntries(byName: Entry[], { column, isDown }: SortOrder): Entry[] {
   const begin = byName.findIndex((entry) => !entry.isFolder);
   const files = begin < 0 ? [] : byName.slice(begin);
   const folders = begin < 0 ? byName : byName.slice(0, begin);
-  return [...sorted(folders, { column, isDown }), ...sorted(files, { column, isDown })];
+  return [...sortByColumn(folders, { column, isDown }), ...sortByColumn(files, { column, isDown })];
 }
 
-function sorted(byName: Entry[], { column, isDown }: Order): Entry[] {
+function sortByColumn(byName: Entry[], { column, isDown }: SortOrder): Entry[] {
   if (column === "name") return isDown ? [...byName].reverse() : byName;
   const value = column === "size" ? (entry: Entry) => entry.size : (entry: Entry) => entry.modifiedAt.getTime();
   const sign = isDown ? -1 : 1;

@@ -1,22 +1,22 @@
 /** Ask for the destination folder of a move or copy. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { call, pages } from "../../../lib/api.ts";
+import { call, paginate } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
-import { comparing } from "../browse/sorting.ts";
+import { createComparator } from "../browse/sorting.ts";
 import { drive } from "../drive.ts";
-import { type Entry, entryOf, isChangeable, namesIn, OWN } from "../entries.ts";
+import { type Entry, isChangeable, OWN_ROOT, splitPath, toEntry } from "../entries.ts";
 import { askForName } from "./name.tsx";
 
 export interface Destination {
   id: string;
   name: string;
 }
-interface Opened extends Destination {
+interface OpenFolder extends Destination {
   /** The parent folder. Going up from a shared folder leads to the user's own files. */
   above?: Destination;
   folders: Entry[];
@@ -30,15 +30,17 @@ interface Props {
 
 /** Open the folder picker in the folder containing `entries`. The entries themselves can't be chosen. */
 export function askForFolder(title: string, button: string, entries: Entry[]): Promise<Destination | undefined> {
-  return openDialog<Destination>((close) => <Chooser title={title} button={button} entries={entries} close={close} />);
+  return openDialog<Destination>((close) => (
+    <FolderPicker title={title} button={button} entries={entries} close={close} />
+  ));
 }
 
-async function read(folderId: string): Promise<Opened> {
+async function fetchFolder(folderId: string): Promise<OpenFolder> {
   const [{ folder = {}, path, permission }, folders] = await Promise.all([
     call("FileService/ResolvePath", { folderId }),
     foldersIn(folderId),
   ]);
-  const above = { id: folder.parentFolderId ?? "", name: namesIn(path).at(-2) ?? t("Files") };
+  const above = { id: folder.parentFolderId ?? "", name: splitPath(path).at(-2) ?? t("Files") };
   const isTop = !above.id && permission === "own";
   return {
     id: folder.folderId ?? "",
@@ -51,17 +53,17 @@ async function read(folderId: string): Promise<Opened> {
 export async function foldersIn(folderId: string): Promise<Entry[]> {
   const found: Entry[] = [];
   for await (
-    const page of pages((pageToken) => call("FileService/ListFiles", { folderId, pageToken, pageSize: 200 }))
+    const page of paginate((pageToken) => call("FileService/ListFiles", { folderId, pageToken, pageSize: 200 }))
   ) {
-    found.push(...(page.folders ?? []).map((folder) => entryOf(folder, OWN)));
+    found.push(...(page.folders ?? []).map((folder) => toEntry(folder, OWN_ROOT)));
     if (page.files) break; // Folders are always listed before files.
   }
-  return found.sort(comparing());
+  return found.sort(createComparator());
 }
 
-function Chooser({ title, button, entries, close }: Props): JSX.Element {
+function FolderPicker({ title, button, entries, close }: Props): JSX.Element {
   const [id, setId] = useState(isChangeable(entries[0]) ? entries[0].parentId : "");
-  const opened = useLoaded(() => read(id), id);
+  const opened = useLoaded(() => fetchFolder(id), id);
   const body = useRef<HTMLDivElement>(null);
   const excluded = new Set(entries.map((entry) => entry.id));
   const enter = (folderId: string) => {

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { t } from "../../../lib/language.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 
-interface Question<T> {
+interface NamePrompt<T> {
   title: string;
   button: string;
   name?: string;
@@ -15,7 +15,7 @@ interface Question<T> {
 }
 
 /** Ask for a name, and return the result of `use`, or undefined if the user cancels. */
-export function askForName<T>(question: Question<T>): Promise<T | undefined> {
+export function askForName<T>(question: NamePrompt<T>): Promise<T | undefined> {
   return openDialog<T>((close) => <NameForm {...question} close={close} />);
 }
 
@@ -27,13 +27,13 @@ export function selectStem(input: HTMLInputElement | null, isFolder = false): vo
 }
 
 function NameForm<T>(
-  { title, button, name = "", use, close }: Question<T> & { close: (result?: T) => void },
+  { title, button, name = "", use, close }: NamePrompt<T> & { close: (result?: T) => void },
 ): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const input = useRef<HTMLInputElement>(null);
   useEffect(() => void (input.current?.value === name && selectStem(input.current)), []);
   return (
-    <form onSubmit={submitted((fields) => work.run(async () => close(await use(fields.name.trim()))))}>
+    <form onSubmit={submitHandler((fields) => work.run(async () => close(await use(fields.name.trim()))))}>
       <header>
         <h2>{title}</h2>
       </header>

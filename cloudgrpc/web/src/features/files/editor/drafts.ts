@@ -1,9 +1,9 @@
 /** Text editor drafts: loading them from files, storing them in the browser while unsaved, and saving them. */
-import { bodyOf, bytesAt, call, isError, send } from "../../../lib/api.ts";
+import { call, fetchBytes, isError, readJson, send } from "../../../lib/api.ts";
 import { inDrafts } from "../../../lib/database.ts";
-import { numbered } from "../../../lib/free_names.ts";
-import { contentUrl, type Entry, foundEntry } from "../entries.ts";
-import { decode, encode, TEXT_BYTES, textFileOf, type TextForm } from "../preview/text.ts";
+import { numberedName } from "../../../lib/free_names.ts";
+import { contentUrl, type Entry, fromFoundEntry } from "../entries.ts";
+import { decode, decodeTextFile, encode, MAX_TEXT_BYTES, type TextFormat } from "../preview/text.ts";
 import { isEditable } from "../preview/views.ts";
 
 export interface Draft {
@@ -15,24 +15,24 @@ export interface Draft {
   version: number;
   saved: string;
   text: string;
-  form: TextForm;
+  form: TextFormat;
   /** The text of each save request that got no response. One of them may have reached the server. */
   unanswered: string[];
 }
 
-export type Refusal = "read-only" | "large" | "no text" | "encoding";
+export type NotEditableReason = "read-only" | "large" | "no text" | "encoding";
 
 const MAX_UNANSWERED = 5;
 const MAX_COPIES = 100;
 
 /** Return this browser's stored draft for a file, or start a new one. Raises: ApiError. */
-export async function openDraft(fileId: string): Promise<Draft | Refusal> {
-  const kept = await keptDraft(fileId);
+export async function openDraft(fileId: string): Promise<Draft | NotEditableReason> {
+  const kept = await getStoredDraft(fileId);
   if (kept) return kept;
-  const entry = await present(fileId);
+  const entry = await fetchEntry(fileId);
   if (entry.parent.permission === "read") return "read-only";
-  if (entry.size > TEXT_BYTES) return "large";
-  const file = isEditable(entry) && textFileOf(await bytesAt(contentUrl(entry)));
+  if (entry.size > MAX_TEXT_BYTES) return "large";
+  const file = isEditable(entry) && decodeTextFile(await fetchBytes(contentUrl(entry)));
   if (!file) return "no text";
   if (!file.isWritable) return "encoding";
   const { name, mime, version } = entry;
@@ -40,7 +40,7 @@ export async function openDraft(fileId: string): Promise<Draft | Refusal> {
   return { key: fileId, name, mime, version, saved: text, text, form, unanswered: [] };
 }
 
-export function keptDraft(fileId: string): Promise<Draft | undefined> {
+export function getStoredDraft(fileId: string): Promise<Draft | undefined> {
   return inDrafts("readonly", (store) => store.get(fileId));
 }
 
@@ -49,14 +49,14 @@ export function isUnsaved({ text, saved, unanswered }: Draft): boolean {
 }
 
 /** Store a draft if it has unsaved changes, or delete it otherwise. Return false if the browser can't store it. */
-export async function keepDraft(draft: Draft): Promise<boolean> {
+export async function storeDraft(draft: Draft): Promise<boolean> {
   if (isUnsaved(draft)) return !!await inDrafts("readwrite", (store) => store.put(draft));
   await inDrafts("readwrite", (store) => store.delete(draft.key));
   return true;
 }
 
 /** Return the draft with its text added to `unanswered`. Store the result before sending the text. */
-export function aboutToSend(draft: Draft): Draft {
+export function recordPendingSave(draft: Draft): Draft {
   return { ...draft, unanswered: [...new Set([...draft.unanswered, draft.text])].slice(-MAX_UNANSWERED) };
 }
 
@@ -68,12 +68,13 @@ export function aboutToSend(draft: Draft): Draft {
 export async function saveVersion(draft: Draft): Promise<number | Entry> {
   try {
     // Passing the file's ID as the parent lets the upload find the file even if it has been renamed or moved.
-    return (await put(draft.key, draft.name, draft.version, bytesOf(draft), draft.mime)).version;
+    return (await putFile(draft.key, draft.name, draft.version, encodeDraft(draft), draft.mime)).version;
   } catch (error) {
     if (!isError(error, "version_moved")) throw error;
   }
-  const now = await present(draft.key);
-  const text = now.size <= Math.max(TEXT_BYTES, 2 * bytesOf(draft).length) && decode(await bytesAt(contentUrl(now)));
+  const now = await fetchEntry(draft.key);
+  const text = now.size <= Math.max(MAX_TEXT_BYTES, 2 * encodeDraft(draft).length) &&
+    decode(await fetchBytes(contentUrl(now)));
   const isOwn = [draft.saved, ...draft.unanswered].some((known) => known === text);
   return isOwn && now.version !== draft.version ? saveVersion({ ...draft, version: now.version }) : now;
 }
@@ -82,35 +83,35 @@ export async function saveVersion(draft: Draft): Promise<number | Entry> {
 export async function saveCopy(draft: Draft, folderId: string): Promise<Entry> {
   for (let number = 1;; number++) {
     try {
-      const name = number > 1 ? numbered(draft.name, number) : draft.name;
-      return await present((await put(folderId, name, 0, bytesOf(draft), draft.mime)).fileId);
+      const name = number > 1 ? numberedName(draft.name, number) : draft.name;
+      return await fetchEntry((await putFile(folderId, name, 0, encodeDraft(draft), draft.mime)).fileId);
     } catch (error) {
-      if (!isTaken(error) || number === MAX_COPIES) throw error;
+      if (!isNameTaken(error) || number === MAX_COPIES) throw error;
     }
   }
 }
 
 /** Create an empty file, and return its ID. Raises: ApiError. */
-export async function createEmpty(folderId: string, name: string): Promise<string> {
-  return (await put(folderId, name, 0, new Uint8Array(), "")).fileId;
+export async function createEmptyFile(folderId: string, name: string): Promise<string> {
+  return (await putFile(folderId, name, 0, new Uint8Array(), "")).fileId;
 }
 
 /** Return whether a new file was rejected because its name already exists. */
-export function isTaken(error: unknown): boolean {
+export function isNameTaken(error: unknown): boolean {
   return isError(error, "version_moved") || isError(error, "name_taken");
 }
 
-function bytesOf({ text, form }: Draft): Uint8Array<ArrayBuffer> {
+function encodeDraft({ text, form }: Draft): Uint8Array<ArrayBuffer> {
   return encode(text, form)!; // The editor has already checked that every character can be encoded.
 }
 
-async function present(fileId: string): Promise<Entry> {
-  return foundEntry(await call("FileService/ResolvePath", { folderId: fileId }));
+async function fetchEntry(fileId: string): Promise<Entry> {
+  return fromFoundEntry(await call("FileService/ResolvePath", { folderId: fileId }));
 }
 
-async function put(parent: string, name: string, version: number, body: Uint8Array<ArrayBuffer>, mime: string) {
+async function putFile(parent: string, name: string, version: number, body: Uint8Array<ArrayBuffer>, mime: string) {
   const query = new URLSearchParams({ parent, name, expected_version: String(version) });
   if (version) query.set("only_if_changed", "1");
   const headers = { "Content-Type": /^[ -~]+$/.test(mime) ? mime : "application/octet-stream" };
-  return bodyOf<{ fileId: string; version: number }>(await send(`/files?${query}`, { method: "PUT", headers, body }));
+  return readJson<{ fileId: string; version: number }>(await send(`/files?${query}`, { method: "PUT", headers, body }));
 }

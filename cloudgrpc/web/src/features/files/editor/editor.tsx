@@ -4,29 +4,29 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { errorText } from "../../../lib/errors.ts";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
-import { askBeforeLeaving } from "../../../lib/leaving.ts";
+import { askBeforeLeaving } from "../../../lib/unload_warning.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { address, go } from "../../../lib/router.ts";
+import { address, navigate } from "../../../lib/router.ts";
 import { refreshStorage } from "../../../lib/session.ts";
-import { Empty, Shown } from "../../../ui/answers.tsx";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { Empty, Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../browse/listing.ts";
-import { editorAddress, previewAddress } from "../entries.ts";
-import { TEXT_BYTES } from "../preview/text.ts";
-import { type Draft, isUnsaved, keepDraft, openDraft, type Refusal } from "./drafts.ts";
-import { save } from "./saving.tsx";
+import { editorUrl, previewPageUrl } from "../entries.ts";
+import { MAX_TEXT_BYTES } from "../preview/text.ts";
+import { type Draft, isUnsaved, type NotEditableReason, openDraft, storeDraft } from "./drafts.ts";
+import { saveDraft } from "./saving.tsx";
 
-const REFUSALS = {
+const NOT_EDITABLE_MESSAGES = {
   "read-only": msg("You can view this file, but you can't edit it."),
   "large": msg("The editor only supports text files up to {size}. Download this file to edit it."),
   "no text": msg("This file can't be edited because it isn't a text file."),
   "encoding": msg(
     "This file's encoding is invalid or unsupported, so saving changes would damage the file. Download it to edit it.",
   ),
-} as const satisfies Record<Refusal, Message>;
+} as const satisfies Record<NotEditableReason, Message>;
 
 export function EditorPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
@@ -36,13 +36,13 @@ export function EditorPage(): JSX.Element {
   return (
     <main class="editor" id="main">
       <header>
-        <Link class="button" href={previewAddress(id, list)}>{t("Close")}</Link>
+        <Link class="button" href={previewPageUrl(id, list)}>{t("Close")}</Link>
         <h1>{t("Edit")}</h1>
       </header>
       <Shown of={loaded}>
         {(refusal) => (
           <Empty icon="info">
-            <p>{translate(REFUSALS[refusal as Refusal], { size: size(TEXT_BYTES) })}</p>
+            <p>{translate(NOT_EDITABLE_MESSAGES[refusal as NotEditableReason], { size: size(MAX_TEXT_BYTES) })}</p>
           </Empty>
         )}
       </Shown>
@@ -57,7 +57,7 @@ function useDraft(opened: Draft) {
   const [isKept, setKept] = useState(true);
   const change = async (changes: Partial<Draft>) => {
     setShown(newest.current = { ...newest.current, ...changes });
-    setKept(await keepDraft(newest.current));
+    setKept(await storeDraft(newest.current));
   };
   useEffect(() => askBeforeLeaving(() => isUnsaved(newest.current)), []);
   return { newest, change, isKept };
@@ -66,25 +66,25 @@ function useDraft(opened: Draft) {
 function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element {
   const { newest, change, isKept } = useDraft(opened);
   const draft = newest.current;
-  const work = useWork();
-  const leave = () => go(previewAddress(draft.key, list), { replace: true });
+  const work = useAsyncAction();
+  const leave = () => navigate(previewPageUrl(draft.key, list), { replace: true });
   const store = () =>
     work.run(async () => {
       const sent = newest.current;
-      const outcome = isUnsaved(sent) && await save(sent, change);
+      const outcome = isUnsaved(sent) && await saveDraft(sent, change);
       if (!outcome) return;
       refresh();
       refreshStorage().catch(() => {});
       const done = { saved: sent.text, unanswered: [], form: { ...newest.current.form, isMixed: false } };
       if (typeof outcome === "number") return change({ ...done, version: outcome });
       // The user may have kept typing during the save.
-      await keepDraft({ ...newest.current, ...done, key: outcome.id, name: outcome.name, version: outcome.version });
+      await storeDraft({ ...newest.current, ...done, key: outcome.id, name: outcome.name, version: outcome.version });
       await change({ text: sent.saved, unanswered: [] });
       toast(t("Your text was saved as “{name}”.", { name: outcome.name }));
-      if (address.value.parts[0] === sent.key) go(editorAddress(outcome.id, list), { replace: true });
+      if (address.value.parts[0] === sent.key) navigate(editorUrl(outcome.id, list), { replace: true });
     });
   const discard = async () => {
-    if (!await ask({ title: t("Discard your changes?"), button: t("Discard") })) return;
+    if (!await confirmAction({ title: t("Discard your changes?"), button: t("Discard") })) return;
     await change({ text: newest.current.saved, unanswered: [] });
     leave();
   };

@@ -1,24 +1,24 @@
 /** Save a draft, asking the user first whenever data could be lost. */
 import { call, isError } from "../../../lib/api.ts";
-import { moment } from "../../../lib/format.ts";
+import { shortDateTime } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { ask, openDialog } from "../../../ui/dialogs.tsx";
+import { confirmAction, openDialog } from "../../../ui/dialogs.tsx";
 import type { Entry } from "../entries.ts";
 import { encode } from "../preview/text.ts";
-import { aboutToSend, type Draft, saveCopy, saveVersion } from "./drafts.ts";
+import { type Draft, recordPendingSave, saveCopy, saveVersion } from "./drafts.ts";
 
 /**
  * Save a draft. Return the saved version number, the new file if saved as a copy, or undefined if cancelled.
  *
  * `note` is called to store changes to the draft that must be remembered. Raises: ApiError.
  */
-export async function save(
+export async function saveDraft(
   given: Draft,
   note: (change: Partial<Draft>) => Promise<void>,
 ): Promise<number | Entry | undefined> {
-  const form = await formFor(given);
+  const form = await chooseFormat(given);
   if (!form) return;
-  let draft = aboutToSend({ ...given, form });
+  let draft = recordPendingSave({ ...given, form });
   await note({ form, unanswered: draft.unanswered });
   try {
     while (true) {
@@ -33,16 +33,16 @@ export async function save(
     const text = t(
       "The file was deleted, or you no longer have permission to edit it. You can save your text as a new file in your drive.",
     );
-    const isWanted = await ask({ title: t("Can't save this file"), text, button: t("Save as new file") });
+    const isWanted = await confirmAction({ title: t("Can't save this file"), text, button: t("Save as new file") });
     return isWanted ? saveCopy(draft, "") : undefined;
   }
 }
 
 /** Return the file's current text format, or UTF-8 if the text requires it and the user agrees. */
-async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined> {
+async function chooseFormat({ text, form }: Draft): Promise<Draft["form"] | undefined> {
   if (encode(text, form)) return form;
   const letter = [...new Set(text)].find((one) => !encode(one, form)) ?? "";
-  const isAgreed = await ask({
+  const isAgreed = await confirmAction({
     title: t("Save as UTF-8?"),
     text: t(
       "“{letter}” can't be saved in this file's encoding ({encoding}). If you save as UTF-8, older apps may not display accented characters correctly.",
@@ -60,7 +60,7 @@ async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined
 async function askAboutConflict({ id, version }: Entry): Promise<"copy" | "version" | undefined> {
   const { versions = [] } = await call("HistoryService/ListVersions", { fileId: id });
   const { madeByEmail: who, createdAt = 0 } = versions.find((one) => one.version === version) ?? {};
-  const facts = { n: version, who: who ?? "", when: moment(new Date(createdAt)) };
+  const facts = { n: version, who: who ?? "", when: shortDateTime(new Date(createdAt)) };
   return openDialog((close) => (
     <form>
       <header>

@@ -2,14 +2,14 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
-import { moment } from "../../../lib/format.ts";
+import { shortDateTime } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import type { FolderChange, HistoryEntry } from "../../../lib/rpc_types.ts";
 import { account } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, Icon, IconButton } from "../../../ui/parts.tsx";
 
 const PAGE = 50;
@@ -63,7 +63,7 @@ async function readAtLeast(folderId: string, count: number): Promise<Read> {
 
 function History({ folderId }: { folderId: string }): JSX.Element {
   const shownCount = useRef(0);
-  const [history, work] = [useFresh(() => readAtLeast(folderId, shownCount.current)), useWork()];
+  const [history, work] = [useFresh(() => readAtLeast(folderId, shownCount.current)), useAsyncAction()];
   shownCount.current = history.data?.entries.length ?? 0;
   const more = () => work.run(async () => history.set(await readOn(folderId, history.data)));
   return (
@@ -93,7 +93,7 @@ function Row({ eventType, details = "{}", timestamp = "", byEmail }: HistoryEntr
       <div>
         {translate(sentence, facts)}
         <small class="author">
-          {byEmail === account.value?.email ? t("you") : byEmail || nobody} · {moment(new Date(timestamp))}
+          {byEmail === account.value?.email ? t("you") : byEmail || nobody} · {shortDateTime(new Date(timestamp))}
         </small>
       </div>
     </li>

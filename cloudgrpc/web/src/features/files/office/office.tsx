@@ -4,42 +4,42 @@ import { useEffect, useMemo, useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
 import { type Message, msg, t, translate } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
 import type { Entry } from "../entries.ts";
-import { Formatted } from "../preview/formatted.tsx";
-import { NoPreview, WithIcon } from "../preview/placeholders.tsx";
-import { isOldOffice, type Reader } from "../preview/views.ts";
-import { MAX_COLUMNS, MAX_ROWS, type Page, type Refusal } from "./pages.ts";
-import { readOffice } from "./reading.ts";
+import { FormattedText } from "../preview/formatted_text.tsx";
+import { FilePlaceholder, NoPreview } from "../preview/placeholders.tsx";
+import { isLegacyOffice, type Reader } from "../preview/views.ts";
+import { MAX_COLUMNS, MAX_ROWS, type NoPreviewReason, type Page } from "./pages.ts";
+import { readOffice } from "./document_loader.ts";
 
-const UNASKED_BYTES = 1 << 20; // Data is expensive, and users step through a folder's files.
+const MAX_AUTO_PREVIEW_BYTES = 1 << 20; // Data is expensive, and users step through a folder's files.
 const MAX_BYTES = 50 << 20;
-const REFUSALS = {
+const NO_PREVIEW_MESSAGES = {
   protected: msg("This file is password-protected. Download it and open it in an office app."),
   old: msg(
     "Office 2003 files can't be previewed. Download this file, or save it as .docx, .xlsx or .pptx to see a preview.",
   ),
   large: msg("This file is too large to preview. Download it instead."),
   damaged: msg("This file can't be previewed. It may be damaged or have the wrong file extension."),
-} as const satisfies Record<Refusal, Message>;
+} as const satisfies Record<NoPreviewReason, Message>;
 
 interface Props {
   entry: Entry;
   reader: Reader;
 }
 
-export function Office({ entry, reader }: Props): JSX.Element {
-  const [isWanted, setWanted] = useState(entry.size <= UNASKED_BYTES);
+export function OfficePreview({ entry, reader }: Props): JSX.Element {
+  const [isWanted, setWanted] = useState(entry.size <= MAX_AUTO_PREVIEW_BYTES);
   if (!entry.size) return <NoPreview entry={entry} words={t("This file is empty.")} />;
-  if (isOldOffice(entry)) return <NoPreview entry={entry} words={translate(REFUSALS.old)} />;
-  if (entry.size > MAX_BYTES) return <NoPreview entry={entry} words={translate(REFUSALS.large)} />;
+  if (isLegacyOffice(entry)) return <NoPreview entry={entry} words={translate(NO_PREVIEW_MESSAGES.old)} />;
+  if (entry.size > MAX_BYTES) return <NoPreview entry={entry} words={translate(NO_PREVIEW_MESSAGES.large)} />;
   if (isWanted) return <Read entry={entry} reader={reader} />;
   return (
-    <WithIcon entry={entry}>
+    <FilePlaceholder entry={entry}>
       <button type="button" class="button main" onClick={() => setWanted(true)}>
         {t("Preview ({size})", { size: size(entry.size) })}
       </button>
-    </WithIcon>
+    </FilePlaceholder>
   );
 }
 
@@ -51,7 +51,7 @@ function Read({ entry, reader }: Props): JSX.Element {
     <Shown of={loaded}>
       {(reading) =>
         "refusal" in reading
-          ? <NoPreview entry={entry} words={translate(REFUSALS[reading.refusal])} />
+          ? <NoPreview entry={entry} words={translate(NO_PREVIEW_MESSAGES[reading.refusal])} />
           : <Pages entry={entry} reader={reader} pages={reading.pages} />}
     </Shown>
   );
@@ -60,7 +60,7 @@ function Read({ entry, reader }: Props): JSX.Element {
 function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element {
   const [at, setAt] = useState(0);
   const { trees = [], isCut = false } = pages[at] ?? {};
-  const content = useMemo(() => <Formatted trees={trees} />, [at]);
+  const content = useMemo(() => <FormattedText trees={trees} />, [at]);
   return (
     <div class={`reading office ${reader}`}>
       {reader === "sheets" && (

@@ -11,18 +11,18 @@ export interface Page {
   isCut: boolean;
 }
 
-export type Refusal = "protected" | "old" | "large" | "damaged";
-export type Reading = { pages: Page[] } | { refusal: Refusal };
+export type NoPreviewReason = "protected" | "old" | "large" | "damaged";
+export type ReadResult = { pages: Page[] } | { refusal: NoPreviewReason };
 
 /** The user's language and the two translated strings a worker needs. Workers don't load translations. */
-export interface Wording {
+export interface ReaderLocale {
   language: string;
   pictureMark: string;
   /** The placeholder for an equation, whose plain text would be misleading: one half would appear as "12". */
   equationMark: string;
 }
 
-export interface Question {
+export interface ReadRequest {
   bytes: Uint8Array;
-  wording: Wording;
+  wording: ReaderLocale;
 }

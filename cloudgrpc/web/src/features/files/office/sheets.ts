@@ -2,31 +2,31 @@
 import { type CellValue, colToLetter, dateToSerial, readXlsx, type Sheet } from "hucre";
 import { format } from "numfmt";
 import type { Branch } from "../preview/tree.ts";
-import { MAX_COLUMNS, MAX_ROWS, type Page, type Wording } from "./pages.ts";
-import { packed, type Parts, serve } from "./reader.ts";
+import { MAX_COLUMNS, MAX_ROWS, type Page, type ReaderLocale } from "./pages.ts";
+import { type Parts, serve, zipParts } from "./reader.ts";
 import { findAll, parseXml } from "./xml.ts";
 
 const MAX_BYTES = 32 << 20;
 const MAX_SHEETS = 100;
 const MAX_CELLS = 20_000; // Per sheet.
-const OWN_DATE = /^m\/d\/yyyy(?= h:mm$|$)/; // Excel's code for the viewer's local short date format.
+const LOCAL_DATE_FORMAT = /^m\/d\/yyyy(?= h:mm$|$)/; // Excel's code for the viewer's local short date format.
 
-type Format = (value: CellValue, pattern?: string) => string;
+type CellFormatter = (value: CellValue, pattern?: string) => string;
 
-async function readSheets(parts: Parts, { language }: Wording): Promise<Page[]> {
+async function readSheets(parts: Parts, { language }: ReaderLocale): Promise<Page[]> {
   let visible = 0;
-  const charts = namesWithoutCells(parts);
-  const { sheets, dateSystem } = await readXlsx(packed(parts), {
+  const charts = findNonWorksheets(parts);
+  const { sheets, dateSystem } = await readXlsx(zipParts(parts), {
     sheets: ({ name, hidden, veryHidden }) => !hidden && !veryHidden && !charts.has(name) && ++visible <= MAX_SHEETS,
     range: `A1:${colToLetter(MAX_COLUMNS)}${MAX_ROWS + 1}`, // one more of each, to notice a cut
     readStyles: true,
   });
-  const pages = sheets.map((sheet) => pageOf(sheet, formatter(language, dateSystem === "1904")));
+  const pages = sheets.map((sheet) => pageOf(sheet, createFormatter(language, dateSystem === "1904")));
   return visible > MAX_SHEETS ? [...pages, { name: "…", trees: [], isCut: true }] : pages;
 }
 
 /** Return the names of chart, dialog and macro sheets, which would make the library reject the whole file. */
-function namesWithoutCells(parts: Parts): Set<string> {
+function findNonWorksheets(parts: Parts): Set<string> {
   const listed = (path: string, name: string) =>
     parts[path] ? findAll(parseXml(new TextDecoder().decode(parts[path])), name).map((one) => one.attributes) : [];
   const others = listed("xl/_rels/workbook.xml.rels", "Relationship").filter(({ Type }) => !/worksheet$/.test(Type));
@@ -34,7 +34,7 @@ function namesWithoutCells(parts: Parts): Set<string> {
   return new Set(listed("xl/workbook.xml", "sheet").filter((one) => ids.has(one["r:id"])).map(({ name }) => name));
 }
 
-function formatter(language: string, is1904: boolean): Format {
+function createFormatter(language: string, is1904: boolean): CellFormatter {
   const shortDate = language === "en" && navigator.language === "en-US" ? "m/d/yyyy" : "dd/mm/yyyy";
   return (value, pattern = "General") => {
     if (value === null) return "";
@@ -44,11 +44,11 @@ function formatter(language: string, is1904: boolean): Format {
     const hasEpoch = /[dy]/i.test(pattern.replace(/"[^"]*"|\[[^\]]*\]|\\./g, ""));
     const plain = value instanceof Date ? dateToSerial(value, is1904 && !hasEpoch) : value;
     const options = { locale: language, throws: false, invalid: String(plain) };
-    return format(pattern.replace(OWN_DATE, shortDate), plain, options).trim();
+    return format(pattern.replace(LOCAL_DATE_FORMAT, shortDate), plain, options).trim();
   };
 }
 
-function pageOf(sheet: Sheet, formatted: Format): Page {
+function pageOf(sheet: Sheet, formatted: CellFormatter): Page {
   const lastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
   // Some programs save formulas without results, and leave Excel to calculate them.
   const orFormula = (key: string) => {
@@ -58,10 +58,10 @@ function pageOf(sheet: Sheet, formatted: Format): Page {
   const values = sheet.rows.map((line, row) => line.map((value, column) => value ?? orFormula(`${row},${column}`)));
   const widths = values.map((row) => lastFilled(row) + 1);
   const [width, height] = [Math.max(0, ...widths), widths.reduce((last, filled, at) => filled ? at + 1 : last, 0)];
-  const columns = upTo(Math.min(width, MAX_COLUMNS)).filter((at) => !sheet.columns?.[at]?.hidden);
+  const columns = indexRange(Math.min(width, MAX_COLUMNS)).filter((at) => !sheet.columns?.[at]?.hidden);
   const maxRows = Math.min(MAX_ROWS, Math.floor(MAX_CELLS / (columns.length + 1)));
-  const rows = upTo(Math.min(height, maxRows)).filter((at) => !sheet.rowDefs?.get(at)?.hidden);
-  const spans = spansOf(sheet, rows, columns);
+  const rows = indexRange(Math.min(height, maxRows)).filter((at) => !sheet.rowDefs?.get(at)?.hidden);
+  const spans = getCellSpans(sheet, rows, columns);
   const cellOf = (row: number, column: number): Branch[] => {
     const [key, value] = [`${row},${column}`, values[row][column] ?? null];
     if (spans.get(key) === null) return [];
@@ -79,7 +79,7 @@ function pageOf(sheet: Sheet, formatted: Format): Page {
 }
 
 /** Return the span of each merged cell, keyed by "row,column". Cells covered by a merge map to null. */
-function spansOf({ merges = [] }: Sheet, rows: number[], columns: number[]) {
+function getCellSpans({ merges = [] }: Sheet, rows: number[], columns: number[]) {
   const spans = new Map<string, Pick<Branch, "rowSpan" | "colSpan"> | null>();
   for (const { startRow, endRow, startCol, endCol } of merges.filter((one) => one.startRow < MAX_ROWS)) {
     const down = rows.filter((at) => at >= startRow && at <= endRow);
@@ -90,7 +90,7 @@ function spansOf({ merges = [] }: Sheet, rows: number[], columns: number[]) {
   return spans;
 }
 
-function upTo(count: number): number[] {
+function indexRange(count: number): number[] {
   return Array.from({ length: count }, (_, at) => at);
 }
 

@@ -1,8 +1,8 @@
 /** The PowerPoint reader, bundled as slides.js. */
 import type { Branch, Tree } from "../preview/tree.ts";
-import type { Page, Wording } from "./pages.ts";
-import { type Parts, type PictureAt, serve } from "./reader.ts";
-import { childOf, findAll, parseXml, type XmlElement } from "./xml.ts";
+import type { Page, ReaderLocale } from "./pages.ts";
+import { type ImageLookup, type Parts, serve } from "./reader.ts";
+import { findAll, findChild, parseXml, type XmlElement } from "./xml.ts";
 
 const MAX_BYTES = 30 << 20;
 
@@ -15,24 +15,24 @@ interface Part {
 interface Show {
   parts: Parts;
   equationMark: string;
-  pictureAt: PictureAt;
+  pictureAt: ImageLookup;
 }
 
-function readSlides(parts: Parts, { equationMark }: Wording, pictureAt: PictureAt): Page[] {
-  const show = partAt(parts, "ppt/presentation.xml")!;
+function readSlides(parts: Parts, { equationMark }: ReaderLocale, pictureAt: ImageLookup): Page[] {
+  const show = readPart(parts, "ppt/presentation.xml")!;
   // Only this list defines the slide order. The file names may be in a different order.
   const slides = findAll(show.root, "sldId").flatMap(({ attributes }) =>
-    partAt(parts, show.pathOf(attributes["r:id"])) ?? []
+    readPart(parts, show.pathOf(attributes["r:id"])) ?? []
   );
-  const isShown = ({ root }: Part) => !["0", "false"].includes(childOf(root, "sld")?.attributes.show ?? "");
+  const isShown = ({ root }: Part) => !["0", "false"].includes(findChild(root, "sld")?.attributes.show ?? "");
   const trees = slides.filter(isShown).map((slide): Branch => {
-    const found = treesOf(slide.root, slide, { parts, equationMark, pictureAt });
+    const found = toTrees(slide.root, slide, { parts, equationMark, pictureAt });
     return { tag: "section", children: [...found.filter(isTitle), ...found.filter((tree) => !isTitle(tree))] };
   });
   return [{ name: "", trees, isCut: false }];
 }
 
-function partAt(parts: Parts, path: string): Part | undefined {
+function readPart(parts: Parts, path: string): Part | undefined {
   const read = (name: string) => parts[name] && parseXml(new TextDecoder().decode(parts[name]));
   const [root, relations] = [read(path), read(path.replace(/[^/]*$/, "_rels/$&.rels"))];
   const targets = new Map(relations && findAll(relations, "Relationship").map(({ attributes: a }) => [a.Id, a.Target]));
@@ -47,20 +47,20 @@ function isTitle(tree: Tree): boolean {
 /** Return whether a shape is hidden. Its first child stores its name and the hidden flag. */
 function isHidden({ children }: XmlElement): boolean {
   const first = children.find((child) => typeof child !== "string");
-  return ["1", "true"].includes(childOf(first, "cNvPr")?.attributes.hidden ?? "");
+  return ["1", "true"].includes(findChild(first, "cNvPr")?.attributes.hidden ?? "");
 }
 
-function treesOf(element: XmlElement | string, part: Part, show: Show): Tree[] {
+function toTrees(element: XmlElement | string, part: Part, show: Show): Tree[] {
   if (typeof element === "string") return [];
   const { name, attributes } = element;
   if (name === "t") return element.children.filter((child) => typeof child === "string");
   if (name === "oMath") return [show.equationMark];
   if (name === "Fallback" || attributes.hMerge || attributes.vMerge || isHidden(element)) return [];
   if (name === "blip") return [show.pictureAt(part.pathOf(attributes["r:embed"]))];
-  const children = element.children.flatMap((child) => treesOf(child, part, show));
+  const children = element.children.flatMap((child) => toTrees(child, part, show));
   switch (name) {
     case "sp":
-      return ofShape(findAll(element, "ph")[0]?.attributes.type ?? "", children);
+      return shapeToTrees(findAll(element, "ph")[0]?.attributes.type ?? "", children);
     case "p":
       return children.length ? [{ tag: "p", children }] : [];
     case "br":
@@ -77,8 +77,8 @@ function treesOf(element: XmlElement | string, part: Part, show: Show): Tree[] {
         rowSpan: Number(attributes.rowSpan ?? 1),
       }];
     case "relIds": { // SmartArt stores its text in a separate file.
-      const diagram = partAt(show.parts, part.pathOf(attributes["r:dm"]));
-      return diagram ? treesOf(diagram.root, diagram, show) : [];
+      const diagram = readPart(show.parts, part.pathOf(attributes["r:dm"]));
+      return diagram ? toTrees(diagram.root, diagram, show) : [];
     }
     default:
       return children;
@@ -86,7 +86,7 @@ function treesOf(element: XmlElement | string, part: Part, show: Show): Tree[] {
 }
 
 /** Return a shape's content. `placeholder` is the shape's role in the slide layout. */
-function ofShape(placeholder: string, paragraphs: Tree[]): Tree[] {
+function shapeToTrees(placeholder: string, paragraphs: Tree[]): Tree[] {
   if (["sldNum", "dt", "ftr"].includes(placeholder)) return [];
   if (placeholder !== "title" && placeholder !== "ctrTitle") return paragraphs;
   return paragraphs.map((one) => typeof one === "string" || one.tag !== "p" ? one : { ...one, tag: "h2" });

@@ -29,7 +29,7 @@ export function parseXml(xml: string): XmlElement {
 }
 
 /** Return the descendant of `parent` at the given path of element names. */
-export function childOf(parent: XmlElement | undefined, ...path: string[]): XmlElement | undefined {
+export function findChild(parent: XmlElement | undefined, ...path: string[]): XmlElement | undefined {
   const step = (above: XmlElement | undefined, name: string) =>
     above?.children.find((child): child is XmlElement => typeof child !== "string" && child.name === name);
   return path.reduce(step, parent);

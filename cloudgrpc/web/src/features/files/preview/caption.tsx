@@ -5,13 +5,13 @@ import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import type { PhotoCaption } from "../../../lib/rpc_types.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
-import { type Entry, entryOf } from "../entries.ts";
+import { type Entry, toEntry } from "../entries.ts";
 
 // The server truncates captions to 2,000 bytes and names to 1,000, and a character can take three bytes.
-const MAX_TEXT_LETTERS = 660;
-const MAX_PEOPLE_LETTERS = 330;
+const MAX_CAPTION_CHARS = 660;
+const MAX_PEOPLE_CHARS = 330;
 
 interface PhotoDetails {
   caption: PhotoCaption | undefined;
@@ -25,7 +25,7 @@ export function usePhotoDetails(entry: Entry | undefined): PhotoDetails {
   const fileId = entry?.media && entry.kind !== "pdf" ? entry.id : "";
   const read = async () => fileId ? await call("FileService/GetPhotoDetails", { fileId }) : {};
   const { data: { caption, motions } = {}, reload } = useLoaded(read, fileId);
-  const motion = entry && motions ? entryOf(motions[0], entry.parent) : entry?.motions?.[0];
+  const motion = entry && motions ? toEntry(motions[0], entry.parent) : entry?.motions?.[0];
   return { caption, motion, reload };
 }
 
@@ -44,7 +44,7 @@ export function editCaption(caption: PhotoCaption): Promise<unknown> {
 }
 
 function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => void }): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const { text = "", people = [] } = caption;
   const names = people.join(", ");
   const save = (typed: Record<string, string>) =>
@@ -56,7 +56,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
       close();
     });
   return (
-    <form onSubmit={submitted(save)}>
+    <form onSubmit={submitHandler(save)}>
       <header>
         <h2>{t("Edit caption")}</h2>
       </header>
@@ -68,7 +68,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
             id="caption-text"
             name="text"
             rows={3}
-            maxLength={Math.max(MAX_TEXT_LETTERS, text.length)}
+            maxLength={Math.max(MAX_CAPTION_CHARS, text.length)}
             defaultValue={text}
           />
         </div>
@@ -78,7 +78,7 @@ function CaptionForm({ caption, close }: { caption: PhotoCaption; close: () => v
             class="input"
             id="caption-people"
             name="people"
-            maxLength={Math.max(MAX_PEOPLE_LETTERS, names.length)}
+            maxLength={Math.max(MAX_PEOPLE_CHARS, names.length)}
             defaultValue={names}
           />
           <FieldError id="caption-error" error={work.error} />

@@ -3,20 +3,20 @@ import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { countdown, moment, size, written } from "../../../lib/format.ts";
+import { countdown, formatDate, shortDateTime, size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { lossText } from "../../../lib/losses.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { address, go, pathTo } from "../../../lib/router.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { address, navigate, pathTo } from "../../../lib/router.ts";
 import { account, refreshStorage } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
-import { nameOf, refresh } from "../browse/listing.ts";
-import { addressOf, type Entry, type Media } from "../entries.ts";
+import { getFolderName, refresh } from "../browse/listing.ts";
+import { type Entry, entryUrl, type Media } from "../entries.ts";
 
 interface Props {
   entry: Entry;
@@ -34,23 +34,25 @@ export function Details({ children, ...props }: Props & { children: ComponentChi
     <aside ref={aside} aria-label={t("Details")}>
       <h2>{t("Details")}</h2>
       <dl class="facts">
-        {media && kind !== "pdf" && <Fact name={t("Date")}>{takenAt(media)}</Fact>}
-        {!!media?.width && kind !== "pdf" && <Fact name={t("Dimensions")}>{media.width} × {media.height}</Fact>}
+        {media && kind !== "pdf" && <DetailRow name={t("Date")}>{formatTakenAt(media)}</DetailRow>}
+        {!!media?.width && kind !== "pdf" && (
+          <DetailRow name={t("Dimensions")}>{media.width} × {media.height}</DetailRow>
+        )}
         {/* Translators: The duration of a video. */}
-        {!!media?.durationS && <Fact name={t("Duration")}>{countdown(Math.round(media.durationS))}</Fact>}
-        <Fact name={t("Size")}>{size(bytes)}</Fact>
-        <Fact name={t("Modified")}>{moment(modifiedAt)}</Fact>
+        {!!media?.durationS && <DetailRow name={t("Duration")}>{countdown(Math.round(media.durationS))}</DetailRow>}
+        <DetailRow name={t("Size")}>{size(bytes)}</DetailRow>
+        <DetailRow name={t("Modified")}>{shortDateTime(modifiedAt)}</DetailRow>
         {linkTarget && (
           // Translators: A label followed by the target of a symbolic link.
-          <Fact name={t("Link target")}>
+          <DetailRow name={t("Link target")}>
             <bdi>{withoutMarks(linkTarget)}</bdi>
-          </Fact>
+          </DetailRow>
         )}
-        <Fact name={t("Folder")}>
+        <DetailRow name={t("Folder")}>
           <Link href={pathTo(parent.names, parent.base)}>
-            <bdi>{withoutMarks(nameOf(parent))}</bdi>
+            <bdi>{withoutMarks(getFolderName(parent))}</bdi>
           </Link>
-        </Fact>
+        </DetailRow>
       </dl>
       {children}
       <h3>{t("Versions")}</h3>
@@ -59,7 +61,7 @@ export function Details({ children, ...props }: Props & { children: ComponentChi
   );
 }
 
-function Fact({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
+function DetailRow({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
   return (
     <>
       <dt>{name}</dt>
@@ -69,16 +71,16 @@ function Fact({ name, children }: { name: string; children: ComponentChildren })
 }
 
 /** Format the time a photo was taken, in the camera's local time: "15 March 2024 at 18:30". */
-export function takenAt(media: Media): string {
-  return written(new Date(`${media.takenAt}Z`), { dateStyle: "long", timeStyle: "short", timeZone: "UTC" });
+export function formatTakenAt(media: Media): string {
+  return formatDate(new Date(`${media.takenAt}Z`), { dateStyle: "long", timeStyle: "short", timeZone: "UTC" });
 }
 
 function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
   const { id: fileId, parent: { permission } } = entry;
   const loaded = useFresh(() => call("HistoryService/ListVersions", { fileId }), entry.version);
-  const work = useWork();
+  const work = useAsyncAction();
   const view = (version?: number) => {
-    go(addressOf(entry, back) + (version ? `&version=${version}` : ""), { replace: true });
+    navigate(entryUrl(entry, back) + (version ? `&version=${version}` : ""), { replace: true });
     scrollTo(0, 0);
   };
   const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string, ifMatch?: string) =>
@@ -93,7 +95,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       text: t("People who have access to this file through a link or share haven't seen this version before."),
       button: t("Restore and show"),
     };
-    if (isUnpublished && !await ask(question)) return;
+    if (isUnpublished && !await confirmAction(question)) return;
     change("RestoreVersion", n, t("Version {n} restored.", { n }));
   };
   const remove = async (n: number) => {
@@ -103,7 +105,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
       text: lossText([{ versions: 1, bytes: fileSize }]),
       button: t("Delete permanently"),
     };
-    if (await ask(question)) change("DeleteVersion", n, t("Version {n} deleted.", { n }), changeToken);
+    if (await confirmAction(question)) change("DeleteVersion", n, t("Version {n} deleted.", { n }), changeToken);
   };
   return (
     <Shown of={loaded}>
@@ -112,7 +114,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
           {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra, isUnpublished, madeByEmail }) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
-                <b>{moment(new Date(createdAt ?? 0))}</b>
+                <b>{shortDateTime(new Date(createdAt ?? 0))}</b>
                 <small>
                   {t("Version {n}", { n })} · {size(fileSize)}
                   {isNewest && ` · ${t("current")}`}

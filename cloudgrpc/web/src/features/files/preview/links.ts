@@ -1,21 +1,21 @@
 /** Decide which link and image targets are allowed in a document. */
 
-const OUTSIDE = ["http:", "https:", "mailto:"];
+const EXTERNAL_PROTOCOLS = ["http:", "https:", "mailto:"];
 
-export type Link = { outside: string } | { sibling: string } | undefined;
+export type LinkTarget = { outside: string } | { sibling: string } | undefined;
 
 /** Return an external URL or the name of a file in the same folder. Return undefined for any other target. */
-export function linkOf(url: string): Link {
+export function parseLink(url: string): LinkTarget {
   let parsed: URL;
   try {
     parsed = new URL(url);
   } catch {
-    return siblingOf(url);
+    return parseSiblingLink(url);
   }
-  return OUTSIDE.includes(parsed.protocol) ? { outside: parsed.href } : undefined;
+  return EXTERNAL_PROTOCOLS.includes(parsed.protocol) ? { outside: parsed.href } : undefined;
 }
 
-function siblingOf(url: string): Link {
+function parseSiblingLink(url: string): LinkTarget {
   const [path] = url.replace(/^\.\//, "").split(/[?#]/);
   if (!path || /[/\\]/.test(path)) return undefined;
   try {

@@ -1,20 +1,20 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { linkOf } from "./links.ts";
+import { parseLink } from "./links.ts";
 
-Deno.test("links lead to the web, to mail, and to files in the same folder", () => {
-  assertEquals(["https://a.example/b?c#d", "HTTP://a.example", "mailto:ngo@a.example"].map(linkOf), [
+Deno.test("links can point to websites, email addresses and files in the same folder", () => {
+  assertEquals(["https://a.example/b?c#d", "HTTP://a.example", "mailto:ngo@a.example"].map(parseLink), [
     { outside: "https://a.example/b?c#d" },
     { outside: "http://a.example/" },
     { outside: "mailto:ngo@a.example" },
   ]);
-  assertEquals(["Notes.md", "./Mont%20Cameroun.jpg#top", "100%.txt"].map(linkOf), [
+  assertEquals(["Notes.md", "./Mont%20Cameroun.jpg#top", "100%.txt"].map(parseLink), [
     { sibling: "Notes.md" },
     { sibling: "Mont Cameroun.jpg" },
     { sibling: "100%.txt" },
   ]);
 });
 
-Deno.test("links with scripts, to other schemes and to other places of this site lead nowhere", () => {
+Deno.test("links to scripts, other URL schemes and other paths on this site are blocked", () => {
   const urls = [
     "javascript:alert(1)",
     " java\nscript:alert(1)",
@@ -29,5 +29,5 @@ Deno.test("links with scripts, to other schemes and to other places of this site
     "#top",
     "",
   ];
-  assertEquals(urls.filter((url) => linkOf(url)), []);
+  assertEquals(urls.filter((url) => parseLink(url)), []);
 });

@@ -3,32 +3,32 @@ import { Lexer, type MarkedToken, type Token, type Tokens } from "marked";
 import type { Branch, Tag, Tree } from "./tree.ts";
 
 export function parseMarkdown(text: string): Tree[] {
-  return treesOf(new Lexer().lex(text));
+  return convertTokens(new Lexer().lex(text));
 }
 
-function treesOf(tokens: Token[]): Tree[] {
-  return tokens.flatMap((token) => treeOf(token as MarkedToken));
+function convertTokens(tokens: Token[]): Tree[] {
+  return tokens.flatMap((token) => convertToken(token as MarkedToken));
 }
 
-function treeOf(token: MarkedToken): Tree | Tree[] {
+function convertToken(token: MarkedToken): Tree | Tree[] {
   switch (token.type) {
     case "heading":
       // Headings move down one level, because the file name is the page's main heading.
-      return branch(`h${Math.min(token.depth + 1, 6)}` as Tag, token.tokens);
+      return createBranch(`h${Math.min(token.depth + 1, 6)}` as Tag, token.tokens);
     case "paragraph":
-      return branch("p", token.tokens);
+      return createBranch("p", token.tokens);
     case "blockquote":
-      return branch("blockquote", token.tokens);
+      return createBranch("blockquote", token.tokens);
     case "strong":
-      return branch("b", token.tokens);
+      return createBranch("b", token.tokens);
     case "em":
-      return branch("i", token.tokens);
+      return createBranch("i", token.tokens);
     case "del":
-      return branch("s", token.tokens);
+      return createBranch("s", token.tokens);
     case "link":
-      return { ...branch("a", token.tokens), url: token.autolink ? token.href : withoutReferences(token.href) };
+      return { ...createBranch("a", token.tokens), url: token.autolink ? token.href : decodeEntities(token.href) };
     case "image":
-      return { tag: "img", children: [withoutReferences(token.text)], url: withoutReferences(token.href) };
+      return { tag: "img", children: [decodeEntities(token.text)], url: decodeEntities(token.href) };
     case "code":
       return { tag: "pre", children: [token.text] };
     case "codespan":
@@ -37,15 +37,15 @@ function treeOf(token: MarkedToken): Tree | Tree[] {
     case "br":
       return { tag: token.type, children: [] };
     case "list":
-      return listOf(token);
+      return convertList(token);
     case "checkbox":
       return token.checked ? "☑ " : "☐ ";
     case "table":
-      return tableOf(token);
+      return convertTable(token);
     case "html":
-      return textOf(token);
+      return stripHtml(token);
     case "text":
-      return token.tokens ? treesOf(token.tokens) : withoutReferences(token.text);
+      return token.tokens ? convertTokens(token.tokens) : decodeEntities(token.text);
     case "escape":
       return token.text;
     default:
@@ -53,37 +53,37 @@ function treeOf(token: MarkedToken): Tree | Tree[] {
   }
 }
 
-function branch(tag: Tag, tokens: Token[]): Branch {
-  return { tag, children: treesOf(tokens) };
+function createBranch(tag: Tag, tokens: Token[]): Branch {
+  return { tag, children: convertTokens(tokens) };
 }
 
-function listOf({ ordered, start, items }: Tokens.List): Branch {
-  const children = items.map((item) => branch("li", item.tokens));
+function convertList({ ordered, start, items }: Tokens.List): Branch {
+  const children = items.map((item) => createBranch("li", item.tokens));
   return ordered ? { tag: "ol", children, start: Number(start) } : { tag: "ul", children };
 }
 
-function tableOf({ header, rows }: Tokens.Table): Branch {
-  const rowOf = (cells: Tokens.TableCell[]): Branch => ({ tag: "tr", children: cells.map(cellOf) });
+function convertTable({ header, rows }: Tokens.Table): Branch {
+  const rowOf = (cells: Tokens.TableCell[]): Branch => ({ tag: "tr", children: cells.map(convertCell) });
   return {
     tag: "table",
     children: [{ tag: "thead", children: [rowOf(header)] }, { tag: "tbody", children: rows.map(rowOf) }],
   };
 }
 
-function cellOf({ header, align, tokens }: Tokens.TableCell): Branch {
-  const cell = branch(header ? "th" : "td", tokens);
+function convertCell({ header, align, tokens }: Tokens.TableCell): Branch {
+  const cell = createBranch(header ? "th" : "td", tokens);
   return align === "center" || align === "right" ? { ...cell, align } : cell;
 }
 
 /** Strip the tags from HTML in Markdown, and treat what's between them as plain text. */
-function textOf({ text, block }: Tokens.HTML | Tokens.Tag): Tree[] {
+function stripHtml({ text, block }: Tokens.HTML | Tokens.Tag): Tree[] {
   if (/^<br\b/i.test(text)) return [{ tag: "br", children: [] }];
-  const plain = withoutReferences(text.replace(/<!--.*?(-->|$)|<\/?[a-z][^>]*>/gis, "")).trim();
+  const plain = decodeEntities(text.replace(/<!--.*?(-->|$)|<\/?[a-z][^>]*>/gis, "")).trim();
   if (!plain) return [];
   return [block ? { tag: "p", children: [plain] } : plain];
 }
 
-const NAMED: Record<string, string> = {
+const NAMED_ENTITIES: Record<string, string> = {
   ...{ amp: "&", lt: "<", gt: ">", quot: '"', apos: "'", nbsp: "\u00a0", copy: "©", reg: "®", trade: "™", hellip: "…" },
   ...{ mdash: "—", ndash: "–", lsquo: "‘", rsquo: "’", ldquo: "“", rdquo: "”", laquo: "«", raquo: "»", bull: "•" },
   ...{ middot: "·", times: "×", deg: "°", euro: "€", rarr: "→", larr: "←", oelig: "œ", OElig: "Œ" },
@@ -93,13 +93,13 @@ const ACCENTS: Record<string, string> = {
 };
 
 /** Decode character references, such as &eacute; and &#8364;. */
-function withoutReferences(text: string): string {
+function decodeEntities(text: string): string {
   return text.replace(
     /&(?:#(\d{1,7})|#x([\da-f]{1,6})|([a-z])([a-z]+)|(\w+));/gi,
     (all, decimal, hex, letter, accent) => {
       const code = decimal ? Number(decimal) : hex ? parseInt(hex, 16) : 0;
       if (code) return code <= 0x10ffff ? String.fromCodePoint(code) : "\ufffd";
-      return NAMED[letter + accent] ?? (ACCENTS[accent] ? (letter + ACCENTS[accent]).normalize("NFC") : all);
+      return NAMED_ENTITIES[letter + accent] ?? (ACCENTS[accent] ? (letter + ACCENTS[accent]).normalize("NFC") : all);
     },
   );
 }

@@ -3,60 +3,62 @@ import { parseMarkdown } from "./markdown.ts";
 import { TAGS, type Tree } from "./tree.ts";
 
 /** Format trees compactly, such as p(text b(text)). */
-function short(trees: Tree[]): string {
-  return trees.map((tree) => typeof tree === "string" ? tree : `${tree.tag}${tree.url ?? ""}(${short(tree.children)})`)
+function formatTrees(trees: Tree[]): string {
+  return trees.map((tree) =>
+    typeof tree === "string" ? tree : `${tree.tag}${tree.url ?? ""}(${formatTrees(tree.children)})`
+  )
     .join("");
 }
 
-function read(text: string): string {
-  return short(parseMarkdown(text));
+function parseAndFormat(text: string): string {
+  return formatTrees(parseMarkdown(text));
 }
 
-Deno.test("headings begin below the heading of the page", () => {
-  assertEquals(read("# A\n\n###### B"), "h2(A)h6(B)");
+Deno.test("headings start at h2, below the page heading", () => {
+  assertEquals(parseAndFormat("# A\n\n###### B"), "h2(A)h6(B)");
 });
 
-Deno.test("text keeps its emphasis, code and breaks", () => {
-  assertEquals(read("a **b** _c_ ~~d~~ `<e>&amp;`  \nf\\*"), "p(a b(b) i(c) s(d) code(<e>&amp;)br()f*)");
+Deno.test("inline formatting preserves emphasis, code and line breaks", () => {
+  assertEquals(parseAndFormat("a **b** _c_ ~~d~~ `<e>&amp;`  \nf\\*"), "p(a b(b) i(c) s(d) code(<e>&amp;)br()f*)");
 });
 
-Deno.test("lists nest, count and have tasks", () => {
-  assertEquals(read("- a\n  1. b\n- [x] c\n- [ ] d"), "ul(li(aol(li(b)))li(☑ c)li(☐ d))");
+Deno.test("lists support nesting, numbering and task items", () => {
+  assertEquals(parseAndFormat("- a\n  1. b\n- [x] c\n- [ ] d"), "ul(li(aol(li(b)))li(☑ c)li(☐ d))");
   assertEquals(parseMarkdown("3. a").map((tree) => (tree as { start: number }).start), [3]);
 });
 
-Deno.test("tables have heads and rows", () => {
-  assertEquals(read("|a|b|\n|-|-:|\n|1|2|"), "table(thead(tr(th(a)th(b)))tbody(tr(td(1)td(2))))");
+Deno.test("tables have a header and body rows", () => {
+  assertEquals(parseAndFormat("|a|b|\n|-|-:|\n|1|2|"), "table(thead(tr(th(a)th(b)))tbody(tr(td(1)td(2))))");
 });
 
-Deno.test("code stays as it is", () => {
-  assertEquals(read("```html\n<b>&lt;\n```\n\n> q"), "pre(<b>&lt;)blockquote(p(q))");
+Deno.test("code blocks are preserved verbatim", () => {
+  assertEquals(parseAndFormat("```html\n<b>&lt;\n```\n\n> q"), "pre(<b>&lt;)blockquote(p(q))");
 });
 
-Deno.test("links and pictures keep their address for whoever shows them", () => {
+Deno.test("links and images keep their URLs for the renderer", () => {
   assertEquals(
-    read("[a](https://b.example 'c') ![d](e.png) https://f.example"),
+    parseAndFormat("[a](https://b.example 'c') ![d](e.png) https://f.example"),
     [
       "p(ahttps://b.example(a) imge.png(d) ahttps://f.example(https://f.example))",
     ].join(),
   );
 });
 
-Deno.test("character references become letters", () => {
+Deno.test("HTML entities are decoded", () => {
   assertEquals(
-    read("caf&eacute; &amp; &#8364; &#x20AC; &laquo;x&raquo; &unknown; &ccedil;a"),
+    parseAndFormat("caf&eacute; &amp; &#8364; &#x20AC; &laquo;x&raquo; &unknown; &ccedil;a"),
     "p(café & € € «x» &unknown; ça)",
   );
 });
 
-Deno.test("HTML loses its tags, and its text stays text", () => {
-  assertEquals(read("a <b onclick=x>b</b><br>c"), "p(a bbr()c)");
-  assertEquals(read("<script>alert(1)</script>"), "p(alert(1))");
-  assertEquals(read("<!-- note -->\n\n<img src=x onerror=alert(1)>"), "");
-  assertEquals(read("a &lt;script&gt;"), "p(a <script>)");
+Deno.test("HTML tags are stripped, and their content is kept as plain text", () => {
+  assertEquals(parseAndFormat("a <b onclick=x>b</b><br>c"), "p(a bbr()c)");
+  assertEquals(parseAndFormat("<script>alert(1)</script>"), "p(alert(1))");
+  assertEquals(parseAndFormat("<!-- note -->\n\n<img src=x onerror=alert(1)>"), "");
+  assertEquals(parseAndFormat("a &lt;script&gt;"), "p(a <script>)");
 });
 
-Deno.test("only known tags come out, whatever goes in", () => {
+Deno.test("parser outputs only allowed tags for any input", () => {
   const parts = [
     "# ",
     "- ",

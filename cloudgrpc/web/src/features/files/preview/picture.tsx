@@ -4,11 +4,11 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
-import { orCached } from "../../../lib/offline.ts";
+import { cachedUrlIfOffline } from "../../../lib/offline.ts";
 import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { useThumbnail } from "../thumbnails/thumbnail.ts";
-import { isShownByBrowsers, isSmall } from "./views.ts";
-import { FIT, maxScaleOf, moved, type Point, type Sizes, zoomed } from "./zoom.ts";
+import { isBrowserSupported, isSmall } from "./views.ts";
+import { FIT, getMaxScale, panBy, type Point, type Sizes, zoomBy } from "./zoom.ts";
 
 interface Props {
   entry: Entry;
@@ -18,7 +18,7 @@ interface Props {
 }
 type Source = "thumbnail" | "preview" | "original";
 
-const SHARP_UP_TO = 1.5; // zooming beyond this scale loads the original
+const MAX_PREVIEW_SCALE = 1.5; // zooming beyond this scale loads the original
 
 export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   const [stage, frame] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
@@ -37,7 +37,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
   const hasThumbnail = !!media?.hasPreview && thumbnail !== "" && loaded.thumbnail !== false;
   const { width, height } = media?.width ? media : natural;
   const hasPreview = !!media?.hasPreview && loaded.preview !== false;
-  const isEnough = isSmall(entry) && (isShownByBrowsers(entry) || !hasPreview);
+  const isEnough = isSmall(entry) && (isBrowserSupported(entry) || !hasPreview);
   const wantsOriginal = (isAsked || isEnough) && loaded.original !== false;
   const sources = [
     hasThumbnail && !loaded.preview && !loaded.original && "thumbnail",
@@ -60,7 +60,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
       height: clientHeight,
       stageWidth,
       stageHeight,
-      maxScale: maxScaleOf(width, clientWidth),
+      maxScale: getMaxScale(width, clientWidth),
     };
   };
   const pointOf = ({ clientX, clientY }: MouseEvent): Point => {
@@ -68,8 +68,8 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
     return { x: clientX - left - width / 2, y: clientY - top - height / 2 };
   };
   const enlarge = (factor: number, at: Point) => {
-    if (zoom.scale * factor > SHARP_UP_TO && isShownByBrowsers(entry)) setAsked(true);
-    setZoom((last) => zoomed(last, factor, at, sizes()));
+    if (zoom.scale * factor > MAX_PREVIEW_SCALE && isBrowserSupported(entry)) setAsked(true);
+    setZoom((last) => zoomBy(last, factor, at, sizes()));
   };
   const down = (event: PointerEvent) => {
     if (event.button) return;
@@ -82,7 +82,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
     const other = [...fingers.values()].find((point) => point !== from);
     fingers.set(event.pointerId, to);
     if (other) enlarge(distance(to, other) / distance(from, other), other);
-    else setZoom((last) => moved(last, to.x - from.x, to.y - from.y, sizes()));
+    else setZoom((last) => panBy(last, to.x - from.x, to.y - from.y, sizes()));
   };
   const up = (event: PointerEvent) => fingers.delete(event.pointerId);
   const wheel = (event: WheelEvent) => {
@@ -92,7 +92,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
 
   const main = sources.findLast((source) => loaded[source]) ?? sources.at(-1);
   const backdrop = thumbnail && sources.includes("thumbnail") ? `url("${thumbnail}")` : "none";
-  const urls = { thumbnail, preview: pictureUrl(entry, "preview"), original: orCached(contentUrl(entry)) };
+  const urls = { thumbnail, preview: pictureUrl(entry, "preview"), original: cachedUrlIfOffline(contentUrl(entry)) };
   return (
     <>
       <div
@@ -127,7 +127,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
           ))}
         </div>
       </div>
-      {loaded.original === undefined && !isEnough && isShownByBrowsers(entry) && (
+      {loaded.original === undefined && !isEnough && isBrowserSupported(entry) && (
         <button
           type="button"
           class="button original"

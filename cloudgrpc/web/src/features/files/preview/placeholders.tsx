@@ -6,7 +6,7 @@ import { Icon, KindIcon } from "../../../ui/parts.tsx";
 import { download } from "../actions/download.ts";
 import { type Entry, pictureUrl } from "../entries.ts";
 
-export function WithIcon({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
+export function FilePlaceholder({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
   const [hasPreview, setPreview] = useState(entry.media?.hasPreview && entry.kind !== "picture");
   return (
     <div class="empty">
@@ -20,12 +20,12 @@ export function WithIcon({ entry, children }: { entry: Entry; children: Componen
 
 export function NoPreview({ entry, words }: { entry: Entry; words?: string }): JSX.Element {
   return (
-    <WithIcon entry={entry}>
+    <FilePlaceholder entry={entry}>
       <p>{words ?? t("This type of file can't be previewed. Download it instead.")}</p>
       <button type="button" class="button main" onClick={() => download([entry])}>
         <Icon name="download" />
         {t("Download")}
       </button>
-    </WithIcon>
+    </FilePlaceholder>
   );
 }

@@ -4,47 +4,47 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { address, closeFile, go, parse, pathTo } from "../../../lib/router.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { address, closeFile, navigate, parse, pathTo } from "../../../lib/router.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { siteName } from "../../../ui/brand.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
-import { remove } from "../actions/changes.ts";
+import { moveToTrash } from "../actions/changes.ts";
 import { download } from "../actions/download.ts";
-import { beginRenaming, favouriteOf, openOtherActions, sharingOf } from "../actions/offered.tsx";
-import { listing, reads, shown } from "../browse/listing.ts";
+import { getFavouriteAction, getSharingActions, openOtherActions, startRenaming } from "../actions/file_actions.tsx";
+import { listing, refreshCount, shownEntries } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
-import { monthOf, placeOf } from "../browse/timeline.ts";
-import { want } from "../browse/timeline_reading.ts";
-import { addressOf, editorAddress, type Entry, foundEntry, isChangeable, pictureUrl } from "../entries.ts";
+import { getMonthKey, getPhotoIndex } from "../browse/timeline.ts";
+import { loadVisibleRange } from "../browse/timeline_queries.ts";
+import { editorUrl, type Entry, entryUrl, fromFoundEntry, isChangeable, pictureUrl } from "../entries.ts";
 import { Caption, editCaption, usePhotoDetails } from "./caption.tsx";
 import { Content } from "./content.tsx";
-import { Details, takenAt } from "./details.tsx";
+import { Details, formatTakenAt } from "./details.tsx";
 import { useSwiping } from "./swiping.ts";
 import { isEditable, isSmall } from "./views.ts";
 
-const AROUND = 20; // number of photos to list on each side of the current photo
+const NEARBY_PHOTO_COUNT = 20; // number of photos to list on each side of the current photo
 /** Icons of the actions that have their own button on this page and are therefore left out of its menu. */
 const BUTTON_ICONS = ["download", "share", "star", "trash"];
 
 export function PreviewPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
   const { months, path } = listing.value;
-  const files = shown.value.filter(({ isFolder }) => !isFolder);
+  const files = shownEntries.value.filter(({ isFolder }) => !isFolder);
   const at = files.findIndex((file) => file.id === id);
-  const loaded = useLoaded(() => at < 0 ? read(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
+  const loaded = useLoaded(() => at < 0 ? fetchEntry(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
   const entry = at < 0 ? loaded.data : files[at];
   // Lists on the storage page don't use `listing`, so only the URL identifies them.
   const storageList = query.get("in")?.startsWith("/storage/") && query.get("in");
   const back = path || storageList || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
   const older = Number(query.get("version"));
   const viewed = entry && (older && older !== entry.version ? { ...entry, version: older, motions: undefined } : entry);
-  const numberOf = (index: number) => months ? placeOf(months, files[index]) : index;
+  const numberOf = (index: number) => months ? getPhotoIndex(months, files[index]) : index;
   /** The photo timeline is only partly loaded, so the next entry in the list may not be the next photo. */
   const neighbour = (by: number) =>
     at >= 0 && files[at + by] && numberOf(at + by) === numberOf(at) + by ? files[at + by] : undefined;
-  const show = (file?: Entry) => file && go(addressOf(file, back), { replace: true });
+  const show = (file?: Entry) => file && navigate(entryUrl(file, back), { replace: true });
   const [direction, setDirection] = useState(0);
   const step = (by: number) => {
     setDirection(by);
@@ -70,7 +70,7 @@ export function PreviewPage(): JSX.Element {
       const next = files.at(Math.min(last.current.at, files.length - 1));
       gone.current = { id, replacedBy: next?.id ?? "" };
       if (next) show(next);
-      else go(back, { replace: true });
+      else navigate(back, { replace: true });
     }
     last.current = { id, at };
     if (at >= 0) selection.value = { ...selection.value, current: id };
@@ -79,25 +79,29 @@ export function PreviewPage(): JSX.Element {
     // Redirect a URL that was copied from the owner's browser and so refers to the owner's folder.
     const { parent, parentId } = loaded.data ?? {};
     if (loaded.data && parent?.permission !== "own" && parse(query.get("in") ?? "/shared").place === "files") {
-      go(addressOf(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });
+      navigate(entryUrl(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });
     }
   }, [loaded.data]);
-  useEffect(() => void (loaded.data && loaded.reload()), [reads.value]);
-  useEffect(() => void (loaded.data && isError(loaded.error, "not_found") && go(back, { replace: true })), [
+  useEffect(() => void (loaded.data && loaded.reload()), [refreshCount.value]);
+  useEffect(() => void (loaded.data && isError(loaded.error, "not_found") && navigate(back, { replace: true })), [
     loaded.error,
   ]);
   useEffect(() => {
-    const month = entry && months?.find(({ key }) => key === monthOf(entry));
+    const month = entry && months?.find(({ key }) => key === getMonthKey(entry));
     if (!month) return;
     const skip = month.entries.findIndex((one) => one.id === id);
-    want({ month: month.key, from: skip - AROUND, to: (skip < 0 ? month.count : skip) + AROUND });
+    loadVisibleRange({
+      month: month.key,
+      from: skip - NEARBY_PHOTO_COUNT,
+      to: (skip < 0 ? month.count : skip) + NEARBY_PHOTO_COUNT,
+    });
   }, [entry?.id, months]);
   useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – ${siteName}`)));
   useKeys({
     ArrowLeft: () => step(-1),
     ArrowRight: () => step(1),
     Escape: () => closeFile(back),
-    ...entry && isChangeable(entry) && { F2: () => beginRenaming(entry), Delete: () => remove([entry]) },
+    ...entry && isChangeable(entry) && { F2: () => startRenaming(entry), Delete: () => moveToTrash([entry]) },
   });
 
   const close = (event: MouseEvent) => {
@@ -118,7 +122,7 @@ export function PreviewPage(): JSX.Element {
           <Icon name="back" class="turns" />
         </Link>
         <h1 title={entry?.name} aria-live="polite">
-          {isOfPhotos && entry?.media && <span>{takenAt(entry.media)}</span>}
+          {isOfPhotos && entry?.media && <span>{formatTakenAt(entry.media)}</span>}
           <FileName name={entry?.name ?? t("Details")} />
         </h1>
         {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: numberOf(at) + 1, all })}</span>}
@@ -152,7 +156,7 @@ export function PreviewPage(): JSX.Element {
         <Caption {...caption} />
         {neighbour(-1) && <IconButton icon="back" class="turn prev" name={t("Previous")} onClick={() => step(-1)} />}
         {neighbour(1) && <IconButton icon="next" class="turn after" name={t("Next")} onClick={() => step(1)} />}
-        {direction !== 0 && <Ahead entry={neighbour(direction)} />}
+        {direction !== 0 && <PrefetchPreview entry={neighbour(direction)} />}
       </main>
       {entry && viewed && (
         <Details
@@ -187,17 +191,17 @@ interface ToolsProps {
 
 /** Toolbar with the most common actions for the current file. On phones it's at the bottom of the screen. */
 function Tools({ entry, isNewest, toggleLive }: ToolsProps): JSX.Element {
-  const [share] = sharingOf([entry]);
+  const [share] = getSharingActions([entry]);
   const showDetails = () =>
     scrollY ? scrollTo(0, 0) : document.querySelector("aside")?.scrollIntoView({ block: "end" });
   const tools = [
     isNewest && isEditable(entry) &&
-    { icon: "rename", text: t("Edit"), run: () => go(editorAddress(entry.id, listing.value.path)) },
+    { icon: "rename", text: t("Edit"), run: () => navigate(editorUrl(entry.id, listing.value.path)) },
     isNewest && toggleLive && { icon: "play", text: t("Live"), run: toggleLive },
     share && { ...share, text: share.short ?? share.text },
-    { ...favouriteOf([entry]), text: t("Favourite") },
+    { ...getFavouriteAction([entry]), text: t("Favourite") },
     { icon: "info", text: t("Details"), run: showDetails },
-    isChangeable(entry) && { icon: "trash", text: t("Delete"), run: () => remove([entry]) },
+    isChangeable(entry) && { icon: "trash", text: t("Delete"), run: () => moveToTrash([entry]) },
   ];
   return (
     <div class="tools">
@@ -219,16 +223,16 @@ function Tools({ entry, isNewest, toggleLive }: ToolsProps): JSX.Element {
 }
 
 /** Prefetch the next picture's preview while the user steps through pictures, unless data saver is on. */
-function Ahead({ entry }: { entry: Entry | undefined }): JSX.Element | null {
+function PrefetchPreview({ entry }: { entry: Entry | undefined }): JSX.Element | null {
   const savesData = (navigator as { connection?: { saveData: boolean } }).connection?.saveData;
   if (savesData || !entry?.media?.hasPreview || isSmall(entry)) return null;
   return <img key={entry.id} hidden alt="" fetchPriority="low" src={pictureUrl(entry, "preview")} />;
 }
 
 /** Fetch a file that isn't in any listing, because it was shared on its own or its URL was opened directly. */
-async function read(id: string): Promise<Entry> {
+async function fetchEntry(id: string): Promise<Entry> {
   const found = await call("FileService/ResolvePath", { folderId: id });
-  return foundEntry(found);
+  return fromFoundEntry(found);
 }
 
 function useKeys(keys: Record<string, () => unknown>): void {

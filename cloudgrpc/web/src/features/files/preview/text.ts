@@ -1,10 +1,10 @@
 /** Decode text files in various encodings, and encode them again in their original format. */
 
 /** Maximum amount of text to display, and the size limit for editing. */
-export const TEXT_BYTES = 256 << 10;
+export const MAX_TEXT_BYTES = 256 << 10;
 
 /** A text file's encoding and line endings. */
-export interface TextForm {
+export interface TextFormat {
   encoding: string;
   /** Whether the file starts with a byte order mark. */
   hasMark: boolean;
@@ -15,12 +15,12 @@ export interface TextForm {
 }
 
 const NEWLINES = /\r\n?|\n/g;
-const NAMED = /(?:charset|encoding|coding)\s*[=:]\s*["']?([\w-]+)/i;
+const ENCODING_DECLARATION = /(?:charset|encoding|coding)\s*[=:]\s*["']?([\w-]+)/i;
 /** Number of leading bytes to inspect when detecting the encoding. */
 const HEAD_BYTES = 1024;
 /** Control characters that don't occur in text. Escape (27) is excluded because coloured logs contain it. */
 // deno-lint-ignore no-control-regex
-const CONTROLS = /[\x00-\x06\x0e-\x1a\x1c-\x1f]/g;
+const CONTROL_CHARACTERS = /[\x00-\x06\x0e-\x1a\x1c-\x1f]/g;
 
 /**
  * Decode a file, or return undefined if it isn't text. Set `isCut` if `bytes` is only the start of the file.
@@ -36,33 +36,33 @@ export function decode(bytes: Uint8Array, isCut = false): string | undefined {
  * Decode a whole file and detect its format. `isWritable` means that re-encoding gives the original bytes, apart from
  * any mixed line endings.
  */
-export function textFileOf(bytes: Uint8Array): { text: string; form: TextForm; isWritable: boolean } | undefined {
+export function decodeTextFile(bytes: Uint8Array): { text: string; form: TextFormat; isWritable: boolean } | undefined {
   const found = decodeRaw(bytes, false);
   if (!found) return;
   const { raw, encoding } = found;
   const endings = raw.match(NEWLINES) ?? [];
   const count = (ending: string) => endings.filter((one) => one === ending).length;
   const [newline] = ["\n", "\r\n", "\r"].sort((a, b) => count(b) - count(a));
-  const form = { encoding, hasMark: !!encodingByMark(bytes), newline, isMixed: count(newline) < endings.length };
+  const form = { encoding, hasMark: !!detectEncodingFromBom(bytes), newline, isMixed: count(newline) < endings.length };
   const again = encodeRaw(raw, form);
   const isWritable = again?.length === bytes.length && again.every((byte, at) => byte === bytes[at]);
   return { text: raw.replace(NEWLINES, "\n"), form, isWritable };
 }
 
 /** Encode text, or return undefined if the encoding can't represent one of its characters. */
-export function encode(text: string, form: TextForm): Uint8Array<ArrayBuffer> | undefined {
+export function encode(text: string, form: TextFormat): Uint8Array<ArrayBuffer> | undefined {
   return encodeRaw(text.replace(NEWLINES, form.newline), form);
 }
 
 function decodeRaw(bytes: Uint8Array, isCut: boolean): { raw: string; encoding: string } | undefined {
-  const marked = encodingByMark(bytes) ?? encodingByZeros(bytes);
+  const marked = detectEncodingFromBom(bytes) ?? detectUtf16(bytes);
   const utf8 = marked ? undefined : readUtf8(bytes, isCut);
-  const encoding = marked ?? (utf8 === undefined ? named(bytes) ?? "windows-1252" : "utf-8");
+  const encoding = marked ?? (utf8 === undefined ? findDeclaredEncoding(bytes) ?? "windows-1252" : "utf-8");
   const raw = utf8 ?? new TextDecoder(encoding).decode(bytes);
   return isBinary(raw) ? undefined : { raw, encoding };
 }
 
-function encodeRaw(raw: string, { encoding, hasMark }: TextForm): Uint8Array<ArrayBuffer> | undefined {
+function encodeRaw(raw: string, { encoding, hasMark }: TextFormat): Uint8Array<ArrayBuffer> | undefined {
   const text = hasMark ? `\ufeff${raw}` : raw;
   if (encoding === "utf-8") return new TextEncoder().encode(text);
   if (encoding.startsWith("utf-16")) {
@@ -78,14 +78,14 @@ function encodeRaw(raw: string, { encoding, hasMark }: TextForm): Uint8Array<Arr
   return bytes.includes(-1) ? undefined : Uint8Array.from(bytes);
 }
 
-function encodingByMark([a, b, c]: Uint8Array): string | undefined {
+function detectEncodingFromBom([a, b, c]: Uint8Array): string | undefined {
   if (a === 0xff && b === 0xfe) return "utf-16le";
   if (a === 0xfe && b === 0xff) return "utf-16be";
   return a === 0xef && b === 0xbb && c === 0xbf ? "utf-8" : undefined;
 }
 
 /** Detect UTF-16 without a byte order mark: in Western text, every second byte is zero. */
-function encodingByZeros(bytes: Uint8Array): string | undefined {
+function detectUtf16(bytes: Uint8Array): string | undefined {
   const head = bytes.subarray(0, HEAD_BYTES);
   const zeros = [0, 0];
   head.forEach((byte, at) => zeros[at % 2] += byte ? 0 : 1);
@@ -103,8 +103,8 @@ function readUtf8(bytes: Uint8Array, isCut: boolean): string | undefined {
   }
 }
 
-function named(bytes: Uint8Array): string | undefined {
-  const label = NAMED.exec(new TextDecoder("windows-1252").decode(bytes.subarray(0, HEAD_BYTES)))?.[1];
+function findDeclaredEncoding(bytes: Uint8Array): string | undefined {
+  const label = ENCODING_DECLARATION.exec(new TextDecoder("windows-1252").decode(bytes.subarray(0, HEAD_BYTES)))?.[1];
   try {
     return label && new TextDecoder(label).encoding;
   } catch {
@@ -113,5 +113,5 @@ function named(bytes: Uint8Array): string | undefined {
 }
 
 function isBinary(text: string): boolean {
-  return (text.match(CONTROLS)?.length ?? 0) > text.length / 1000;
+  return (text.match(CONTROL_CHARACTERS)?.length ?? 0) > text.length / 1000;
 }

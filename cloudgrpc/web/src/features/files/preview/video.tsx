@@ -7,8 +7,8 @@ import { type CopyState, switchSource, watchCopy } from "../../../lib/video_copi
 import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { NoPreview } from "./placeholders.tsx";
 
-const WAITING = msg("We're preparing a smaller version that plays on any phone and on slow connections.");
-const UNPLAYABLE = msg("Your browser can't play this video. Download it and open it in a video player.");
+const PREPARING_MESSAGE = msg("We're preparing a smaller version that plays on any phone and on slow connections.");
+const UNPLAYABLE_MESSAGE = msg("Your browser can't play this video. Download it and open it in a video player.");
 
 interface Props {
   entry: Entry;
@@ -30,7 +30,9 @@ export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | nul
   const src = state && sources.find((one) => !failed.includes(one));
   useLayoutEffect(() => void (src && switchSource(player.current!, src)), [src]);
   if (!state) return null;
-  if (!src) return <NoPreview entry={entry} words={translate(state === "waiting" ? WAITING : UNPLAYABLE)} />;
+  if (!src) {
+    return <NoPreview entry={entry} words={translate(state === "waiting" ? PREPARING_MESSAGE : UNPLAYABLE_MESSAGE)} />;
+  }
 
   const fail = () => setFailed((last) => [...last, src]);
   const poster = entry.media?.hasPreview ? pictureUrl(entry, "preview") : undefined;
@@ -50,7 +52,7 @@ export function Video({ entry, isReadable, onPlayed }: Props): JSX.Element | nul
         // A browser that doesn't support the video codec would play only the audio.
         onLoadedMetadata={({ currentTarget }) => entry.media?.width && !currentTarget.videoWidth && fail()}
       />
-      {state === "waiting" && <p class="original over" role="status">{translate(WAITING)}</p>}
+      {state === "waiting" && <p class="original over" role="status">{translate(PREPARING_MESSAGE)}</p>}
       {src === copy && !failed.length && (
         <button
           type="button"

@@ -7,7 +7,7 @@ export type View = "picture" | "video" | "audio" | "pdf" | "markdown" | "text" |
 
 const SMALL_BYTES = 150_000;
 /** SVG and HTML are displayed as text so that their scripts never run. */
-const ACTIVE = /\.(svgz?|x?html?|xht)$|image\/svg|text\/html|xhtml/i;
+const SCRIPTABLE_FORMATS = /\.(svgz?|x?html?|xht)$|image\/svg|text\/html|xhtml/i;
 const MARKDOWN = /\.(md|markdown|mdown|mkd)$/i;
 const OFFICE: [Reader, RegExp][] = [
   ["word", /\.do(c|[ct][xm])$/i],
@@ -15,24 +15,24 @@ const OFFICE: [Reader, RegExp][] = [
   ["slides", /\.(pp[st][xm]?|pot[xm])$/i],
 ];
 /** Formats that browsers can't display and that aren't worth checking for text content. */
-const BINARY =
+const BINARY_EXTENSIONS =
   /\.(odt|rtf|odp|epub|xlsb|ods|exe|msi|apk|dmg|iso|img|bin|dll|so|class|jar|pyc|db|sqlite3?|ttf|otf|woff2?|psd|ai|indd)$/i;
 
 /** Return the view for a file. For unknown types, "text" is a guess that text.ts checks against the content. */
-export function viewOf({ name, mime, kind }: Pick<Entry, "name" | "mime" | "kind">): View {
-  if (ACTIVE.test(name) || ACTIVE.test(mime)) return "text";
+export function chooseView({ name, mime, kind }: Pick<Entry, "name" | "mime" | "kind">): View {
+  if (SCRIPTABLE_FORMATS.test(name) || SCRIPTABLE_FORMATS.test(mime)) return "text";
   if (kind === "picture" || kind === "video" || kind === "audio" || kind === "pdf") return kind;
   if (MARKDOWN.test(name) || mime === "text/markdown") return "markdown";
   const reader = OFFICE.find(([, names]) => names.test(name))?.[0];
-  return reader ?? (kind === "archive" || BINARY.test(name) ? "none" : "text");
+  return reader ?? (kind === "archive" || BINARY_EXTENSIONS.test(name) ? "none" : "text");
 }
 
-export function isOldOffice({ name }: Pick<Entry, "name">): boolean {
+export function isLegacyOffice({ name }: Pick<Entry, "name">): boolean {
   return /\.(doc|xls|ppt|pps)$/i.test(name);
 }
 
 export function isText(file: Pick<Entry, "name" | "mime" | "kind">): boolean {
-  return ["text", "markdown"].includes(viewOf(file));
+  return ["text", "markdown"].includes(chooseView(file));
 }
 
 /** Whether to offer the editor. The editor checks the size and content itself, and explains any problem. */
@@ -46,6 +46,6 @@ export function isSmall({ size }: Pick<Entry, "size">): boolean {
 }
 
 /** Whether the original picture is worth fetching. Few browsers can display HEIC, HEIF or TIFF. */
-export function isShownByBrowsers({ name, mime }: Pick<Entry, "name" | "mime">): boolean {
+export function isBrowserSupported({ name, mime }: Pick<Entry, "name" | "mime">): boolean {
   return !/[./](hei[cf]|tiff?)$/i.test(name) && !/hei[cf]|tiff/.test(mime);
 }

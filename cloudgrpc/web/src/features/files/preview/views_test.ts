@@ -1,22 +1,22 @@
-import { kindOf } from "../../../lib/kinds.ts";
+import { fileKind } from "../../../lib/kinds.ts";
 import { assertEquals } from "../../../lib/testing.ts";
-import { viewOf } from "./views.ts";
+import { chooseView } from "./views.ts";
 
-function viewsOf(files: Record<string, string>): string[] {
-  return Object.entries(files).map(([name, mime]) => viewOf({ name, mime, kind: kindOf(name, mime) }));
+function chooseViews(files: Record<string, string>): string[] {
+  return Object.entries(files).map(([name, mime]) => chooseView({ name, mime, kind: fileKind(name, mime) }));
 }
 
-Deno.test("what browsers can show has a view of its own", () => {
+Deno.test("preview uses a dedicated viewer for images, video, audio, PDF and Markdown", () => {
   const files = { "a.JPG": "", "b": "video/mp4", "c.mp3": "", "d.pdf": "", "Notes.md": "", "e": "text/markdown" };
-  assertEquals(viewsOf(files), ["picture", "video", "audio", "pdf", "markdown", "markdown"]);
+  assertEquals(chooseViews(files), ["picture", "video", "audio", "pdf", "markdown", "markdown"]);
 });
 
-Deno.test("code, tables and files of unknown kinds are looked at as text", () => {
+Deno.test("preview shows code, CSV and unknown file types as text", () => {
   const files = { "a.py": "", "b.csv": "text/csv", "Makefile": "", ".env": "", "c": "application/octet-stream" };
-  assertEquals(viewsOf(files), ["text", "text", "text", "text", "text"]);
+  assertEquals(chooseViews(files), ["text", "text", "text", "text", "text"]);
 });
 
-Deno.test("files that may contain scripts are text, whatever their name or type says", () => {
+Deno.test("preview shows files that may contain scripts as text, regardless of name or type", () => {
   const files = {
     "a.svg": "image/svg+xml",
     "b.html": "",
@@ -24,10 +24,10 @@ Deno.test("files that may contain scripts are text, whatever their name or type 
     "d.SVG": "image/png",
     "e": "text/html",
   };
-  assertEquals(viewsOf(files), ["text", "text", "text", "text", "text"]);
+  assertEquals(chooseViews(files), ["text", "text", "text", "text", "text"]);
 });
 
-Deno.test("Office files have a reader, and archives and programs no view", () => {
-  assertEquals(viewsOf({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), ["none", "word", "none", "none"]);
-  assertEquals(viewsOf({ "a.XLSM": "", "b.ppsx": "application/zip", "c.pot": "" }), ["sheets", "slides", "text"]);
+Deno.test("preview supports Office files, but not archives or executables", () => {
+  assertEquals(chooseViews({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), ["none", "word", "none", "none"]);
+  assertEquals(chooseViews({ "a.XLSM": "", "b.ppsx": "application/zip", "c.pot": "" }), ["sheets", "slides", "text"]);
 });

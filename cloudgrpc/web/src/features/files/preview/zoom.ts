@@ -23,18 +23,21 @@ export interface Sizes {
 export const FIT: Zoom = { scale: 1, x: 0, y: 0 };
 
 /** Zoom by `factor`, keeping `point` (relative to the stage's centre) fixed. */
-export function zoomed(zoom: Zoom, factor: number, point: Point, sizes: Sizes): Zoom {
+export function zoomBy(zoom: Zoom, factor: number, point: Point, sizes: Sizes): Zoom {
   const scale = Math.min(Math.max(zoom.scale * factor, 1), sizes.maxScale);
   const ratio = scale / zoom.scale;
-  return within({ scale, x: point.x - (point.x - zoom.x) * ratio, y: point.y - (point.y - zoom.y) * ratio }, sizes);
+  return clampToStage(
+    { scale, x: point.x - (point.x - zoom.x) * ratio, y: point.y - (point.y - zoom.y) * ratio },
+    sizes,
+  );
 }
 
-export function moved(zoom: Zoom, x: number, y: number, sizes: Sizes): Zoom {
-  return within({ scale: zoom.scale, x: zoom.x + x, y: zoom.y + y }, sizes);
+export function panBy(zoom: Zoom, x: number, y: number, sizes: Sizes): Zoom {
+  return clampToStage({ scale: zoom.scale, x: zoom.x + x, y: zoom.y + y }, sizes);
 }
 
 /** Limit panning so that the picture covers the stage, or is centred along an axis where it's smaller. */
-function within({ scale, x, y }: Zoom, { width, height, stageWidth, stageHeight }: Sizes): Zoom {
+function clampToStage({ scale, x, y }: Zoom, { width, height, stageWidth, stageHeight }: Sizes): Zoom {
   return { scale, x: clamp(x, (width * scale - stageWidth) / 2), y: clamp(y, (height * scale - stageHeight) / 2) };
 }
 
@@ -43,6 +46,6 @@ function clamp(value: number, max: number): number {
 }
 
 /** Return the maximum useful scale: enough for twice the picture's natural size, and at least 4. */
-export function maxScaleOf(naturalWidth: number, width: number): number {
+export function getMaxScale(naturalWidth: number, width: number): number {
   return Math.max(4, 2 * naturalWidth / Math.max(width, 1));
 }

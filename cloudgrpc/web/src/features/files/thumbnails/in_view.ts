@@ -5,9 +5,9 @@ import { useEffect, useState } from "preact/hooks";
 const LINGER_MS = 120; // don't load pictures that are only scrolled past
 
 // Preload margin, kept small because thumbnails use data.
-const AHEAD = "100px 0px";
+const PRELOAD_MARGIN = "100px 0px";
 
-const reporters = new WeakMap<Element, () => void>();
+const callbacks = new WeakMap<Element, () => void>();
 const lastChanges = new WeakMap<Element, IntersectionObserverEntry>();
 let observer: IntersectionObserver | undefined;
 
@@ -16,12 +16,12 @@ export function useWasInView(ref: RefObject<Element | null>): boolean {
   useEffect(() => {
     if (wasInView) return;
     const element = ref.current!;
-    reporters.set(element, () => setWasInView(true));
-    observer ??= new IntersectionObserver(reportLingering, { rootMargin: AHEAD });
+    callbacks.set(element, () => setWasInView(true));
+    observer ??= new IntersectionObserver(reportLingering, { rootMargin: PRELOAD_MARGIN });
     observer.observe(element);
     return () => {
       observer!.unobserve(element);
-      reporters.delete(element);
+      callbacks.delete(element);
     };
   }, [wasInView]);
   return wasInView;
@@ -31,7 +31,7 @@ function reportLingering(changes: IntersectionObserverEntry[]): void {
   for (const change of changes) lastChanges.set(change.target, change);
   setTimeout(() => {
     for (const change of changes) {
-      if (change.isIntersecting && lastChanges.get(change.target) === change) reporters.get(change.target)?.();
+      if (change.isIntersecting && lastChanges.get(change.target) === change) callbacks.get(change.target)?.();
     }
   }, LINGER_MS);
 }

@@ -4,14 +4,14 @@
  * A thumbnail's name is "ID.VERSION". Thumbnails are looked up in memory, then in the browser's HTTP cache, and only
  * then fetched from the gateway. They are displayed using object URLs.
  */
-import { keptBatches, noteBatch } from "./kept_batches.ts";
-import { recordsOf } from "./records.ts";
+import { findCachedBatches, recordBatch } from "./cache_index.ts";
+import { readRecords } from "./records.ts";
 
 // The gateway's limit on thumbnails per request.
-const MAX_BATCH = 32;
+const MAX_BATCH_SIZE = 32;
 
 // Batching delay. All tiles on a screen request their thumbnails within this time.
-const GATHER_MS = 20;
+const BATCH_DELAY_MS = 20;
 
 // Number of thumbnails cached in memory (at most 4.5 MB). A displayed image survives the revocation of its object URL.
 const MAX_IN_MEMORY = 500;
@@ -20,7 +20,7 @@ const MAX_IN_MEMORY = 500;
 const urls = new Map<string, string>();
 /** Callbacks waiting for each thumbnail. */
 const waiting = new Map<string, ((url: string) => void)[]>();
-let gathered: string[] = [];
+let queuedNames: string[] = [];
 
 export function inMemory(name: string): string | undefined {
   const url = urls.get(name);
@@ -39,26 +39,26 @@ export function load(name: string, isOnline: boolean): Promise<string> {
     const callers = waiting.get(name);
     if (callers) return callers.push(resolve);
     waiting.set(name, [resolve]);
-    if (!gathered.length) setTimeout(() => loadGathered(isOnline), GATHER_MS);
-    gathered.push(name);
+    if (!queuedNames.length) setTimeout(() => loadQueued(isOnline), BATCH_DELAY_MS);
+    queuedNames.push(name);
   });
 }
 
-async function loadGathered(isOnline: boolean): Promise<void> {
-  const missing = new Set(gathered);
-  gathered = [];
-  const kept = await keptBatches([...missing], { mayBeStale: !isOnline });
-  await Promise.all(kept.map((address) => readKept(address, missing)));
+async function loadQueued(isOnline: boolean): Promise<void> {
+  const missing = new Set(queuedNames);
+  queuedNames = [];
+  const kept = await findCachedBatches([...missing], { mayBeStale: !isOnline });
+  await Promise.all(kept.map((address) => readFromHttpCache(address, missing)));
 
   const names = [...missing];
-  while (names.length) download(names.splice(0, MAX_BATCH));
+  while (names.length) download(names.splice(0, MAX_BATCH_SIZE));
 }
 
 /** Load any `missing` thumbnails from a response in the HTTP cache, without using the network. */
-async function readKept(address: string, missing: Set<string>): Promise<void> {
+async function readFromHttpCache(address: string, missing: Set<string>): Promise<void> {
   try {
     const response = await fetch(address, { cache: "only-if-cached", mode: "same-origin" });
-    for await (const { name, picture, isFinal } of recordsOf(response)) {
+    for await (const { name, picture, isFinal } of readRecords(response)) {
       if (isFinal && missing.delete(name)) settle(name, picture);
     }
   } catch {
@@ -70,9 +70,9 @@ async function download(names: string[]): Promise<void> {
   const missing = new Set(names);
   try {
     // Bypass the cache: it may have a response for the same names, containing the errors that we're retrying.
-    const response = await fetch(addressOf(names), { cache: "reload" });
-    if (response.ok) noteBatch(addressOf(names), names);
-    for await (const { name, picture } of recordsOf(response)) {
+    const response = await fetch(getBatchUrl(names), { cache: "reload" });
+    if (response.ok) recordBatch(getBatchUrl(names), names);
+    for await (const { name, picture } of readRecords(response)) {
       if (missing.delete(name)) settle(name, picture);
     }
   } catch {
@@ -81,18 +81,18 @@ async function download(names: string[]): Promise<void> {
   for (const name of missing) settle(name);
 }
 
-function addressOf(names: string[]): string {
+function getBatchUrl(names: string[]): string {
   return `/thumbnails?${names.map((name) => `id=${name}`).join("&")}`;
 }
 
 /** Resolve all pending requests for a thumbnail. */
 function settle(name: string, picture?: Uint8Array<ArrayBuffer>): void {
-  const url = picture?.length ? remember(name, picture) : "";
+  const url = picture?.length ? cacheInMemory(name, picture) : "";
   for (const resolve of waiting.get(name) ?? []) resolve(url);
   waiting.delete(name);
 }
 
-function remember(name: string, picture: Uint8Array<ArrayBuffer>): string {
+function cacheInMemory(name: string, picture: Uint8Array<ArrayBuffer>): string {
   const url = URL.createObjectURL(new Blob([picture], { type: "image/jpeg" }));
   urls.set(name, url);
   if (urls.size > MAX_IN_MEMORY) {

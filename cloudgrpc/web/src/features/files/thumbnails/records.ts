@@ -11,12 +11,12 @@ export interface ThumbnailRecord {
 const NEWLINE = 10;
 
 /** Yield each record as soon as it's complete. An error response yields nothing. */
-export async function* recordsOf(response: Response): AsyncGenerator<ThumbnailRecord> {
+export async function* readRecords(response: Response): AsyncGenerator<ThumbnailRecord> {
   if (!response.ok) return;
   const reader = response.body!.getReader();
   let unread = new Uint8Array();
   for (let piece = await reader.read(); !piece.done; piece = await reader.read()) {
-    unread = joined(unread, piece.value);
+    unread = concatBytes(unread, piece.value);
     while (unread.includes(NEWLINE)) {
       const start = unread.indexOf(NEWLINE) + 1;
       const head = JSON.parse(new TextDecoder().decode(unread.subarray(0, start)));
@@ -28,7 +28,7 @@ export async function* recordsOf(response: Response): AsyncGenerator<ThumbnailRe
   }
 }
 
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
+function concatBytes(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
   const both = new Uint8Array(first.length + second.length);
   both.set(first);
   both.set(second, first.length);

@@ -2,11 +2,11 @@
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { size, when } from "../../../lib/format.ts";
+import { shortDate, size } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { refreshStorage, storage } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Icon } from "../../../ui/parts.tsx";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
@@ -14,12 +14,12 @@ import { showRewind } from "./rewind.tsx";
 const MARGIN_MS = 60_000; // a device may add files before its first deletion or overwrite
 
 export function MassChangePage(): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const answer = (action: () => Promise<unknown>) => () =>
     work.run(() => action().catch((error) => toast(errorText(error))).then(refreshStorage));
   const notes = storage.value?.massDeletions.map(({ keyId, device = "", since = "", totalBytes, ...counts }) => {
     const [deleted, overwritten] = [Number(counts.entries ?? 0), Number(counts.overwritten ?? 0)];
-    const facts = { device, size: size(totalBytes), time: when(since) };
+    const facts = { device, size: size(totalBytes), time: shortDate(since) };
     const rewind = () => showRewind("", "", Date.parse(since) - MARGIN_MS);
     const dismiss = answer(() => call("HistoryService/DismissMassChange", { keyId }));
     return (

@@ -3,13 +3,13 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { type Answers, call, isError } from "../../../lib/api.ts";
 import { errorText, isGatewayError } from "../../../lib/errors.ts";
-import { localInput, size, when } from "../../../lib/format.ts";
+import { localInput, shortDate, size } from "../../../lib/format.ts";
 import { msg, plural, t, translate } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { refreshStorage, serverNow } from "../../../lib/session.ts";
-import { Waiting } from "../../../ui/answers.tsx";
+import { Waiting } from "../../../ui/loading_states.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
 import { refresh } from "../browse/listing.ts";
 import { resultText } from "./rewind_result.ts";
@@ -36,7 +36,7 @@ const HEADINGS = {
 } as const;
 
 /** The actions that change something. The others leave the file as it is. */
-const CHANGING: Action[] = ["trashed", "reverted", "restored", "moved"];
+const MODIFYING_ACTIONS: Action[] = ["trashed", "reverted", "restored", "moved"];
 
 /** Open the rewind dialog for a folder, or by default for all files. Only the mass change warning suggests a time. */
 export function showRewind(folderId = "", name = "", suggestedMs?: number): Promise<unknown> {
@@ -50,7 +50,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const [trashPhotos, setTrashPhotos] = useState(false);
   const [left, setLeft] = useState(0);
   const [outdatedCount, setOutdatedCount] = useState(0);
-  const work = useWork();
+  const work = useAsyncAction();
 
   const isChosen = isUndo || typed !== "";
   const load = () => {
@@ -61,7 +61,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const loaded = useLoaded(load, [isUndo, typed, reveal, trashPhotos, outdatedCount].join());
   const preview = isChosen ? loaded.data : undefined;
   const lastRewoundAt = loaded.data?.lastRewoundAt;
-  const hasChanges = CHANGING.some((action) => preview?.counts?.[action]);
+  const hasChanges = MODIFYING_ACTIONS.some((action) => preview?.counts?.[action]);
 
   // Consent only applies to the files that were listed when it was given, so reset it.
   const choose = (change: () => void) => {
@@ -79,7 +79,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
   const title = name ? t("Rewind “{name}”", { name }) : t("Rewind all files");
   const list = (action: Action) => preview && <Changes key={action} preview={preview} action={action} />;
   return (
-    <form class="rewind" onSubmit={submitted(start)}>
+    <form class="rewind" onSubmit={submitHandler(start)}>
       <header>
         <h2>{isUndo ? t("Undo last rewind") : title}</h2>
       </header>
@@ -105,14 +105,14 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
             </p>
           </div>
         )}
-        {CHANGING.map(list)}
+        {MODIFYING_ACTIONS.map(list)}
         {preview?.reachesOthers && (
           <p class="hint">{t("People who have access through a link or share will see some of these changes.")}</p>
         )}
         {list("lost")}
         {list("kept")}
         {(trashPhotos || preview?.counts?.kept) && (
-          <Consent
+          <ConsentCheckbox
             text={t("Also move new photos and videos to the trash")}
             danger={t(
               "You may not have other copies of these photos and videos. Your phone won't upload them again, and the trash is emptied automatically.",
@@ -124,7 +124,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
         )}
         {list("withheld")}
         {(reveal || preview?.counts?.withheld) && (
-          <Consent
+          <ConsentCheckbox
             text={t("Also rewind private files")}
             danger={t("People who have access through a link or share will see these files for the first time.")}
             isChecked={reveal}
@@ -148,7 +148,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
             class="button"
             onClick={() => choose(() => setUndo(true))}
           >
-            {t("Undo last rewind")} ({when(lastRewoundAt)})
+            {t("Undo last rewind")} ({shortDate(lastRewoundAt)})
           </button>
         )}
       </div>
@@ -159,7 +159,7 @@ function Rewind({ folderId, name, suggestedMs, close }: Props): JSX.Element {
           class={preview?.counts?.trashed ? "button bad" : "button main"}
           disabled={!hasChanges || work.isBusy}
         >
-          {effectOf(preview)}
+          {getSubmitLabel(preview)}
         </button>
       </footer>
     </form>
@@ -195,7 +195,7 @@ interface ConsentProps {
 }
 
 /** A checkbox that turns off one of the rewind's safeguards, with a warning about the risk. */
-function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps): JSX.Element {
+function ConsentCheckbox({ text, danger, isChecked, isDisabled, change }: ConsentProps): JSX.Element {
   return (
     <div class="consent">
       <label class="check">
@@ -213,9 +213,9 @@ function Consent({ text, danger, isChecked, isDisabled, change }: ConsentProps):
 }
 
 /** Report a failed rewind. The usual message for a lost response would claim that the files are unharmed. */
-function Failure({ error, close }: { error: unknown; close: () => void }): JSX.Element {
+function RewindFailure({ error, close }: { error: unknown; close: () => void }): JSX.Element {
   return (
-    <form onSubmit={submitted(() => close())}>
+    <form onSubmit={submitHandler(() => close())}>
       <header>
         {
           /* Focus the heading: the dialog may open while the user is typing, and a space would press a focused
@@ -237,7 +237,7 @@ function Failure({ error, close }: { error: unknown; close: () => void }): JSX.E
 /**
  * Return a label that says what the main button will do. Files being trashed take priority over files being restored.
  */
-function effectOf(preview: Preview | undefined): string {
+function getSubmitLabel(preview: Preview | undefined): string {
   const filesOf = (action: Action) => preview?.amounts?.[action]?.files ?? 0;
   const trashed = filesOf("trashed");
   const returns = filesOf("reverted") + filesOf("restored") + filesOf("moved") > 0;
@@ -255,7 +255,7 @@ async function rewind(preview: Preview, closePreview = () => {}, onLeft = (_: nu
     if (isError(error, "precondition_failed")) throw error;
     // The gateway may have rewound anyway, so neither the preview nor the user's consent is valid for a retry.
     closePreview();
-    await openDialog((close) => <Failure error={error} close={close} />);
+    await openDialog((close) => <RewindFailure error={error} close={close} />);
     return;
   }
   await Promise.allSettled([refresh(), refreshStorage()]);

@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing.ts";
 import { resultText } from "./rewind_result.ts";
 
-Deno.test("a rewind that has left something out does not claim to be complete", () => {
+Deno.test("rewind result reports partial completion if items were skipped or failed", () => {
   assertEquals(resultText({ trashed: 2 }, 0), "Rewind complete.");
   assertEquals(
     resultText({ trashed: 2, withheld: 3 }, 0),

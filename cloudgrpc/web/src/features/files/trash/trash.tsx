@@ -3,33 +3,33 @@ import type { JSX } from "preact";
 import { useMemo, useRef, useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
 import { inBatches } from "../../../lib/batches.ts";
-import { byName } from "../../../lib/collation.ts";
+import { sortByName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
-import { kindOf } from "../../../lib/kinds.ts";
+import { fileKind } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import { lossText } from "../../../lib/losses.ts";
 import type { Loss } from "../../../lib/rpc_types.ts";
 import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
-import { Empty, Shown } from "../../../ui/answers.tsx";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { Empty, Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
-import { forEach, report } from "../actions/each.ts";
-import { extended, NOTHING, toggled, withAll } from "../browse/selection.ts";
+import { reportOutcome, runForEach } from "../actions/bulk_operations.ts";
+import { addToSelection, extendSelection, NO_SELECTION, toggleSelection } from "../browse/selection.ts";
 import { pictureUrl } from "../entries.ts";
 import { restoreSince } from "./restore_since.ts";
 import { showRewind } from "./rewind.tsx";
 
-type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
+type TrashedEntry = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
 
 const PAGE = 200;
 const IDS_PER_PREVIEW = 1000;
 const CANCELLED = Symbol();
 
 interface Trash {
-  entries: Trashed[];
+  entries: TrashedEntry[];
   /** What emptying the trash would destroy. */
   loss: Loss;
   next: string;
@@ -39,26 +39,26 @@ interface Trash {
 async function readTrash(minCount: number): Promise<Trash> {
   // The change token is read first, so that it never covers an item that the list lacks.
   const { losses: [loss] = [] } = await call("HistoryService/PreviewDeletion", { trash: true });
-  let trash = await withNextPage({ entries: [], loss, next: "" });
-  while (trash.next && trash.entries.length < minCount) trash = await withNextPage(trash);
+  let trash = await loadNextPage({ entries: [], loss, next: "" });
+  while (trash.next && trash.entries.length < minCount) trash = await loadNextPage(trash);
   return trash;
 }
 
-async function withNextPage(trash: Trash): Promise<Trash> {
+async function loadNextPage(trash: Trash): Promise<Trash> {
   const list = await call("HistoryService/ListTrash", { pageSize: PAGE, pageToken: trash.next });
   const read = { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
-  return list.entries || !read.next ? read : withNextPage(read); // a page may be empty
+  return list.entries || !read.next ? read : loadNextPage(read); // a page may be empty
 }
 
 /** Users can restore what they deleted from a shared folder, but only the owner can delete it permanently. */
-function isOwn({ ownerEmail }: Trashed): boolean {
+function isOwn({ ownerEmail }: TrashedEntry): boolean {
   return !ownerEmail;
 }
 
 export function TrashPage(): JSX.Element {
   const shownCount = useRef(0);
   const trash = useFresh(() => readTrash(shownCount.current), storage.value?.massDeletions.length);
-  const work = useWork();
+  const work = useAsyncAction();
   const entries = trash.data?.entries ?? [];
   shownCount.current = entries.length;
   const change: Change = (action) =>
@@ -70,16 +70,16 @@ export function TrashPage(): JSX.Element {
     });
   const empty = async () => {
     const { loss } = trash.data!;
-    if (!await ask({ title: t("Empty trash?"), text: lossText([loss]), button: t("Empty trash") })) return;
+    if (!await confirmAction({ title: t("Empty trash?"), text: lossText([loss]), button: t("Empty trash") })) return;
     change(async () => {
       const { bytes } = await call("HistoryService/EmptyTrash", { ifMatch: loss.changeToken });
       toast(t("Freed up {size}.", { size: size(bytes) }));
     });
   };
-  const more = () => work.run(async () => trash.set(await withNextPage(trash.data!)));
+  const more = () => work.run(async () => trash.set(await loadNextPage(trash.data!)));
   const readAll = async () => {
     let read = trash.data!;
-    while (read.next) read = await withNextPage(read);
+    while (read.next) read = await loadNextPage(read);
     trash.set(read);
     return read.entries;
   };
@@ -135,22 +135,22 @@ export function TrashPage(): JSX.Element {
 type Change = (action: () => Promise<unknown>) => void;
 
 interface RowsProps {
-  entries: Trashed[];
+  entries: TrashedEntry[];
   change: Change;
   isWhole: boolean;
-  readAll: () => Promise<Trashed[]>;
+  readAll: () => Promise<TrashedEntry[]>;
 }
 
 function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
-  const [selection, select] = useState(NOTHING);
-  const shown = useMemo(() => byDayAndName(entries), [entries]);
+  const [selection, select] = useState(NO_SELECTION);
+  const shown = useMemo(() => sortByDayAndName(entries), [entries]);
   const ids = shown.map(({ fileId = "" }) => fileId);
   const picked = entries.filter(({ fileId = "" }) => selection.picked.has(fileId));
   const pick = (id: string, { shiftKey }: MouseEvent) =>
-    select(shiftKey ? extended(selection, ids, id) : toggled(selection, id));
+    select(shiftKey ? extendSelection(selection, ids, id) : toggleSelection(selection, id));
   const pickAll = () =>
     readAll().then(
-      (all) => select(withAll(selection, all.map(({ fileId = "" }) => fileId), true)),
+      (all) => select(addToSelection(selection, all.map(({ fileId = "" }) => fileId), true)),
       (error) => toast(errorText(error)),
     );
   return (
@@ -172,7 +172,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
             type="button"
             class="button plain end"
             aria-label={t("Clear selection")}
-            onClick={() => select(NOTHING)}
+            onClick={() => select(NO_SELECTION)}
           >
             <Icon name="close" />
             <span class="only-small" aria-hidden="true">{picked.length}</span>
@@ -186,7 +186,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
             <button
               type="button"
               class="button plain"
-              onClick={() => change(() => remove(picked.filter(isOwn)))}
+              onClick={() => change(() => deletePermanently(picked.filter(isOwn)))}
             >
               <Icon name="trash" />
               <span>{t("Delete permanently")}</span>
@@ -210,13 +210,13 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
 }
 
 /** Sort by day of deletion, newest first, then by name as in a folder. */
-function byDayAndName(entries: Trashed[]): Trashed[] {
-  const dayOf = ({ deletedAt = "" }: Trashed) => new Date(deletedAt).setHours(0, 0, 0, 0);
-  return byName(entries, ({ name }) => name).sort((one, other) => dayOf(other) - dayOf(one));
+function sortByDayAndName(entries: TrashedEntry[]): TrashedEntry[] {
+  const dayOf = ({ deletedAt = "" }: TrashedEntry) => new Date(deletedAt).setHours(0, 0, 0, 0);
+  return sortByName(entries, ({ name }) => name).sort((one, other) => dayOf(other) - dayOf(one));
 }
 
 interface RowProps {
-  entry: Trashed;
+  entry: TrashedEntry;
   change: Change;
   isPicked: boolean;
   pick: (event: MouseEvent) => void;
@@ -225,7 +225,7 @@ interface RowProps {
 function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
   const { fileId: id = "", name = "", isFolder = false, path = "", endsAt, fileSize, ownerEmail } = entry;
   const days = Math.min(daysLeft(endsAt, serverNow()), daysLeft(endsAt, Date.parse(entry.deletedAt ?? "")));
-  const kind = isFolder ? "folder" : kindOf(name);
+  const kind = isFolder ? "folder" : fileKind(name);
   const [hasThumbnail, setThumbnail] = useState(!ownerEmail && ["picture", "video", "pdf"].includes(kind));
   return (
     <li>
@@ -260,7 +260,7 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
           class="only-wide"
           name={t("Permanently delete {name}", { name })}
           title={t("Delete permanently")}
-          onClick={() => change(() => remove([entry]))}
+          onClick={() => change(() => deletePermanently([entry]))}
         />
       )}
     </li>
@@ -268,24 +268,24 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
 }
 
 /** Restore the most recent deletion first, so that a folder is back before the files that were deleted from it. */
-async function restore(entries: Trashed[]): Promise<void> {
+async function restore(entries: TrashedEntry[]): Promise<void> {
   let folder = "";
   let displaced = 0;
   const isInRoot = (path: string) => path.lastIndexOf("/") === 0;
-  const one = async ({ fileId, path: formerPath = "" }: Trashed) => {
+  const one = async ({ fileId, path: formerPath = "" }: TrashedEntry) => {
     const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
     folder = path.split("/").at(-2) || t("Files");
     if (isInRoot(path) && !isInRoot(formerPath)) displaced++;
   };
-  const outcome = await forEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
+  const outcome = await runForEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
   const n = outcome.done.length;
   if (n !== 1) {
     const elsewhere = displaced
       ? ` ${t("Items restored with a different name or to a different folder: {n}.", { n: displaced })}`
       : "";
-    await report(outcome, t("Items restored: {n}.", { n }) + elsewhere);
+    await reportOutcome(outcome, t("Items restored: {n}.", { n }) + elsewhere);
   } else if (displaced) {
-    await report(
+    await reportOutcome(
       outcome,
       t(
         "Restored to “{folder}” because the original folder no longer exists or was shared after this item was deleted.",
@@ -293,11 +293,11 @@ async function restore(entries: Trashed[]): Promise<void> {
       ),
     );
   } else {
-    await report(outcome, t("Restored to “{folder}”.", { folder }));
+    await reportOutcome(outcome, t("Restored to “{folder}”.", { folder }));
   }
 }
 
-async function remove(entries: Trashed[]): Promise<unknown> {
+async function deletePermanently(entries: TrashedEntry[]): Promise<unknown> {
   const losses: Loss[] = [];
   for (const fileIds of inBatches(entries.map(({ fileId = "" }) => fileId), IDS_PER_PREVIEW)) {
     const preview = await call("HistoryService/PreviewDeletion", { fileIds });
@@ -311,10 +311,10 @@ async function remove(entries: Trashed[]): Promise<unknown> {
   const title = entries.length === 1
     ? t("Permanently delete “{name}”?", { name: entries[0].name ?? "" })
     : t(plural("Permanently delete {n} item?", "Permanently delete {n} items?"), { n: entries.length });
-  if (!await ask({ title, text: lossText(losses), button: t("Delete permanently") })) return CANCELLED;
-  const outcome = await forEach(
+  if (!await confirmAction({ title, text: lossText(losses), button: t("Delete permanently") })) return CANCELLED;
+  const outcome = await runForEach(
     entries,
     ({ fileId, changeToken }) => call("FileService/DeleteFile", { fileId, permanent: true, ifMatch: changeToken }),
   );
-  await report(outcome, t("Items permanently deleted: {n}.", { n: outcome.done.length }));
+  await reportOutcome(outcome, t("Items permanently deleted: {n}.", { n: outcome.done.length }));
 }

@@ -3,22 +3,22 @@ import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { written } from "../../../lib/format.ts";
+import { formatDate } from "../../../lib/format.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { go } from "../../../lib/router.ts";
+import { navigate } from "../../../lib/router.ts";
 import type { AlbumInfo } from "../../../lib/rpc_types.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, IconButton } from "../../../ui/parts.tsx";
 import { type Entry, refresh, selection } from "../../files/index.ts";
-import { changeMembers } from "../members.ts";
-import { addEntries, copyNote } from "./copies.ts";
-import { allAlbums, Summary } from "./parts.tsx";
+import { changeMembers } from "../album_items.ts";
+import { addEntries, describeCopies } from "./copies.ts";
+import { AlbumSummary, allAlbums } from "./parts.tsx";
 
 export function addToAlbum(entries: Entry[]): Promise<unknown> {
-  return openDialog((close) => <Choice entries={entries} close={() => close()} />);
+  return openDialog((close) => <AlbumPicker entries={entries} close={() => close()} />);
 }
 
 export async function removeFromAlbum(albumId: string, fileIds: string[]): Promise<void> {
@@ -32,18 +32,18 @@ export async function removeFromAlbum(albumId: string, fileIds: string[]): Promi
   await refresh();
 }
 
-function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JSX.Element {
-  const [albums, work] = [useLoaded(allAlbums), useWork()];
+function AlbumPicker({ entries, close }: { entries: Entry[]; close: () => void }): JSX.Element {
+  const [albums, work] = [useLoaded(allAlbums), useAsyncAction()];
   // so that retrying after a lost connection doesn't create a second album
   const created = useRef<AlbumInfo | undefined>(undefined);
-  const dated = [...entries].sort((one, other) => dateOf(one).getTime() - dateOf(other).getTime());
-  const note = copyNote(entries);
+  const dated = [...entries].sort((one, other) => getEntryDate(one).getTime() - getEntryDate(other).getTime());
+  const note = describeCopies(entries);
   const create = ({ name }: Record<string, string>) =>
     work.run(async () => {
       created.current ??= (await call("SharingService/CreateAlbum", { name })).album;
       await addEntries(created.current?.albumId ?? "", dated);
       close();
-      go(`/albums/${created.current?.albumId}`);
+      navigate(`/albums/${created.current?.albumId}`);
     });
   const add = ({ albumId = "", name = "" }: AlbumInfo) =>
     work.run(async () => {
@@ -60,14 +60,14 @@ function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JS
       </header>
       <div class="body">
         {note && <p class="hint">{note}</p>}
-        <form class="field" onSubmit={submitted(create)}>
+        <form class="field" onSubmit={submitHandler(create)}>
           <label for="album-name">{t("New album")}</label>
           <div class="joined">
             <input
               class="input"
               id="album-name"
               name="name"
-              defaultValue={written(dateOf(dated[0]), { month: "long", year: "numeric" })}
+              defaultValue={formatDate(getEntryDate(dated[0]), { month: "long", year: "numeric" })}
               onFocus={({ currentTarget }) => currentTarget.select()}
               autocomplete="off"
               required
@@ -83,7 +83,7 @@ function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JS
                 {found.map((album) => (
                   <li key={album.albumId}>
                     <button type="button" onClick={() => add(album)}>
-                      <Summary album={album} />
+                      <AlbumSummary album={album} />
                     </button>
                   </li>
                 ))}
@@ -95,6 +95,6 @@ function Choice({ entries, close }: { entries: Entry[]; close: () => void }): JS
   );
 }
 
-function dateOf({ media, modifiedAt }: Entry): Date {
+function getEntryDate({ media, modifiedAt }: Entry): Date {
   return media?.takenAt ? new Date(media.takenAt) : modifiedAt;
 }

@@ -4,16 +4,16 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { address, go } from "../../../lib/router.ts";
-import { Empty, Failed, Shown } from "../../../ui/answers.tsx";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { address, navigate } from "../../../lib/router.ts";
+import { Empty, LoadError, Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { openMenu } from "../../../ui/menu.tsx";
 import { Icon, IconButton } from "../../../ui/parts.tsx";
-import { askForName, download, List, listing, refresh, timelineAddress } from "../../files/index.ts";
+import { askForName, download, List, listing, refresh, timelineUrl } from "../../files/index.ts";
 import { share } from "../views/dialog.tsx";
-import { AlbumCards, allAlbums, datesOf } from "./parts.tsx";
+import { AlbumCards, allAlbums, formatAlbumDates } from "./parts.tsx";
 
 export function AlbumsPage(): JSX.Element {
   const [albumId] = address.value.parts;
@@ -28,7 +28,7 @@ function All(): JSX.Element {
         <h1 class="title">{t("Albums")}</h1>
       </div>
       <Shown of={albums}>
-        {(found) => !found.length ? <Nothing title={t("No albums yet")} /> : <AlbumCards albums={found} />}
+        {(found) => !found.length ? <EmptyState title={t("No albums yet")} /> : <AlbumCards albums={found} />}
       </Shown>
     </>
   );
@@ -48,9 +48,9 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
     const contents = t(plural("This album has {n} item.", "This album has {n} items."), { n });
     const text = `${contents} ${t("Links to this album will stop working. Your files won't be deleted.")}`;
     const question = { title: t("Delete “{name}”?", { name }), text };
-    if (!await ask({ ...question, button: t("Delete album") })) return;
+    if (!await confirmAction({ ...question, button: t("Delete album") })) return;
     await call("SharingService/DeleteAlbum", { albumId, ifMatch: album?.changeToken }).then(
-      () => go("/albums", { replace: true }),
+      () => navigate("/albums", { replace: true }),
       (failure) => {
         toast(errorText(failure));
         refresh();
@@ -58,7 +58,7 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
     );
   };
   const more = [[
-    { icon: "plus", text: t("Add photos"), run: () => go(timelineAddress({}, albumId)) },
+    { icon: "plus", text: t("Add photos"), run: () => navigate(timelineUrl({}, albumId)) },
     ...isComplete && entries.length ? [{ icon: "download", text: t("Download"), run: () => download(entries) }] : [],
     { icon: "rename", text: t("Rename"), run: rename },
   ], [{ icon: "trash", text: t("Delete album"), run: remove }]];
@@ -86,24 +86,24 @@ function Album({ albumId }: { albumId: string }): JSX.Element {
           </div>
         )}
       </div>
-      {album?.firstTakenAt && <p class="hint album-dates">{datesOf(album)}</p>}
-      {error ? <Failed error={error} retry={refresh} /> : (
+      {album?.firstTakenAt && <p class="hint album-dates">{formatAlbumDates(album)}</p>}
+      {error ? <LoadError error={error} retry={refresh} /> : (
         <div class="album-gallery">
-          <List name={name} empty={<Nothing title={t("This album is empty")} albumId={albumId} />} asTiles />
+          <List name={name} empty={<EmptyState title={t("This album is empty")} albumId={albumId} />} asTiles />
         </div>
       )}
     </>
   );
 }
 
-function Nothing({ title, albumId }: { title: string; albumId?: string }): JSX.Element {
+function EmptyState({ title, albumId }: { title: string; albumId?: string }): JSX.Element {
   return (
     <Empty icon="album">
       <h2>{title}</h2>
       {!albumId && (
         <p>{t("Select some photos, then choose “Album”. Albums don't duplicate your photos or use extra storage.")}</p>
       )}
-      <Link class="button" href={timelineAddress({}, albumId)}>{t("Choose photos")}</Link>
+      <Link class="button" href={timelineUrl({}, albumId)}>{t("Choose photos")}</Link>
     </Empty>
   );
 }

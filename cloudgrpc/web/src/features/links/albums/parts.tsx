@@ -1,11 +1,11 @@
 /** Fetch and display lists of albums. */
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
-import { call, pages } from "../../../lib/api.ts";
-import { byName } from "../../../lib/collation.ts";
+import { call, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
 import { dateFormat } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
 import type { AlbumInfo } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
@@ -14,14 +14,16 @@ import { useThumbnail, useWasInView } from "../../files/index.ts";
 /** Return the albums sorted by name, optionally only those whose names contain `words`. */
 export async function allAlbums(words = ""): Promise<AlbumInfo[]> {
   const found: AlbumInfo[] = [];
-  for await (const { albums = [] } of pages((pageToken) => call("SharingService/ListAlbums", { pageToken, words }))) {
+  for await (
+    const { albums = [] } of paginate((pageToken) => call("SharingService/ListAlbums", { pageToken, words }))
+  ) {
     found.push(...albums);
   }
-  return byName(found, ({ name }) => name);
+  return sortByName(found, ({ name }) => name);
 }
 
 /** Return the date range of an album's photos, such as "14 - 16 Jun 2025", or "" if it has none. */
-export function datesOf({ firstTakenAt, lastTakenAt }: AlbumInfo): string {
+export function formatAlbumDates({ firstTakenAt, lastTakenAt }: AlbumInfo): string {
   if (!firstTakenAt) return "";
   const format = dateFormat({ day: "numeric", month: "short", year: "numeric", timeZone: "UTC" });
   return format.formatRange(new Date(`${firstTakenAt}Z`), new Date(`${lastTakenAt}Z`));
@@ -33,7 +35,7 @@ export function AlbumCards({ albums }: { albums: AlbumInfo[] }): JSX.Element {
       {albums.map((album) => (
         <li key={album.albumId}>
           <Link href={`/albums/${album.albumId}`}>
-            <Summary album={album} />
+            <AlbumSummary album={album} />
           </Link>
         </li>
       ))}
@@ -42,7 +44,7 @@ export function AlbumCards({ albums }: { albums: AlbumInfo[] }): JSX.Element {
 }
 
 /** An album's cover, name and item count, for use inside a link or button. */
-export function Summary({ album }: { album: AlbumInfo }): JSX.Element {
+export function AlbumSummary({ album }: { album: AlbumInfo }): JSX.Element {
   const { name = "", coverFileId: id = "", coverVersion: version = 0, fileCount = 0, folderCount = 0, hasLink } = album;
   const cover = useRef<HTMLSpanElement>(null);
   const url = useThumbnail(id, version, useWasInView(cover) && !!id);
@@ -55,7 +57,7 @@ export function Summary({ album }: { album: AlbumInfo }): JSX.Element {
         <b>
           <bdi>{withoutMarks(name)}</bdi>
         </b>
-        <small>{datesOf(album)}</small>
+        <small>{formatAlbumDates(album)}</small>
         <small>
           {t(plural("{n} item", "{n} items"), { n: fileCount + folderCount })}
           {hasLink && ` · ${t("shared by link")}`}

@@ -2,11 +2,11 @@
 import type { ComponentChildren, JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { when } from "../../../lib/format.ts";
-import { kindOf } from "../../../lib/kinds.ts";
+import { shortDate } from "../../../lib/format.ts";
+import { fileKind } from "../../../lib/kinds.ts";
 import { t } from "../../../lib/language.ts";
 import type { EndedShare, SharedFileEntry } from "../../../lib/rpc_types.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
 
 export interface Consent {
@@ -15,35 +15,35 @@ export interface Consent {
   blocked: string[];
 }
 
-const MAX_WAITING = 200; // anyone can add to this list; the rest appear once these are answered
+const MAX_PENDING_SHARES = 200; // anyone can add to this list; the rest appear once these are answered
 const MAX_NAMES = 3;
 
 export async function readConsent(): Promise<Consent> {
   const [{ sharedFiles = [] }, { shares = [] }, { emails = [] }] = await Promise.all([
-    call("FileService/GetSharedFiles", { pageSize: MAX_WAITING, consent: "waiting" }),
+    call("FileService/GetSharedFiles", { pageSize: MAX_PENDING_SHARES, consent: "waiting" }),
     call("SharingService/ListEndedShares", {}),
     call("SharingService/ListBlocked", {}),
   ]);
   return { waiting: sharedFiles, ended: shares, blocked: emails };
 }
 
-function answer(ownerEmail: string, answer: string): Promise<unknown> {
+function respondToShares(ownerEmail: string, answer: string): Promise<unknown> {
   return call("SharingService/AnswerShares", { ownerEmail, answer });
 }
 
 export async function block(who: string): Promise<void> {
-  const isSure = await ask({
+  const isSure = await confirmAction({
     title: t("Block {who}?", { who }),
     text: t(
       "Everything they've shared with you will be removed from your list and your devices. You won't receive anything new from them.",
     ),
     button: t("Block"),
   });
-  if (isSure) await answer(who, "block");
+  if (isSure) await respondToShares(who, "block");
 }
 
-async function removeEnded({ ownerEmail, shareName = "" }: EndedShare): Promise<void> {
-  const isSure = await ask({
+async function removeFormerShare({ ownerEmail, shareName = "" }: EndedShare): Promise<void> {
+  const isSure = await confirmAction({
     title: t("Remove “{name}” from your list?", { name: shareName }),
     text: t("Your computers will delete their copies, including any changes that haven't synced yet."),
     button: t("Remove"),
@@ -51,7 +51,7 @@ async function removeEnded({ ownerEmail, shareName = "" }: EndedShare): Promise<
   if (isSure) await call("SharingService/RemoveEndedShare", { ownerEmail, shareName });
 }
 
-export function Action(
+export function ActionButton(
   { text, of, run, reload, kind = "plain" }: {
     text: string;
     of: string;
@@ -81,9 +81,15 @@ export function Waiting({ waiting, reload }: Consent & { reload: () => void }): 
             name={who}
             detail={names.slice(0, MAX_NAMES).join(", ") + (names.length > MAX_NAMES ? ", …" : "")}
           >
-            <Action text={t("Accept")} of={who} run={() => answer(who, "accept")} reload={reload} kind="main" />
-            <Action text={t("Decline")} of={who} run={() => answer(who, "decline")} reload={reload} />
-            <Action text={t("Block")} of={who} run={() => block(who)} reload={reload} />
+            <ActionButton
+              text={t("Accept")}
+              of={who}
+              run={() => respondToShares(who, "accept")}
+              reload={reload}
+              kind="main"
+            />
+            <ActionButton text={t("Decline")} of={who} run={() => respondToShares(who, "decline")} reload={reload} />
+            <ActionButton text={t("Block")} of={who} run={() => block(who)} reload={reload} />
           </Row>
         );
       })}
@@ -91,7 +97,7 @@ export function Waiting({ waiting, reload }: Consent & { reload: () => void }): 
   );
 }
 
-export function EndedAndBlocked({ ended, blocked, reload }: Consent & { reload: () => void }): JSX.Element {
+export function FormerSharesAndBlocked({ ended, blocked, reload }: Consent & { reload: () => void }): JSX.Element {
   return (
     <>
       <Section
@@ -105,11 +111,11 @@ export function EndedAndBlocked({ ended, blocked, reload }: Consent & { reload: 
           return (
             <Row
               key={`${ownerEmail}/${shareName}`}
-              icon={<KindIcon kind={share.isFolder ? "folder" : kindOf(shareName)} />}
+              icon={<KindIcon kind={share.isFolder ? "folder" : fileKind(shareName)} />}
               name={shareName}
-              detail={`${ownerEmail} · ${t("until {day}", { day: when(keptUntil) })}`}
+              detail={`${ownerEmail} · ${t("until {day}", { day: shortDate(keptUntil) })}`}
             >
-              <Action text={t("Remove")} of={shareName} run={() => removeEnded(share)} reload={reload} />
+              <ActionButton text={t("Remove")} of={shareName} run={() => removeFormerShare(share)} reload={reload} />
             </Row>
           );
         })}
@@ -117,7 +123,7 @@ export function EndedAndBlocked({ ended, blocked, reload }: Consent & { reload: 
       <Section title={t("Blocked people")}>
         {blocked.map((who) => (
           <Row key={who} name={who}>
-            <Action text={t("Unblock")} of={who} run={() => answer(who, "unblock")} reload={reload} />
+            <ActionButton text={t("Unblock")} of={who} run={() => respondToShares(who, "unblock")} reload={reload} />
           </Row>
         ))}
       </Section>

@@ -11,18 +11,18 @@ import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh } from "../../../lib/loading.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
-import { start } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { startupData } from "../../../lib/session.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { Disclosure } from "../../../ui/disclosure.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { FieldError, FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../../files/index.ts";
-import { isInvitation, type Links as Known, linksOf, type Shareable } from "../links.ts";
-import { changeMembers, PER_CALL } from "../members.ts";
-import { HidePosition, LinkPart, saved } from "./link.tsx";
-import { People, sharesOf } from "./people.tsx";
-import { Sending } from "./sending.tsx";
+import { fetchLinks, isInvitation, type Links as Known, type Shareable } from "../links.ts";
+import { changeMembers, MAX_IDS_PER_REQUEST } from "../album_items.ts";
+import { HideLocationCheckbox, LinkEditor, waitForSaves } from "./link.tsx";
+import { fetchShares, People } from "./people.tsx";
+import { Sending } from "./share_buttons.tsx";
 
 export async function share(file: Shareable): Promise<void> {
   // On Escape, blur the field first so that its value is saved.
@@ -37,24 +37,24 @@ export async function share(file: Shareable): Promise<void> {
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body" onKeyDown={leaveField}>
-        <Sharing file={file} />
+        <SharingOptions file={file} />
       </div>
     </>
   ));
-  await saved();
+  await waitForSaves();
   refresh();
 }
 
 /**
  * Fetch the existing links. A multi-file selection has none yet, but only ListLinks returns the server's link settings.
  */
-async function knownLinks(file: Shareable): Promise<Known> {
-  if (!file.fileIds) return linksOf(file);
+async function fetchExistingLinks(file: Shareable): Promise<Known> {
+  if (!file.fileIds) return fetchLinks(file);
   const { enabled = false, maxDays = 0 } = await call("SharingService/ListLinks", { pageSize: 1 });
   return { links: [], enabled, maxDays };
 }
 
-function Sharing({ file }: { file: Shareable }): JSX.Element {
+function SharingOptions({ file }: { file: Shareable }): JSX.Element {
   // On a slow connection, a second button may create its link while the first is still waiting. Both links must be
   // listed.
   const latest = useRef<Known | undefined>(undefined);
@@ -62,12 +62,12 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
     const before = latest.current;
     // The links of a selection can't be looked up again.
     if (before && file.fileIds) return before;
-    const known = await knownLinks(file);
+    const known = await fetchExistingLinks(file);
     // A refresh must not undo what the user did while it was loading.
     return latest.current && latest.current !== before ? latest.current : known;
   });
   latest.current = found.data;
-  const shares = useFresh(async () => file.fileId ? await sharesOf(file.fileId) : []);
+  const shares = useFresh(async () => file.fileId ? await fetchShares(file.fileId) : []);
   // never remembered, because the next link is for someone else
   const [hidesPosition, setHidesPosition] = useState(true);
   const linksExcept = (link: LinkInfo) => latest.current!.links.filter((one) => one.linkId !== link.linkId);
@@ -75,10 +75,10 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
     const [known, { fileId, fileIds = [] }] = [found.data!, file];
     const albumId = file.albumId ?? known.links[0]?.albumId;
     const options = { access, hidePosition: hidesPosition && !isInvitation({ access }) };
-    const subject = albumId ? { albumId } : { fileId, fileIds: fileIds.slice(0, PER_CALL) };
+    const subject = albumId ? { albumId } : { fileId, fileIds: fileIds.slice(0, MAX_IDS_PER_REQUEST) };
     const { link = {} } = await call("SharingService/CreateLink", { ...subject, options });
     // Don't show the link until this succeeds, so that no one sends a link with files missing.
-    if (!albumId) await changeMembers(link.albumId ?? "", "addedIds", fileIds.slice(PER_CALL));
+    if (!albumId) await changeMembers(link.albumId ?? "", "addedIds", fileIds.slice(MAX_IDS_PER_REQUEST));
     setHidesPosition(true);
     found.set({ ...known, links: [link, ...linksExcept(link)] });
     return link;
@@ -106,19 +106,19 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
                   : "Public links are turned off on this server.",
               )}
             </p>
-            {enabled && !links.length && <HidePosition isChecked={hidesPosition} change={setHidesPosition} />}
+            {enabled && !links.length && <HideLocationCheckbox isChecked={hidesPosition} change={setHidesPosition} />}
             {enabled && links.length < 2 && (links[0]?.url || !links.length) && (
-              <Sending link={async () => (await saved(), links[0] ?? create("read"))} />
+              <Sending link={async () => (await waitForSaves(), links[0] ?? create("read"))} />
             )}
             {[...links].reverse().map((link) => (
-              <LinkPart
+              <LinkEditor
                 key={link.linkId}
                 first={link}
                 maxDays={maxDays}
                 ended={() => ended(link)}
               >
                 {links.length > 1 && link.url && <Sending link={() => link} />}
-              </LinkPart>
+              </LinkEditor>
             ))}
             {enabled && adding("read", "link", t(links.length ? "Add another link" : "Create link"))}
           </>
@@ -130,7 +130,7 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
     <>
       {invitations.length > 0 && <h3>{t("Invitation link")}</h3>}
       {[...invitations].reverse().map((link) => (
-        <LinkPart
+        <LinkEditor
           key={link.linkId}
           first={link}
           maxDays={found.data!.maxDays}
@@ -139,8 +139,8 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
           <p class="hint">
             {t("Anyone with this link can sign in and join the folder, even people you've removed.")}
           </p>
-          {link.url && <Sending link={async () => (await saved(), link)} />}
-        </LinkPart>
+          {link.url && <Sending link={async () => (await waitForSaves(), link)} />}
+        </LinkEditor>
       ))}
       {file.isFolder && found.data?.enabled && !invitations.length && (
         adding("join_read", "people", t("Create invitation link"))
@@ -154,20 +154,20 @@ function Sharing({ file }: { file: Shareable }): JSX.Element {
         <p class="hint">{t("Visitors can upload files to this folder but can't see what's in it.")}</p>
       )}
       {[...requests].reverse().map((link) => (
-        <LinkPart
+        <LinkEditor
           key={link.linkId}
           first={link}
           maxDays={found.data!.maxDays}
           ended={() => ended(link)}
         >
-          {link.url && <Sending link={async () => (await saved(), link)} />}
-        </LinkPart>
+          {link.url && <Sending link={async () => (await waitForSaves(), link)} />}
+        </LinkEditor>
       ))}
       {found.data?.enabled && adding("drop", "upload", t("Request files"))}
     </section>
   );
   const hasFileRequests = file.isFolder && (found.data?.enabled || requests.length > 0);
-  if (start.isAtHome) {
+  if (startupData.isAtHome) {
     return (
       <>
         {file.fileId && <People fileId={file.fileId} shares={shares}>{invitationLinks}</People>}
@@ -219,7 +219,7 @@ interface CreateProps {
 
 /** A button that creates a link. Errors appear directly below it, where the user is looking. */
 function CreateButton({ access, icon, text, create }: CreateProps): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   return (
     <div class="buttons">
       <button type="button" class="button" aria-disabled={work.isBusy} onClick={() => work.run(() => create(access))}>

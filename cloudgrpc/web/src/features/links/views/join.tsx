@@ -5,19 +5,19 @@ import { call, isError } from "../../../lib/api.ts";
 import { useFragment } from "../../../lib/fragment.ts";
 import { t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { go } from "../../../lib/router.ts";
+import { navigate } from "../../../lib/router.ts";
 import { account } from "../../../lib/session.ts";
-import { Empty, Shown } from "../../../ui/answers.tsx";
-import { useWork } from "../../../ui/forms.ts";
+import { Empty, Shown } from "../../../ui/loading_states.tsx";
+import { useAsyncAction } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { FieldError } from "../../../ui/parts.tsx";
 
 export function JoinPage(): JSX.Element {
   const link = useFragment();
-  const [invitation, work] = [useLoaded(() => call("SharingService/GetInvitation", { link }), link), useWork()];
+  const [invitation, work] = [useLoaded(() => call("SharingService/GetInvitation", { link }), link), useAsyncAction()];
   const { folderId, isMember } = invitation.data ?? {};
   // Replace the history entry so that the token doesn't stay in the tab's history.
-  const open = () => go(`/files?id=${folderId}`, { replace: true });
+  const open = () => navigate(`/files?id=${folderId}`, { replace: true });
   const join = () => work.run(() => call("SharingService/JoinFolder", { link }).then(open));
   useEffect(() => void (isMember && open()), [isMember]);
   if (isError(invitation.error, "link_ended") || isError(work.error, "link_ended")) {

@@ -8,25 +8,25 @@ import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { msg, t, translate } from "../../../lib/language.ts";
 import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
-import { start } from "../../../lib/session.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { startupData } from "../../../lib/session.ts";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { copyLink, isInvitation } from "../links.ts";
-import { summaryOf } from "./summary.ts";
+import { summariseLink } from "./summary.ts";
 
 const OUTCOMES = { saved: msg("Saved"), copied: msg("Copied") };
 
 const MB = 1 << 20;
 
-let saving: Promise<unknown> = Promise.resolve();
+let pendingSaves: Promise<unknown> = Promise.resolve();
 
 /** Wait until the server has responded to all pending changes. */
-export function saved(): Promise<unknown> {
-  return saving;
+export function waitForSaves(): Promise<unknown> {
+  return pendingSaves;
 }
 
-export function LinkPart(
+export function LinkEditor(
   { first, maxDays, ended, children }: {
     first: LinkInfo;
     maxDays: number;
@@ -46,7 +46,7 @@ export function LinkPart(
   };
   const save = (options: LinkOptions) => {
     setOutcome({});
-    saving = saving.then(() => call("SharingService/ChangeLink", { linkId, options })).then((answer) => {
+    pendingSaves = pendingSaves.then(() => call("SharingService/ChangeLink", { linkId, options })).then((answer) => {
       setLink(answer.link ?? link);
       setOutcome((last) => last.error ? last : { done: "saved" });
     }, fail);
@@ -65,7 +65,7 @@ export function LinkPart(
           : "No one will be able to open this link. Your files won't be deleted.",
       ),
     };
-    if (await ask({ ...question, button: t("Disable link") })) {
+    if (await confirmAction({ ...question, button: t("Disable link") })) {
       await call("SharingService/EndLink", { linkId }).then(ended, fail);
     }
   };
@@ -88,7 +88,7 @@ export function LinkPart(
       {children}
       {isInvitation(link) && <InvitationFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />}
       {["read", "upload"].includes(link.access ?? "") && (
-        <HidePosition
+        <HideLocationCheckbox
           key={failures}
           isChecked={!!link.hidePosition}
           change={(hidePosition) => save({ hidePosition })}
@@ -97,7 +97,7 @@ export function LinkPart(
       {!isInvitation(link) && (
         <details>
           <summary>{t("Options")}</summary>
-          <Fields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
+          <LinkFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
         </details>
       )}
       <p class="hint">
@@ -107,14 +107,14 @@ export function LinkPart(
             {" · "}
           </>
         )}
-        {summaryOf(link)} <b role="status">{outcome.done && `· ${translate(OUTCOMES[outcome.done])}`}</b>
+        {summariseLink(link)} <b role="status">{outcome.done && `· ${translate(OUTCOMES[outcome.done])}`}</b>
       </p>
       <FieldError id={`error-${linkId}`} error={outcome.error} />
     </div>
   );
 }
 
-export function HidePosition(
+export function HideLocationCheckbox(
   { isChecked, change }: { isChecked: boolean; change: (value: boolean) => void },
 ): JSX.Element {
   return (
@@ -164,7 +164,7 @@ function InvitationFields({ link, maxDays, save, end }: FieldsProps): JSX.Elemen
   );
 }
 
-function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
+function LinkFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
   const password = useRef<HTMLInputElement>(null);
   const field = (label: string, options: (value: string) => LinkOptions, attributes: object) => (
     <Option label={label}>
@@ -232,7 +232,7 @@ function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
             defaultChecked={link.notify}
             onChange={(e) => save({ notify: e.currentTarget.checked })}
           />
-          {t(start.hasNoCodes ? "Notify me when files are uploaded" : "Email me when files are uploaded")}
+          {t(startupData.hasNoCodes ? "Notify me when files are uploaded" : "Email me when files are uploaded")}
         </label>
       )}
       <div class="buttons">

@@ -1,32 +1,32 @@
 /** The people a file is shared with. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
-import { type Answers, call, pages } from "../../../lib/api.ts";
-import { byName } from "../../../lib/collation.ts";
-import { listed, moment } from "../../../lib/format.ts";
+import { type Answers, call, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
+import { formatList, shortDateTime } from "../../../lib/format.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { type Loaded, useLoaded } from "../../../lib/loading.ts";
 import type { HouseholdMember, ShareEntry } from "../../../lib/rpc_types.ts";
-import { NO_MAIL_ENDING, start } from "../../../lib/session.ts";
-import { Shown } from "../../../ui/answers.tsx";
-import { submitted, useWork } from "../../../ui/forms.ts";
+import { NO_EMAIL_SUFFIX, startupData } from "../../../lib/session.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
+import { submitHandler, useAsyncAction } from "../../../ui/forms.ts";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
 
 /** Return a file's shares, or all shares if `fileId` is "". */
-export async function sharesOf(fileId: string): Promise<ShareEntry[]> {
+export async function fetchShares(fileId: string): Promise<ShareEntry[]> {
   const rows: ShareEntry[] = [];
-  for await (const page of pages((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
+  for await (const page of paginate((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
     rows.push(...page.shares ?? []);
   }
-  return byName(rows, ({ sharedWithEmail }) => sharedWithEmail);
+  return sortByName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
 
 /** Return the other users of a home server. */
-async function household(): Promise<HouseholdMember[]> {
-  if (!start.isAtHome) return [];
+async function fetchHousehold(): Promise<HouseholdMember[]> {
+  if (!startupData.isAtHome) return [];
   const { members = [] } = await call("AuthService/ListHousehold", {});
-  return byName(members, ({ fullName }) => fullName);
+  return sortByName(members, ({ fullName }) => fullName);
 }
 
 type Report = Answers["SharingService/ShareWithList"];
@@ -41,11 +41,11 @@ interface Props {
 }
 
 export function People({ fileId, shares, children }: Props): JSX.Element {
-  const work = useWork();
+  const work = useAsyncAction();
   const [addresses, setAddresses] = useState("");
   const [report, setReport] = useState<Report>({});
   const [until, setUntil] = useState("");
-  const { data: members = [] } = useLoaded(household);
+  const { data: members = [] } = useLoaded(fetchHousehold);
   // Don't suggest anyone until the shares have loaded, because sharing again would overwrite the existing share's
   // settings.
   const offered = members.filter(({ email }) => shares.data?.every((share) => share.sharedWithEmail !== email));
@@ -78,17 +78,17 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
               key={member.email}
               type="button"
               class="button"
-              aria-label={t("Share with {name}", { name: labelOf(member) })}
+              aria-label={t("Share with {name}", { name: formatMember(member) })}
               aria-disabled={work.isBusy}
               onClick={() => add(member)}
             >
               <Icon name="plus" />
-              {labelOf(member)}
+              {formatMember(member)}
             </button>
           ))}
         </div>
       )}
-      <form class="stack near" onSubmit={submitted(invite)}>
+      <form class="stack near" onSubmit={submitHandler(invite)}>
         <div class="joined">
           <textarea
             class="input"
@@ -99,27 +99,27 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
             spellcheck={false}
             value={addresses}
             onInput={({ currentTarget }) => setAddresses(currentTarget.value)}
-            onKeyDown={submitByEnter}
+            onKeyDown={submitOnEnter}
             aria-label={t("Email addresses")}
-            placeholder={t(start.hasNoCodes ? "Username or email" : "One or more emails")}
+            placeholder={t(startupData.hasNoCodes ? "Username or email" : "One or more emails")}
           />
           <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Invite")}</button>
         </div>
-        <Outcome {...report} />
+        <InviteResult {...report} />
         {addresses && (
           <div class="options">
             {/* Translators: This is the permission, not the month: “can view” or “can edit”. */}
             <Option label={t("Access")}>
               {(id) => (
                 <select class="input" id={id} name="permission">
-                  <Permissions />
+                  <PermissionOptions />
                 </select>
               )}
             </Option>
             <End until={until} choose={setUntil} />
             <p class="hint">
               {t(
-                start.hasNoCodes
+                startupData.hasNoCodes
                   ? "No email will be sent. People you invite will find this item in Shared. New users need a sign-in link from the admin."
                   : "Each person will get an email and can sign in with that address.",
               )}
@@ -139,8 +139,12 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
               <li key={share.shareToken}>
                 <Icon name="person" />
                 <div>
-                  <b>{start.hasNoCodes ? share.sharedWithEmail?.replace(NO_MAIL_ENDING, "") : share.sharedWithEmail}</b>
-                  {share.until && <small>{t("until {day}", { day: moment(new Date(share.until)) })}</small>}
+                  <b>
+                    {startupData.hasNoCodes
+                      ? share.sharedWithEmail?.replace(NO_EMAIL_SUFFIX, "")
+                      : share.sharedWithEmail}
+                  </b>
+                  {share.until && <small>{t("until {day}", { day: shortDateTime(new Date(share.until)) })}</small>}
                 </div>
                 <select
                   class="input role"
@@ -148,7 +152,7 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
                   aria-label={`${t("Access")}: ${share.sharedWithEmail}`}
                   onChange={({ currentTarget }) => change(share, currentTarget.value)}
                 >
-                  <Permissions />
+                  <PermissionOptions />
                   <option value="">{t("remove")}</option>
                 </select>
               </li>
@@ -161,18 +165,18 @@ export function People({ fileId, shares, children }: Props): JSX.Element {
 }
 
 /** Anyone can choose any name, so the label includes the username or email address unless it matches the name. */
-function labelOf({ email = "", fullName = "" }: HouseholdMember): string {
-  const userName = email.replace(NO_MAIL_ENDING, "");
+function formatMember({ email = "", fullName = "" }: HouseholdMember): string {
+  const userName = email.replace(NO_EMAIL_SUFFIX, "");
   return userName === fullName.toLowerCase() ? fullName : `${fullName} (${userName})`;
 }
 
-function submitByEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void {
+function submitOnEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void {
   if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
   event.preventDefault();
   event.currentTarget.form?.requestSubmit();
 }
 
-function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element {
+function InviteResult({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element {
   const lines = [
     notUnderstood &&
     t("These entries weren't recognised, so they've been left for you to correct: {text}", {
@@ -180,7 +184,7 @@ function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element 
     }),
     notMailed &&
     t("You've reached today's email limit. These people won't get an email, so let them know yourself: {who}", {
-      who: listed(notMailed),
+      who: formatList(notMailed),
     }),
   ];
   return (
@@ -198,7 +202,7 @@ function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element 
   );
 }
 
-function Permissions(): JSX.Element {
+function PermissionOptions(): JSX.Element {
   return (
     <>
       <option value="read">{t("can view")}</option>

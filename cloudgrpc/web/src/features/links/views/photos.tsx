@@ -4,16 +4,16 @@ import { useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { t } from "../../../lib/language.ts";
 import { useFresh, useLoaded } from "../../../lib/loading.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { Shown } from "../../../ui/answers.tsx";
+import { withoutMarks } from "../../../lib/direction_marks.ts";
+import { Shown } from "../../../ui/loading_states.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
-import { namesIn } from "../../files/index.ts";
+import { splitPath } from "../../files/index.ts";
 import { foldersIn } from "../../files/later.ts";
-import { People, sharesOf } from "./people.tsx";
+import { fetchShares, People } from "./people.tsx";
 
 // The destination folder for web app backups and Google Photos imports.
-const USUAL_FOLDER = "Photos";
+const DEFAULT_PHOTO_FOLDER = "Photos";
 
 export function sharePhotos(): Promise<unknown> {
   return openDialog((close) => <PhotoSharing close={() => close()} />);
@@ -66,7 +66,7 @@ function PhotoSharing({ close }: { close: () => void }): JSX.Element {
 }
 
 function Members({ folderId }: { folderId: string }): JSX.Element {
-  const shares = useFresh(() => sharesOf(folderId));
+  const shares = useFresh(() => fetchShares(folderId));
   return <People fileId={folderId} shares={shares} />;
 }
 
@@ -76,6 +76,6 @@ async function readFolders() {
   // Leave out hidden folders so that locked photos can't be shared by accident.
   const folders = all.filter(({ isHidden }) => !isHidden);
   const named = (wanted: string) => folders.find(({ name }) => name === wanted);
-  const suggested = named(USUAL_FOLDER) ?? named(namesIn(found[0]?.path)[0]);
+  const suggested = named(DEFAULT_PHOTO_FOLDER) ?? named(splitPath(found[0]?.path)[0]);
   return { folders, suggestedId: suggested?.id };
 }

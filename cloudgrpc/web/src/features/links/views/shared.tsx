@@ -1,30 +1,30 @@
 /** The Shared page: items shared with the user and by the user. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Answers, call, isError, pages } from "../../../lib/api.ts";
-import { byName } from "../../../lib/collation.ts";
+import { type Answers, call, isError, paginate } from "../../../lib/api.ts";
+import { sortByName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { when } from "../../../lib/format.ts";
-import { kindOf } from "../../../lib/kinds.ts";
+import { shortDate } from "../../../lib/format.ts";
+import { fileKind } from "../../../lib/kinds.ts";
 import { plural, t } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { address, pathTo } from "../../../lib/router.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
-import { Empty, Shown } from "../../../ui/answers.tsx";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { Empty, Shown } from "../../../ui/loading_states.tsx";
+import { confirmAction, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
-import { addressOfShare, looks, namesIn } from "../../files/index.ts";
-import { copyLink, isInvitation, linksOf, type Shareable } from "../links.ts";
-import { summaryOf } from "./summary.ts";
-import { Action, block, EndedAndBlocked, readConsent, Waiting } from "./consent.tsx";
+import { pollCount, sharedItemUrl, splitPath } from "../../files/index.ts";
+import { copyLink, fetchLinks, isInvitation, type Shareable } from "../links.ts";
+import { summariseLink } from "./summary.ts";
+import { ActionButton, block, FormerSharesAndBlocked, readConsent, Waiting } from "./consent.tsx";
 import { share } from "./dialog.tsx";
-import { sharesOf } from "./people.tsx";
+import { fetchShares } from "./people.tsx";
 
-type Received = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
-type Given = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];
+type IncomingShare = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
+type OutgoingShare = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];
 
-const BY_ME = "/shared?by=me";
+const SHARED_BY_ME_PATH = "/shared?by=me";
 
 export function SharedPage(): JSX.Element {
   const isByMe = address.value.query.get("by") === "me";
@@ -34,19 +34,21 @@ export function SharedPage(): JSX.Element {
         <h1 class="title">{t("Shared")}</h1>
         <div class="buttons tabs-line">
           <Link class="button plain" href="/shared" aria-current={isByMe ? undefined : "page"}>{t("With me")}</Link>
-          <Link class="button plain" href={BY_ME} aria-current={isByMe ? "page" : undefined}>{t("By me")}</Link>
+          <Link class="button plain" href={SHARED_BY_ME_PATH} aria-current={isByMe ? "page" : undefined}>
+            {t("By me")}
+          </Link>
         </div>
       </div>
-      {isByMe ? <ByMe /> : <WithMe />}
+      {isByMe ? <SharedByMe /> : <SharedWithMe />}
     </>
   );
 }
 
 /** Reload when the root folder's change token changes, as it does whenever a share is created or received. */
-function useChanges(reload: () => unknown): void {
-  const [known, [firstLook]] = [useRef<string | undefined>(""), useState(looks.value)];
+function useReloadOnChange(reload: () => unknown): void {
+  const [known, [firstLook]] = [useRef<string | undefined>(""), useState(pollCount.value)];
   useEffect(() => {
-    if (looks.value === firstLook || known.current === undefined) return;
+    if (pollCount.value === firstLook || known.current === undefined) return;
     call("FileService/ListFiles", { pageSize: 1, withStamp: true, knownStamp: known.current }).then(
       ({ stamp = "" }) => {
         if (stamp !== known.current) reload();
@@ -57,15 +59,15 @@ function useChanges(reload: () => unknown): void {
         if (isError(error, "session_ended")) known.current = undefined;
       },
     );
-  }, [looks.value]);
+  }, [pollCount.value]);
 }
 
-function WithMe(): JSX.Element {
+function SharedWithMe(): JSX.Element {
   const shares = useLoaded(async () => {
     const [accepted, consent] = await Promise.all([readAccepted(), readConsent()]);
     return { accepted, ...consent };
   });
-  useChanges(shares.reload);
+  useReloadOnChange(shares.reload);
   return (
     <Shown of={shares}>
       {({ accepted, ...consent }) => (
@@ -74,7 +76,9 @@ function WithMe(): JSX.Element {
           {accepted.length > 0 && consent.waiting.length > 0 && <h2 class="accepted">{t("Accepted")}</h2>}
           {accepted.length > 0 && (
             <ul class="items accepted">
-              {accepted.map((share) => <ReceivedRow key={share.shareToken} share={share} reload={shares.reload} />)}
+              {accepted.map((share) => (
+                <IncomingShareRow key={share.shareToken} share={share} reload={shares.reload} />
+              ))}
             </ul>
           )}
           {!accepted.length && !consent.waiting.length && !consent.ended.length && (
@@ -82,24 +86,24 @@ function WithMe(): JSX.Element {
               <h2>{t("Nothing has been shared with you yet")}</h2>
             </Empty>
           )}
-          <EndedAndBlocked {...consent} reload={shares.reload} />
+          <FormerSharesAndBlocked {...consent} reload={shares.reload} />
         </>
       )}
     </Shown>
   );
 }
 
-async function readAccepted(): Promise<Received[]> {
-  const rows: Received[] = [];
-  const listed = pages((pageToken) =>
+async function readAccepted(): Promise<IncomingShare[]> {
+  const rows: IncomingShare[] = [];
+  const listed = paginate((pageToken) =>
     call("FileService/GetSharedFiles", { pageSize: 1000, pageToken, consent: "accepted" })
   );
   for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
-  return byName(rows, ({ filename }) => filename);
+  return sortByName(rows, ({ filename }) => filename);
 }
 
-async function leave({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received): Promise<void> {
-  const isSure = await ask({
+async function leaveShare({ shareToken, filename: name = "", sharedByEmail: who = "" }: IncomingShare): Promise<void> {
+  const isSure = await confirmAction({
     title: t("Remove “{name}” from your list?", { name }),
     text: t("You won't be able to open this item unless {who} shares it with you again.", { who }),
     button: t("Remove"),
@@ -107,38 +111,45 @@ async function leave({ shareToken, filename: name = "", sharedByEmail: who = "" 
   if (isSure) await call("SharingService/UnshareFile", { shareToken });
 }
 
-function ReceivedRow({ share, reload }: { share: Received; reload: () => void }): JSX.Element {
+function IncomingShareRow({ share, reload }: { share: IncomingShare; reload: () => void }): JSX.Element {
   const { filename = "", isFolder = false, sharedByEmail = "", until, shareName } = share;
   const inPaths = shareName && shareName !== filename.normalize() &&
     t("named “{name}” in your apps", { name: shareName });
   return (
     <li>
-      <KindIcon kind={isFolder ? "folder" : kindOf(filename)} />
-      <Link href={addressOfShare(share)}>
+      <KindIcon kind={isFolder ? "folder" : fileKind(filename)} />
+      <Link href={sharedItemUrl(share)}>
         <b class="label-row">
           <FileName name={filename} isFolder={isFolder} />
         </b>
-        <small>{listed(sharedByEmail, may(share), until && t("until {day}", { day: when(until) }), inPaths)}</small>
+        <small>
+          {joinDetails(
+            sharedByEmail,
+            formatPermission(share),
+            until && t("until {day}", { day: shortDate(until) }),
+            inPaths,
+          )}
+        </small>
       </Link>
       <span class="buttons">
-        <Action text={t("Remove")} of={filename} run={() => leave(share)} reload={reload} />
-        <Action text={t("Block")} of={sharedByEmail} run={() => block(sharedByEmail)} reload={reload} />
+        <ActionButton text={t("Remove")} of={filename} run={() => leaveShare(share)} reload={reload} />
+        <ActionButton text={t("Block")} of={sharedByEmail} run={() => block(sharedByEmail)} reload={reload} />
       </span>
     </li>
   );
 }
 
-function ByMe(): JSX.Element {
+function SharedByMe(): JSX.Element {
   const shares = useLoaded(async () => {
-    const [given, { links }] = await Promise.all([sharesOf(""), linksOf({})]);
-    return byFile(given, links);
+    const [given, { links }] = await Promise.all([fetchShares(""), fetchLinks({})]);
+    return groupByFile(given, links);
   });
-  useChanges(shares.reload);
-  const end = async (share: Given) => {
+  useReloadOnChange(shares.reload);
+  const end = async (share: OutgoingShare) => {
     const { shareToken, sharedWithEmail: who = "" } = share;
     try {
       await call("SharingService/UnshareFile", { shareToken });
-      toast(t("{who} can no longer open “{name}”.", { who, name: nameOf(share) }), async () => {
+      toast(t("{who} can no longer open “{name}”.", { who, name: getFileName(share) }), async () => {
         await shareAgain(share);
         await shares.reload();
       });
@@ -153,7 +164,7 @@ function ByMe(): JSX.Element {
         rows.length
           ? (
             <ul class="items">
-              {rows.map((file) => <GivenRow key={file.id} file={file} end={end} reload={shares.reload} />)}
+              {rows.map((file) => <OutgoingShareRow key={file.id} file={file} end={end} reload={shares.reload} />)}
             </ul>
           )
           : (
@@ -168,13 +179,13 @@ function ByMe(): JSX.Element {
 interface SharedFile extends Shareable {
   id: string;
   isTrashed: boolean;
-  shares: Given[];
+  shares: OutgoingShare[];
   links: LinkInfo[];
 }
 
-function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
+function groupByFile(shares: OutgoingShare[], links: LinkInfo[]): SharedFile[] {
   const files = new Map<string, SharedFile>();
-  const fileOf = ({ fileId, albumId, isFolder, path }: Given & { albumId?: string }, name: string) => {
+  const fileOf = ({ fileId, albumId, isFolder, path }: OutgoingShare & { albumId?: string }, name: string) => {
     const id = fileId ?? albumId ?? "";
     const file = files.get(id) ??
       { id, fileId, albumId, name, isFolder, isTrashed: !path && !albumId, shares: [], links: [] };
@@ -182,13 +193,13 @@ function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
     return file;
   };
   for (const link of links) fileOf(link, link.name ?? "").links.push(link);
-  for (const share of shares) fileOf(share, nameOf(share)).shares.push(share);
-  return byName([...files.values()], ({ name }) => name);
+  for (const share of shares) fileOf(share, getFileName(share)).shares.push(share);
+  return sortByName([...files.values()], ({ name }) => name);
 }
 
 /** A shared file, followed by its links and the people who have access. */
-function GivenRow(
-  { file, end, reload }: { file: SharedFile; end: (share: Given) => void; reload: () => void },
+function OutgoingShareRow(
+  { file, end, reload }: { file: SharedFile; end: (share: OutgoingShare) => void; reload: () => void },
 ): JSX.Element {
   const { id, albumId, name, isFolder, shares, links } = file;
   const change = () => share(file).then(reload);
@@ -213,11 +224,11 @@ function GivenRow(
   const href = albumId
     ? `/albums/${albumId}`
     : isFolder
-    ? pathTo(namesIn((links[0] ?? shares[0]).path))
-    : `/preview/${id}?in=${encodeURIComponent(BY_ME)}`;
+    ? pathTo(splitPath((links[0] ?? shares[0]).path))
+    : `/preview/${id}?in=${encodeURIComponent(SHARED_BY_ME_PATH)}`;
   return (
     <li class="shared-file">
-      {albumId ? <Icon name="album" class="kind picture" /> : <KindIcon kind={isFolder ? "folder" : kindOf(name)} />}
+      {albumId ? <Icon name="album" class="kind picture" /> : <KindIcon kind={isFolder ? "folder" : fileKind(name)} />}
       {file.isTrashed ? <div>{label}</div> : <Link href={href}>{label}</Link>}
       <button type="button" class="button plain" aria-label={`${t("Change")}: ${name}`} onClick={change}>
         {t("Change")}
@@ -228,7 +239,7 @@ function GivenRow(
             <Icon name="link" />
             <div>
               <bdi>{link.label || t(isInvitation(link) ? "Invitation link" : "Public link")}</bdi>{" "}
-              <small>{summaryOf(link)}</small>
+              <small>{summariseLink(link)}</small>
             </div>
             {link.state === "suspended"
               ? resumeButton(link.label || name, () => call("SharingService/ChangeLink", { linkId: link.linkId }))
@@ -250,10 +261,10 @@ function GivenRow(
             <div>
               {share.sharedWithEmail}{" "}
               <small>
-                {listed(
+                {joinDetails(
                   share.isSuspended ? t("suspended after a server restore") : "",
-                  may(share),
-                  share.until && t("until {day}", { day: when(share.until) }),
+                  formatPermission(share),
+                  share.until && t("until {day}", { day: shortDate(share.until) }),
                 )}
               </small>
             </div>
@@ -273,19 +284,19 @@ function GivenRow(
   );
 }
 
-function shareAgain({ fileId, sharedWithEmail, permission, until }: Given): Promise<unknown> {
+function shareAgain({ fileId, sharedWithEmail, permission, until }: OutgoingShare): Promise<unknown> {
   return call("FileService/ShareFile", { fileId, shareWithEmail: sharedWithEmail, permission, until });
 }
 
 /** The path is empty while the file is in the trash. */
-function nameOf({ path }: Given): string {
+function getFileName({ path }: OutgoingShare): string {
   return path?.split("/").pop() || t("in the trash");
 }
 
-function may({ permission }: { permission?: string }): string {
+function formatPermission({ permission }: { permission?: string }): string {
   return t(permission === "write" ? "can edit" : "can view");
 }
 
-function listed(...words: (string | false | undefined)[]): string {
+function joinDetails(...words: (string | false | undefined)[]): string {
   return words.filter(Boolean).join(" · ");
 }

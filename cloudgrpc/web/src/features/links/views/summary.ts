@@ -1,10 +1,10 @@
 /** Describe a link in one line. */
-import { moment, size } from "../../../lib/format.ts";
+import { shortDateTime, size } from "../../../lib/format.ts";
 import { type Message, msg, plural, t, translate } from "../../../lib/language.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { isInvitation } from "../links.ts";
 
-const STATES: Record<string, Message> = {
+const STATE_LABELS: Record<string, Message> = {
   expired: msg("expired"),
   used_up: msg("limit reached"),
   trashed: msg("in the trash"),
@@ -14,10 +14,10 @@ const STATES: Record<string, Message> = {
 };
 
 /** Return a one-line summary of a link's state, limits and usage. */
-export function summaryOf(link: LinkInfo): string {
+export function summariseLink(link: LinkInfo): string {
   const { access, until, maxDownloads } = link;
-  const [state, done] = [STATES[link.state ?? ""], Number(link.downloads ?? 0)];
-  const end = until && t("until {day}", { day: moment(new Date(until)) });
+  const [state, done] = [STATE_LABELS[link.state ?? ""], Number(link.downloads ?? 0)];
+  const end = until && t("until {day}", { day: shortDateTime(new Date(until)) });
   if (isInvitation(link)) {
     const joined = t(plural("{n} person joined", "{n} people joined"), { n: Number(link.visits ?? 0) });
     return [state && translate(state), t(access === "join_write" ? "can edit" : "can view"), end, joined].filter(

@@ -1,27 +1,27 @@
 /** Skip uploading content that's already in the user's drive, by asking the server to copy it instead. */
 import { call } from "../../../lib/api.ts";
-import { metadataOf } from "../sending/metadata.ts";
-import type { Stored } from "../sending/tus.ts";
+import { uploadMetadata } from "../sending/metadata.ts";
+import type { StoredFile } from "../sending/tus.ts";
 import type { Upload } from "../upload.ts";
-import { inWorker } from "./reading.ts";
+import { runInWorker } from "./worker_client.ts";
 
 const MIN_BYTES = 32 << 10; // smaller files upload faster than two requests take
-const MIN_TWIN_BYTES = 256 << 10; // smaller files often match in size, and are faster in a group
-export const MAX_ASKED = 500; // files per request
+const MIN_BATCH_DUPLICATE_BYTES = 256 << 10; // smaller files often match in size, and are faster in a group
+export const MAX_FILES_PER_REQUEST = 500; // files per request
 
 /** Flag the uploads worth hashing: those whose size matches a stored file or an earlier upload in the list. */
-export async function suspectKnown(uploads: Upload[]): Promise<void> {
+export async function flagPossibleDuplicates(uploads: Upload[]): Promise<void> {
   const large = uploads.filter(({ file }) => file.size >= MIN_BYTES);
   const sizes = [...new Set(large.map(({ file }) => file.size))];
   const known = new Set<number>();
-  for (let start = 0; start < sizes.length; start += MAX_ASKED) {
-    const contents = sizes.slice(start, start + MAX_ASKED).map((size) => ({ size: String(size) }));
+  for (let start = 0; start < sizes.length; start += MAX_FILES_PER_REQUEST) {
+    const contents = sizes.slice(start, start + MAX_FILES_PER_REQUEST).map((size) => ({ size: String(size) }));
     const { found = [] } = await call("UploadService/FindContents", { contents });
     found.forEach((isFound, at) => isFound && known.add(sizes[start + at]));
   }
   for (const upload of large) {
     if (known.has(upload.file.size)) upload.mayBeKnown = upload.isAlone = true;
-    if (upload.file.size >= MIN_TWIN_BYTES) known.add(upload.file.size);
+    if (upload.file.size >= MIN_BATCH_DUPLICATE_BYTES) known.add(upload.file.size);
   }
 }
 
@@ -30,11 +30,15 @@ export async function suspectKnown(uploads: Upload[]): Promise<void> {
  *
  * Raises: ApiError.
  */
-export async function copyKnown(upload: Upload, parentId: string, signal: AbortSignal): Promise<Stored | undefined> {
-  const checksum = await inWorker("checksum", upload.file).catch(() => undefined);
+export async function copyExistingContent(
+  upload: Upload,
+  parentId: string,
+  signal: AbortSignal,
+): Promise<StoredFile | undefined> {
+  const checksum = await runInWorker("checksum", upload.file).catch(() => undefined);
   signal.throwIfAborted();
   const { fileId, version = 1 } = checksum
-    ? await call("UploadService/CopyContent", { metadata: metadataOf(upload, parentId), checksum })
+    ? await call("UploadService/CopyContent", { metadata: uploadMetadata(upload, parentId), checksum })
     : {};
   upload.mayBeKnown = false;
   return fileId ? { fileId, version } : undefined;

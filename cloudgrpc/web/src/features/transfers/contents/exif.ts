@@ -2,16 +2,16 @@
 
 const [START, APP1, SCAN] = [0xffd8, 0xffe1, 0xffda];
 const EXIF = 0x45786966; // "Exif"
-const TIFF_AT = 10; // offset in the segment, after the marker, length and "Exif\0\0"
+const TIFF_OFFSET = 10; // offset in the segment, after the marker, length and "Exif\0\0"
 const [ORIENTATION, DETAILS, WIDTH, HEIGHT] = [0x112, 0x8769, 0xa002, 0xa003];
 const [THUMBNAIL_AT, THUMBNAIL_BYTES] = [0x201, 0x202];
 const [SHORT, ENTRY_BYTES] = [3, 12];
 
 /** Return the EXIF segment from the first bytes of a JPEG, if they contain a complete one. */
-export function exifOf(head: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
+export function extractExif(head: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
   const view = new DataView(head.buffer, head.byteOffset, head.length);
   if (head.length < 2 || view.getUint16(0) !== START) return;
-  for (let at = 2; at + TIFF_AT <= head.length && view.getUint16(at) !== SCAN;) {
+  for (let at = 2; at + TIFF_OFFSET <= head.length && view.getUint16(at) !== SCAN;) {
     const end = at + 2 + view.getUint16(at + 2);
     if (view.getUint16(at) === APP1 && view.getUint32(at + 4) === EXIF && end <= head.length) {
       return head.slice(at, end);
@@ -37,7 +37,7 @@ export function withExif(copy: Blob, exif: Uint8Array<ArrayBuffer>, width: numbe
     // Drop the embedded thumbnail: it isn't rotated, and takes up to 64 kB.
     const next = tiff.unlink(main);
     const [at, bytes] = [THUMBNAIL_AT, THUMBNAIL_BYTES].map((tag) => tiff.get(next, tag));
-    if (at && TIFF_AT + at + bytes === length) length -= bytes;
+    if (at && TIFF_OFFSET + at + bytes === length) length -= bytes;
   } catch {
     // Some cameras write corrupt offsets. The date may still be readable.
   }
@@ -54,7 +54,7 @@ class Tiff {
   private readonly isLittle: boolean;
 
   constructor(segment: Uint8Array) {
-    this.view = new DataView(segment.buffer, TIFF_AT);
+    this.view = new DataView(segment.buffer, TIFF_OFFSET);
     this.isLittle = this.view.getUint8(0) === 0x49;
   }
 

@@ -6,7 +6,7 @@
  */
 
 // An EXIF segment is at most 64 kB, so the first block is enough to find the date in a camera JPEG.
-const STEP_BYTES = 80 << 10;
+const BLOCK_BYTES = 80 << 10;
 // Blocks overlap so that every date fits entirely within one block.
 const OVERLAP_BYTES = 64;
 // In JPEG and PNG, the tags come before the pixel data. In HEIC, WebP and TIFF, they can be anywhere.
@@ -30,7 +30,7 @@ const latin1 = new TextDecoder("latin1");
  * Raises: DOMException if the file is unreadable.
  */
 export async function taggedDate(file: Blob): Promise<number> {
-  const start = await textOf(file.slice(0, BOX_HEADER_BYTES));
+  const start = await readLatin1(file.slice(0, BOX_HEADER_BYTES));
   const movie = /^.{4}(ftyp|moov|mdat|wide|free)/s.test(start) ? await findBox(file, "moov") : undefined;
   if (movie) return Math.min(await creationTime(movie), await searchDates(movie));
   const hasTagsFirst = start.startsWith("\xff\xd8") || start.startsWith("PNG", 1);
@@ -39,8 +39,8 @@ export async function taggedDate(file: Blob): Promise<number> {
 
 /** Return the earliest date in the first block that contains any dates. */
 async function searchDates(content: Blob): Promise<number> {
-  for (let start = 0; start < content.size; start += STEP_BYTES) {
-    const text = await textOf(content.slice(start, start + STEP_BYTES + OVERLAP_BYTES));
+  for (let start = 0; start < content.size; start += BLOCK_BYTES) {
+    const text = await readLatin1(content.slice(start, start + BLOCK_BYTES + OVERLAP_BYTES));
     const dates = [...text.matchAll(DATE)].map(([, year, month, day, hour, minute]) =>
       Date.UTC(+year, +month - 1, +day, +hour, +minute)
     );
@@ -79,6 +79,6 @@ function uint64(fields: DataView, at: number): number {
   return fields.getUint32(at) * 2 ** 32 + fields.getUint32(at + 4);
 }
 
-async function textOf(content: Blob): Promise<string> {
+async function readLatin1(content: Blob): Promise<string> {
   return latin1.decode(await content.arrayBuffer());
 }

@@ -1,7 +1,7 @@
 /** Recognise a file that was added before. */
 
 /** What is known about a file without reading it. */
-export interface About {
+export interface FileIdentity {
   /** The path relative to the destination folder. */
   path: string;
   size: number;
@@ -15,13 +15,13 @@ export interface About {
  * The server stores it with an unfinished upload. The hash isn't cryptographic, because `crypto.subtle` isn't available
  * over plain HTTP and a collision wouldn't benefit anyone.
  */
-export function fingerprintOf({ path, size, time }: About): string {
+export function fileFingerprint({ path, size, time }: FileIdentity): string {
   const text = `${path.normalize("NFC")}\n${size}\n${time}`;
   return `web-${hash(text, 1)}${hash(text, 2)}`;
 }
 
 /** Check whether an upload was started by the web app, rather than the shell or another program. */
-export function isOurs(fingerprint: string): boolean {
+export function isWebFingerprint(fingerprint: string): boolean {
   return fingerprint.startsWith("web-");
 }
 

@@ -1,28 +1,31 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { fingerprintOf } from "./fingerprint.ts";
-import { match } from "./matching.ts";
+import { fileFingerprint } from "./fingerprint.ts";
+import { matchFiles } from "./matching.ts";
 
 const item = (path: string, size: number, time = 7) => ({ path, file: { size, lastModified: time } as File });
-const earlier = (path: string, size: number, time = 7) => ({
+const previousUpload = (path: string, size: number, time = 7) => ({
   path,
   size,
   time,
-  fingerprint: fingerprintOf({ path, size, time }),
+  fingerprint: fileFingerprint({ path, size, time }),
 });
 
-Deno.test("the same files are found again, changed ones are not", () => {
-  const [a, b] = [earlier("Boutique/a.jpg", 10), earlier("Boutique/b.jpg", 20)];
-  const found = match([item("Boutique/a.jpg", 10), item("Boutique/b.jpg", 20, 8), item("Boutique/c.jpg", 1)], [a, b]);
+Deno.test("upload resume matches unchanged files but not modified ones", () => {
+  const [a, b] = [previousUpload("Boutique/a.jpg", 10), previousUpload("Boutique/b.jpg", 20)];
+  const found = matchFiles([item("Boutique/a.jpg", 10), item("Boutique/b.jpg", 20, 8), item("Boutique/c.jpg", 1)], [
+    a,
+    b,
+  ]);
   assertEquals([...found.keys()], [a]);
 });
 
-Deno.test("files of a folder may be chosen one by one", () => {
-  const a = earlier("Boutique/2026/a.jpg", 10);
-  assertEquals(match([item("a.jpg", 10)], [a]).get(a)?.path, "a.jpg");
-  assertEquals(match([item("a.jpg", 11)], [a]).size, 0);
+Deno.test("upload resume matches individually selected files from a folder upload", () => {
+  const a = previousUpload("Boutique/2026/a.jpg", 10);
+  assertEquals(matchFiles([item("a.jpg", 10)], [a]).get(a)?.path, "a.jpg");
+  assertEquals(matchFiles([item("a.jpg", 11)], [a]).size, 0);
 });
 
-Deno.test("an upload of another browser is found by its fingerprint alone", () => {
-  const a = { ...earlier("Boutique/a.jpg", 10), path: "a.jpg", time: 0 };
-  assertEquals(match([item("Boutique/a.jpg", 10)], [a]).size, 1);
+Deno.test("upload resume matches an upload from another browser by fingerprint alone", () => {
+  const a = { ...previousUpload("Boutique/a.jpg", 10), path: "a.jpg", time: 0 };
+  assertEquals(matchFiles([item("Boutique/a.jpg", 10)], [a]).size, 1);
 });

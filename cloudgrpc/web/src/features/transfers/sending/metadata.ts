@@ -1,9 +1,9 @@
 /** Upload metadata for the requests that take JSON. */
 import type { Requests } from "../../../lib/api.ts";
 import type { Upload } from "../upload.ts";
-import { modifiedNsOf } from "./file_time.ts";
+import { getModifiedNs } from "./file_time.ts";
 
-export function metadataOf(
+export function uploadMetadata(
   { file, name, requestId, expectedVersion }: Upload,
   parentFolderId: string,
 ): Requests["UploadService/CopyContent"]["metadata"] {
@@ -15,6 +15,6 @@ export function metadataOf(
     requestId,
     expectedVersion,
     onlyIfChanged: true,
-    attributes: { modifiedNs: modifiedNsOf(file) },
+    attributes: { modifiedNs: getModifiedNs(file) },
   };
 }

@@ -12,7 +12,7 @@ export type Recovery =
   | { how: "failed" };
 
 /** Server errors that are usually temporary. */
-const PASSING = new Set([
+const TRANSIENT_ERRORS = new Set([
   "call_too_slow",
   "copies_unreachable",
   "database_unavailable",
@@ -33,15 +33,15 @@ const PASSING = new Set([
   "upload_unfinished",
   "upload_unknown",
 ]);
-const TRIES = 6;
-const LONGEST_S = 30;
+const MAX_RETRIES = 6;
+const MAX_BACKOFF_S = 30;
 
 /** Choose how to recover from an error. `tries` counts the earlier failures since the last progress. */
-export function recoveryFrom(error: unknown, tries: number): Recovery {
+export function chooseRecovery(error: unknown, tries: number): Recovery {
   if (!(error instanceof ApiError)) return { how: "failed" };
   if (error.isOffline) return { how: "offline" };
   if (error.code === "quota_exceeded") return { how: "full" };
-  const isPassing = error.code === "overloaded" || (PASSING.has(error.code) && tries < TRIES);
+  const isPassing = error.code === "overloaded" || (TRANSIENT_ERRORS.has(error.code) && tries < MAX_RETRIES);
   if (!isPassing) return { how: "failed" };
-  return { how: "later", afterS: Math.max(error.retryAfterS, Math.min(LONGEST_S, 2 ** tries)) };
+  return { how: "later", afterS: Math.max(error.retryAfterS, Math.min(MAX_BACKOFF_S, 2 ** tries)) };
 }

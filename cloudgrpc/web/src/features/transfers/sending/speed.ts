@@ -1,7 +1,7 @@
 /** Upload speed, as a moving average over the last few seconds. */
 
 const WINDOW_MS = 10_000;
-const STEP_MS = 500;
+const BUCKET_MS = 500;
 
 export class Speed {
   /** Half-second buckets, each with its start time and total amount. */
@@ -9,7 +9,7 @@ export class Speed {
 
   add(amount: number, now = Date.now()): void {
     const last = this.steps.at(-1);
-    if (last && now - last.at < STEP_MS) last.amount += amount;
+    if (last && now - last.at < BUCKET_MS) last.amount += amount;
     else this.steps.push({ at: now, amount });
     while (this.steps.length && now - this.steps[0].at > WINDOW_MS) this.steps.shift();
   }

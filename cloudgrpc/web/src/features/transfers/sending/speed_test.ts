@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing.ts";
 import { Speed } from "./speed.ts";
 
-Deno.test("speed is an average of the last ten seconds", () => {
+Deno.test("upload speed is averaged over the last ten seconds", () => {
   const speed = new Speed();
   assertEquals(speed.perSecond(0), 0);
   for (let ms = 0; ms < 20_000; ms += 100) speed.add(100, ms);
@@ -10,7 +10,7 @@ Deno.test("speed is an average of the last ten seconds", () => {
   assertEquals(Math.round(speed.perSecond(40_000) / 10), 300);
 });
 
-Deno.test("nothing is said before a second has passed, and a standstill is 0", () => {
+Deno.test("upload speed is 0 during the first second and when stalled", () => {
   const speed = new Speed();
   speed.add(1e6, 0);
   assertEquals(speed.perSecond(100), 0);

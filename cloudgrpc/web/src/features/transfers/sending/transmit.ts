@@ -1,19 +1,19 @@
 /** Requests that report upload progress, which `fetch` can't do. */
-import { ApiError, errorOf, isOnline, lostLine, send, signInAgain } from "../../../lib/api.ts";
+import { ApiError, connectionError, isOnline, readError, send, signInAgain } from "../../../lib/api.ts";
 import type { Transmit } from "./tus.ts";
 
-const SILENCE_MS = 60_000; // a connection that stalls for this long is dead
-const ANSWER_MS = 300_000; // after the last byte, the server may re-read a large file before confirming
+const STALL_TIMEOUT_MS = 60_000; // a connection that stalls for this long is dead
+const RESPONSE_TIMEOUT_MS = 300_000; // after the last byte, the server may re-read a large file before confirming
 
 /** Return a request function that's aborted by `signal`. If the session has ended, it prompts for sign-in. */
-export function transmitter(signal: AbortSignal): Transmit {
+export function createTransmit(signal: AbortSignal): Transmit {
   return async (method, url, { headers, body, onSent }) => {
     while (true) {
       try {
         if (!body) return await send(url, { method, headers, signal });
-        const answer = await transmit(method, url, headers, body, signal, onSent);
+        const answer = await sendWithProgress(method, url, headers, body, signal, onSent);
         if (answer.ok) return answer;
-        throw await errorOf(answer);
+        throw await readError(answer);
       } catch (error) {
         // A HEAD response has no body with an error code, so check the status too.
         if (!(error instanceof ApiError && /^(session_ended|http_401)$/.test(error.code))) throw error;
@@ -23,7 +23,7 @@ export function transmitter(signal: AbortSignal): Transmit {
   };
 }
 
-function transmit(
+function sendWithProgress(
   method: string,
   url: string,
   headers: Record<string, string>,
@@ -43,26 +43,26 @@ function transmit(
     request.open(method, url);
     for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
     request.upload.onprogress = ({ loaded }) => {
-      expect(SILENCE_MS);
+      expect(STALL_TIMEOUT_MS);
       onSent?.(loaded);
     };
-    request.upload.onload = () => expect(ANSWER_MS);
+    request.upload.onload = () => expect(RESPONSE_TIMEOUT_MS);
     request.onload = () => {
       isOnline.value = true;
-      resolve(responseOf(request));
+      resolve(toResponse(request));
     };
-    request.onerror = request.onabort = () => reject(signal.aborted ? signal.reason : lostLine());
+    request.onerror = request.onabort = () => reject(signal.aborted ? signal.reason : connectionError());
     request.onloadend = () => {
       clearTimeout(timer);
       signal.removeEventListener("abort", stop);
     };
     signal.addEventListener("abort", stop);
-    expect(SILENCE_MS);
+    expect(STALL_TIMEOUT_MS);
     request.send(body);
   });
 }
 
-function responseOf(request: XMLHttpRequest): Response {
+function toResponse(request: XMLHttpRequest): Response {
   const headers = request.getAllResponseHeaders().trim().split("\r\n").filter(Boolean).map((line) => {
     const colon = line.indexOf(":");
     return [line.slice(0, colon), line.slice(colon + 1).trim()] as [string, string];

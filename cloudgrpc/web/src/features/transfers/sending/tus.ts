@@ -14,7 +14,7 @@ export type Transmit = (
   options: { headers: Record<string, string>; body?: Blob; onSent?: (bytes: number) => void },
 ) => Promise<Response>;
 
-export interface Stored {
+export interface StoredFile {
   fileId: string;
   version: number;
 }
@@ -44,26 +44,26 @@ export interface Progress {
 export const CHUNK_BYTES = 4 << 20; // the server only keeps whole chunks
 const MAX_CHUNKS = 16; // some proxies reject requests over 100 MB
 const PIECE_S = 30; // with high latency, each pause between pieces costs about a second
-export const TUS = { "Tus-Resumable": "1.0.0" };
+export const TUS_HEADERS = { "Tus-Resumable": "1.0.0" };
 
 /** Send the data the server doesn't have yet, and return the stored file. Call it again to resume on failure. */
-export async function sendByTus(file: TusFile, transmit: Transmit, progress: Progress): Promise<Stored> {
+export async function sendByTus(file: TusFile, transmit: Transmit, progress: Progress): Promise<StoredFile> {
   let { url = "" } = file;
-  let answer = url ? await found(url, transmit) : undefined;
+  let answer = url ? await fetchUploadStatus(url, transmit) : undefined;
   if (!answer) {
-    answer = await begin(file, transmit);
+    answer = await createUpload(file, transmit);
     url = answer.headers.get("Location") ?? "";
     progress.begun(url);
   }
   for (let bytesPerS = 0;;) {
-    const stored = storedIn(answer);
+    const stored = parseStoredFile(answer);
     const offset = Number(answer.headers.get("Upload-Offset"));
     progress.moved(offset, offset);
     if (stored) return stored;
     const began = Date.now();
     const piece = file.content.slice(offset, offset + pieceBytes(bytesPerS));
     answer = await transmit("PATCH", url, {
-      headers: { ...TUS, "Upload-Offset": String(offset), "Content-Type": "application/offset+octet-stream" },
+      headers: { ...TUS_HEADERS, "Upload-Offset": String(offset), "Content-Type": "application/offset+octet-stream" },
       body: piece,
       onSent: (bytes) => progress.moved(offset, offset + bytes),
     });
@@ -73,7 +73,7 @@ export async function sendByTus(file: TusFile, transmit: Transmit, progress: Pro
 
 /** Cancel an upload to free its storage. */
 export async function cancelTus(url: string, transmit: Transmit): Promise<void> {
-  await transmit("DELETE", url, { headers: TUS });
+  await transmit("DELETE", url, { headers: TUS_HEADERS });
 }
 
 /** Return the size of the next piece: 30 seconds' worth, for visible confirmed progress with few pauses. */
@@ -83,9 +83,9 @@ export function pieceBytes(bytesPerS: number): number {
 }
 
 /** Ask the server how much of an upload it has. Returns undefined if the upload no longer exists. */
-async function found(url: string, transmit: Transmit): Promise<Response | undefined> {
+async function fetchUploadStatus(url: string, transmit: Transmit): Promise<Response | undefined> {
   try {
-    return await transmit("HEAD", url, { headers: TUS });
+    return await transmit("HEAD", url, { headers: TUS_HEADERS });
   } catch (error) {
     if (/^(http_(404|409|410)|upload_(unknown|ended))$/.test((error as { code?: string }).code ?? "")) return undefined;
     throw error;
@@ -93,7 +93,7 @@ async function found(url: string, transmit: Transmit): Promise<Response | undefi
 }
 
 /** Create an upload. If the same file has an unfinished upload, the server returns that instead. */
-function begin(file: TusFile, transmit: Transmit): Promise<Response> {
+function createUpload(file: TusFile, transmit: Transmit): Promise<Response> {
   const about: [string, string][] = [
     ["filename", file.name],
     ["parent", file.parentId],
@@ -105,11 +105,11 @@ function begin(file: TusFile, transmit: Transmit): Promise<Response> {
   ];
   const metadata = about.filter(([, value]) => value).map(([name, value]) => `${name} ${base64(value)}`);
   return transmit("POST", file.endpoint ?? "/uploads", {
-    headers: { ...TUS, "Upload-Length": String(file.content.size), "Upload-Metadata": metadata.join(",") },
+    headers: { ...TUS_HEADERS, "Upload-Length": String(file.content.size), "Upload-Metadata": metadata.join(",") },
   });
 }
 
-function storedIn(answer: Response): Stored | undefined {
+function parseStoredFile(answer: Response): StoredFile | undefined {
   const fileId = answer.headers.get("Cloudgrpc-File-Id");
   return fileId ? { fileId, version: Number(answer.headers.get("Cloudgrpc-Version")) } : undefined;
 }

@@ -14,7 +14,7 @@ const file = (url?: string): TusFile => ({
 });
 
 /** A fake server that only keeps whole chunks, and can simulate a dropped connection. */
-class Server {
+class FakeServer {
   kept = 0;
   calls: string[] = [];
   cutAfter = Infinity;
@@ -35,8 +35,8 @@ class Server {
   };
 }
 
-Deno.test("a file arrives in pieces, and progress never shows more than was confirmed as kept", async () => {
-  const [server, moves, begun] = [new Server(), [] as number[], [] as string[]];
+Deno.test("tus upload is sent in parts, and progress never exceeds the confirmed bytes", async () => {
+  const [server, moves, begun] = [new FakeServer(), [] as number[], [] as string[]];
   const stored = await sendByTus(file(), server.transmit, {
     begun: (url) => begun.push(url),
     moved: (kept) => moves.push(kept / MB),
@@ -48,8 +48,8 @@ Deno.test("a file arrives in pieces, and progress never shows more than was conf
   assertEquals(server.calls[0], `POST /uploads ${10 * MB}`);
 });
 
-Deno.test("after a cut, only what is missing is sent", async () => {
-  const server = new Server();
+Deno.test("tus upload resumes after a disconnect and sends only the missing bytes", async () => {
+  const server = new FakeServer();
   const progress = { begun: () => {}, moved: () => {} };
   server.cutAfter = 9 * MB;
   const failed = await sendByTus(file(), server.transmit, progress).catch((error) => error.code);
@@ -60,20 +60,20 @@ Deno.test("after a cut, only what is missing is sent", async () => {
   assertEquals(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`]);
 });
 
-Deno.test("an upload whose last answer was lost is found finished", async () => {
-  const server = new Server();
+Deno.test("tus upload is detected as complete if its final response was lost", async () => {
+  const server = new FakeServer();
   server.kept = 10 * MB;
   const stored = await sendByTus(file("/uploads/u1"), server.transmit, { begun: () => {}, moved: () => {} });
   assertEquals([stored.fileId, server.calls.length], ["id1", 1]);
 });
 
-Deno.test("an upload that the server has deleted begins again", async () => {
-  const server = new Server();
+Deno.test("tus upload restarts if the server has deleted it", async () => {
+  const server = new FakeServer();
   server.isForgotten = true;
   await sendByTus(file("/uploads/old"), server.transmit, { begun: () => {}, moved: () => {} });
   assertEquals(server.calls.slice(0, 2), ["HEAD /uploads/old", `POST /uploads ${10 * MB}`]);
 });
 
-Deno.test("pieces are whole chunks, more of them on a fast line", () => {
+Deno.test("tus part size is a whole number of chunks, and larger on a fast connection", () => {
   assertEquals([0, 50_000, 2 * MB, 1000 * MB].map((speed) => pieceBytes(speed) / CHUNK_BYTES), [1, 1, 15, 16]);
 });

@@ -1,0 +1,137 @@
+"""Search for files and folders by name, type, size and age, and list photos by date, recent files and favourites."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
+from cloudgrpc.core import field_errors, units
+from cloudgrpc.core.files.name_patterns import NamePattern
+from cloudgrpc.core.paging import check_page_size
+from cloudgrpc.core.photos.captions import MAX_PER_CALL, Caption
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.files import favourites, file_search
+from cloudgrpc.meta.files.file_search import SearchFilter
+from cloudgrpc.meta.photos import captions, details, photo_dates, timeline
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.file_search import SearchHit
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.photos.timeline import PhotoFilter
+
+MAX_PAGE_SIZE = 1000
+DEFAULT_PAGE_SIZE = 100
+MAX_MIME_TYPE_BYTES = 255
+
+# The offset added to timestamps in page tokens. A token can't contain negative numbers, but a photo may predate 1970.
+TIMESTAMP_OFFSET = MAX_NUMBER // 2
+
+
+@dataclass(frozen=True)
+class SearchTerms:
+    """A request's search terms. "" and 0 match anything."""
+
+    name: str
+    kind: str
+    mime_type: str
+    larger_than: int
+    newer_than: str
+    without_hidden_photos: bool = False
+
+
+class FileSearch:
+    def __init__(self, database: Database) -> None:
+        self._db = database
+
+    async def search(
+        self, person: Principal, folder_id: str, query: SearchTerms, page_size: int, page_token: str
+    ) -> tuple[list[SearchHit], str]:
+        """Return a page of matches under a folder, and the next page token ("" at the end).
+
+        Raises: InvalidField, Missing.
+        """
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        (after,) = read_token(page_token, str) or ("",)
+        results, last = await self._db.read(file_search.search, person, folder_id, _build_filter(query), after, limit)
+        return results, write_token(last) if last else ""
+
+    async def list_photo_months(self, person: Principal, wanted: PhotoFilter) -> list[tuple[str, int]]:
+        """Return each month that has photos, with its photo count, newest first. Raises: Missing."""
+        return await self._db.read(timeline.list_months, person, wanted)
+
+    async def list_photos(
+        self, person: Principal, wanted: PhotoFilter, page_size: int, page_token: str
+    ) -> tuple[list[SearchHit], str]:
+        """Return a page of pictures and videos, newest first, paginated like `search`."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        results, last = await self._db.read(timeline.list_page, person, wanted, decode_page_token(page_token), limit)
+        return results, encode_page_token(last)
+
+    async def get_photo_details(self, person: Principal, file_id: str) -> details.PhotoDetails:
+        """Return a photo's caption and, for a Live Photo, its video. Raises: Missing."""
+        return await self._db.read(details.get_for_photo, person, file_id)
+
+    async def set_captions(
+        self, person: Principal, by_file_id: dict[str, Caption], *, keeps_existing: bool
+    ) -> list[str]:
+        """Store photo captions; see `captions.store`. Raises: InvalidField."""
+        if len(by_file_id) > MAX_PER_CALL:
+            raise InvalidField(field="captions", reason=f"must have at most {MAX_PER_CALL} items")
+        return await self._db.run(captions.store, person, by_file_id, keeps_existing=keeps_existing)
+
+    async def set_photo_date(
+        self, person: Principal, file_id: str, taken_at: int | None, *, keeps_correction: bool
+    ) -> None:
+        """Correct the date a photo was taken; see `photo_dates.override_date`."""
+        await self._db.run(photo_dates.override_date, person, file_id, taken_at, keeps_correction=keeps_correction)
+
+    async def list_recent(self, person: Principal, page_size: int, page_token: str) -> tuple[list[SearchHit], str]:
+        """Return a page of the user's files, most recently stored first, paginated like `search`."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        results, last = await self._db.read(file_search.list_recent, person, decode_page_token(page_token), limit)
+        return results, encode_page_token(last)
+
+    async def list_favourites(self, person: Principal, page_size: int, page_token: str) -> tuple[list[SearchHit], str]:
+        """Return a page of the user's favourites, paginated like `search`."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        (after,) = read_token(page_token, str) or ("",)
+        results, last = await self._db.read(file_search.list_favourites, person, after, limit)
+        return results, write_token(last) if last else ""
+
+    async def set_favourite(self, person: Principal, entry_id: str, *, is_favourite: bool) -> None:
+        """Add a file or folder to the user's favourites, or remove it. Raises: Missing."""
+        await self._db.run(partial(favourites.mark, is_favourite=is_favourite), person, entry_id)
+
+
+def encode_page_token(cursor: tuple[int, str] | None) -> str:
+    """Encode a (timestamp, ID) cursor as a page token. Return "" at the end of a list."""
+    return write_token(cursor[0] + TIMESTAMP_OFFSET, cursor[1]) if cursor else ""
+
+
+def decode_page_token(page_token: str) -> tuple[int, str] | None:
+    """Decode a page token into a (timestamp, ID) cursor. Raises: InvalidField."""
+    cursor = read_token(page_token, int, str)
+    return (cursor[0] - TIMESTAMP_OFFSET, cursor[1]) if cursor else None
+
+
+def _build_filter(query: SearchTerms) -> SearchFilter:
+    """Validate the search terms and convert them to a filter. Raises: InvalidField."""
+    if query.kind not in {"", "file", "folder"}:
+        raise InvalidField(field="kind", reason="must be file or folder")
+    if query.larger_than < 0:
+        raise InvalidField(field="larger_than", reason=field_errors.NegativeValue())
+    if len(query.mime_type) > MAX_MIME_TYPE_BYTES or not query.mime_type.isascii() or not query.mime_type.isprintable():
+        raise InvalidField(
+            field="mime_type", reason=f"must be at most {MAX_MIME_TYPE_BYTES} printable ASCII characters"
+        )
+    return SearchFilter(
+        name=NamePattern(query.name, "name") if query.name else None,
+        kind=query.kind,
+        mime_type=query.mime_type.lower(),
+        larger_than=query.larger_than or None,
+        newer_than=units.parse_timestamp_us(query.newer_than, "newer_than") if query.newer_than else None,
+        without_hidden_photos=query.without_hidden_photos,
+    )

@@ -1,0 +1,183 @@
+"""Schedule a gateway's background tasks, and let them sleep while the cluster is idle (adaptive polling).
+
+Each task finds its own work in the database. The scheduler only decides how often it polls: every maintenance interval
+while the cluster is active, and once a minute otherwise. Work that doesn't wake any task is therefore delayed by at
+most a minute, and never lost.
+
+Most tasks only run on the gateway that holds a lease. It's harmless if two gateways ever run a task concurrently,
+because every step checks the current state in its own transaction.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.leases import MAINTENANCE_LEASE
+from cloudgrpc.errors import CloudError
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+
+    from cloudgrpc.actions.activity import ActivityMonitor
+    from cloudgrpc.actions.leases import Leases
+    from cloudgrpc.core.jobs import JobKind
+
+    # A step returns True if the next step should run immediately.
+    Step = Callable[[], Awaitable[bool | None]]
+
+log = logging.getLogger(__name__)
+
+# A sleeping task runs once per this many maintenance intervals, but at least once every `MAX_SLEEP_S` seconds.
+SLEEP_INTERVALS = 12
+MAX_SLEEP_S = 60.0
+
+
+@dataclass(eq=False)
+class MaintenanceTask:
+    """A background task and its schedule."""
+
+    step: Step
+    # The lease that a gateway must hold to run the task, or None to run it on every gateway.
+    lease: str | None = MAINTENANCE_LEASE
+    # Whether to skip the task while the cluster is read-only. True for tasks that may create or delete data.
+    is_pausable: bool = True
+    # The delay between steps, or None for the maintenance interval.
+    interval_s: float | None = None
+    begins_with_pause: bool = False
+    # Whether the task sleeps while the cluster is idle, none of its `jobs` are due, and `has_work` returns False.
+    may_rest: bool = True
+    jobs: tuple[JobKind, ...] = ()
+    has_work: Callable[[], bool] = lambda: False
+    # Set this event to wake the task immediately, whether it's between steps or sleeping.
+    wanted: asyncio.Event = field(default_factory=asyncio.Event)
+
+
+def periodic(step: Step, interval_s: float | None = None, *, begins_with_pause: bool = False) -> MaintenanceTask:
+    """Return a task that runs on every gateway, regardless of the cluster's state."""
+    return MaintenanceTask(
+        step, lease=None, is_pausable=False, interval_s=interval_s, begins_with_pause=begins_with_pause, may_rest=False
+    )
+
+
+class MaintenanceScheduler:
+    """Runs tasks concurrently, so that a slow task doesn't delay the others.
+
+    `paused` returns whether the cluster is read-only.
+    """
+
+    def __init__(
+        self,
+        tasks: Mapping[str, MaintenanceTask],
+        activity: ActivityMonitor,
+        leases: Leases,
+        *,
+        round_s: float,
+        paused: Callable[[], Awaitable[bool]],
+    ) -> None:
+        self._tasks = {"activity": periodic(self._wake_tasks, activity.interval_s), **tasks}
+        self._activity = activity
+        self._leases = leases
+        self._round_s = round_s
+        self._paused = paused
+        self._locks = {name: asyncio.Lock() for name in self._tasks}
+        # Each task's event is set while the task is waiting for its next run.
+        self._idle = {name: asyncio.Event() for name in self._tasks}
+        self._resting: set[MaintenanceTask] = set()
+        # The error code for each task whose last step failed.
+        self._failures: dict[str, str] = {}
+
+    async def run(self) -> None:
+        """Run all tasks until cancelled."""
+        async with asyncio.TaskGroup() as loops:
+            for name, task in self._tasks.items():
+                loops.create_task(self._run_task_loop(name, task))
+
+    async def run_round(self, name: str) -> None:
+        """Run one step of the named task now, after any step in progress. Errors from the step are propagated.
+
+        As in the task's own loop, nothing happens while maintenance is paused. No lease is required, because a lease
+        left behind by a stopped gateway would silently prevent the step from running.
+        """
+        async with self._locks[name]:
+            await self._run_unless_paused(self._tasks[name])
+
+    @property
+    def busy_tasks(self) -> list[str]:
+        return [name for name, idle in self._idle.items() if not idle.is_set()]
+
+    async def wait_for_busy_tasks(self) -> None:
+        """Wait until every task that's currently busy has run out of work."""
+        await asyncio.gather(*(self._idle[name].wait() for name in self.busy_tasks))
+
+    @contextlib.asynccontextmanager
+    async def suspended(self) -> AsyncIterator[None]:
+        """Wait for the running steps to finish, and start no others until the block ends."""
+        async with contextlib.AsyncExitStack() as locks:
+            for lock in self._locks.values():
+                await locks.enter_async_context(lock)
+            yield
+
+    async def _run_task_loop(self, name: str, task: MaintenanceTask) -> None:
+        interval_s = task.interval_s or self._round_s
+        idle = self._idle[name]
+        if task.begins_with_pause:
+            idle.set()
+            await asyncio.sleep(interval_s)
+        while True:
+            idle.clear()
+            task.wanted.clear()
+            wakes_before = self._activity.wakes
+            if await self._run_and_log_failure(name, task):
+                continue
+
+            idle.set()
+            sleep_until_s = clock.monotonic() + min(SLEEP_INTERVALS * self._round_s, MAX_SLEEP_S)
+            await _wait_for(task.wanted, interval_s)
+            # A whole period of activity may have come and gone during a long step.
+            is_up_to_date = self._activity.wakes == wakes_before and name not in self._failures
+            if task.may_rest and is_up_to_date and not self._has_work(task):
+                self._resting.add(task)
+                await _wait_for(task.wanted, sleep_until_s - clock.monotonic())
+                self._resting.remove(task)
+
+    async def _wake_tasks(self) -> None:
+        await self._activity.check()
+        for task in filter(self._has_work, self._resting):
+            task.wanted.set()
+
+    def _has_work(self, task: MaintenanceTask) -> bool:
+        return self._activity.is_active or any(map(self._activity.is_due, task.jobs)) or task.has_work()
+
+    async def _run_and_log_failure(self, name: str, task: MaintenanceTask) -> bool:
+        """Run one step and return whether to run the next immediately. A persistent failure is only logged once."""
+        has_more = False
+        try:
+            async with self._locks[name]:
+                if task.lease is None or await self._leases.holds(task.lease):
+                    has_more = await self._run_unless_paused(task)
+        except CloudError as error:
+            if self._failures.get(name) != error.code:
+                log.warning("maintenance (%s): %s", name, error)
+            self._failures[name] = error.code
+        except Exception as error:
+            log.exception("maintenance (%s): run failed; will retry", name)
+            self._failures[name] = type(error).__name__
+        else:
+            self._failures.pop(name, None)
+        return has_more
+
+    async def _run_unless_paused(self, task: MaintenanceTask) -> bool:
+        if task.is_pausable and await self._paused():
+            return False
+        return bool(await task.step())
+
+
+async def _wait_for(wanted: asyncio.Event, seconds: float) -> None:
+    with contextlib.suppress(TimeoutError):
+        async with asyncio.timeout(seconds):
+            await wanted.wait()

@@ -1,0 +1,96 @@
+"""Deliver the current encrypted recovery kit to each node.
+
+A heartbeat identifies the node's kit. If it differs from the current kit, the response includes the current one.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.read_cache import ReadCache
+from cloudgrpc.errors import CloudError
+from cloudgrpc.system import clock
+from cloudgrpc.trust import recovery_kit_sealing, secrets_backup
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secrets import secrets_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+log = logging.getLogger(__name__)
+
+# How long secrets and settings are cached before they are read again.
+CACHE_TTL_S = 1.0
+MICROS = 1_000_000
+
+
+@dataclass(frozen=True)
+class CurrentRecoveryKit:
+    kit_id: bytes
+    sealed: bytes
+    record: secrets_backup.DeliveredRecoveryKit
+
+
+class RecoveryKitDelivery:
+    def __init__(self, config: Config, config_file: Path | None, is_read_only: Callable[[], Awaitable[bool]]) -> None:
+        self._config = config
+        self._config_file = config_file
+        self._is_read_only = is_read_only
+        self._kit: CurrentRecoveryKit | None = None
+        self._current: ReadCache[CurrentRecoveryKit | None] = ReadCache(
+            lambda: asyncio.to_thread(self._load_current_kit), CACHE_TTL_S, initial=None
+        )
+        self._recorded: secrets_backup.DeliveredRecoveryKit | None = None
+        self._logged = ""
+
+    async def get_update(self, kit_id: bytes, code_made_at: int) -> bytes:
+        """Return the encrypted recovery kit that a node should store in place of `kit_id`, or b"" if none.
+
+        Errors are logged rather than raised, so they don't fail the heartbeat.
+        """
+        try:
+            return await self._get_update(kit_id, code_made_at)
+        except CloudError as error:
+            if str(error) != self._logged:
+                log.warning("couldn't update the encrypted recovery kit on the nodes: %s", error)
+            self._logged = str(error)
+            return b""
+
+    async def _get_update(self, kit_id: bytes, code_made_at: int) -> bytes:
+        kit = await self._current.get()
+        if kit is None:
+            return b""
+        if kit.kit_id == kit_id:
+            if kit.record != self._recorded:
+                await asyncio.to_thread(secrets_backup.record_delivery, self._config, kit.record)
+                self._recorded = kit.record
+            return b""
+        # A gateway that missed a new recovery code mustn't bring back the old one. A timestamp in the future is wrong,
+        # so it's ignored.
+        if kit.record.code_made_at < code_made_at <= clock.wall_us() // MICROS:
+            return b""
+        # A recovery may have been started from an outdated kit, in which case the node's kit may contain the only copy
+        # of the current master key.
+        if await self._is_read_only():
+            return b""
+        return kit.sealed
+
+    def _load_current_kit(self) -> CurrentRecoveryKit | None:
+        key = SealingKeys(secrets_folder(self._config)).active_key()
+        if key is None:
+            return None
+        kit = secrets_backup.build_kit(self._config, self._config_file, key)
+        kit_id = recovery_kit_sealing.kit_id(kit.files, key)
+        record = secrets_backup.DeliveredRecoveryKit(key.made_at, kit.fingerprints)
+        if self._kit and self._kit.kit_id == kit_id:
+            sealed = self._kit.sealed
+        else:
+            sealed = recovery_kit_sealing.seal(kit.files, key, clock.wall_us())
+        self._kit = CurrentRecoveryKit(kit_id, sealed, record)
+        return self._kit

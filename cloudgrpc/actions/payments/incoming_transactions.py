@@ -1,0 +1,167 @@
+"""Import the admin's statements and forwarded SMS as incoming transactions, and manage the forwarder.
+
+The text of a statement or SMS is never stored or logged.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.actions.payments import statement_files
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.payments.incoming import matching
+from cloudgrpc.core.payments.incoming.forwarder import DEFAULT_PAYMENTS_PER_DAY, PATH, hash_key
+from cloudgrpc.core.payments.offers import MAX_PRICE_XAF
+from cloudgrpc.core.payments.statements import statement_parser
+from cloudgrpc.errors import ForwarderKeyWrong, ForwarderNeedsPage
+from cloudgrpc.meta.accounts import site
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.payments import claim_lists, payment_numbers
+from cloudgrpc.meta.payments.incoming import forwarder, transactions
+from cloudgrpc.meta.payments.matching import alarms, intake
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules, SmsEnvelope
+    from cloudgrpc.core.payments.incoming.matching import ClaimMatch
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
+    from cloudgrpc.core.payments.statements.entries import Entry
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.meta.payments.models import LastDelivery, Payment
+
+KEY_BYTES = 16
+MAX_SEARCH_LENGTH = 60
+
+
+@dataclass(frozen=True)
+class TransactionListing:
+    unused: list[ReportedTransaction]
+    alarms: list[tuple[ReportedTransaction, Payment]]
+    unchecked: list[tuple[ReportedTransaction, Payment]]
+
+
+@dataclass(frozen=True)
+class ForwarderState:
+    rules: ForwarderRules
+    has_key: bool
+    is_silent: bool
+    deliveries: list[LastDelivery]
+
+
+class IncomingTransactions:
+    """Handles incoming transactions and the SMS forwarder.
+
+    `save_changes` saves the latest changes to the nodes. `page` is the web app's URL, or "" if there isn't one.
+    """
+
+    def __init__(
+        self, database: Database, save_changes: Callable[[], Awaitable[None]], configured_site: SiteSettings, page: str
+    ) -> None:
+        self._db = database
+        self._save_changes = save_changes
+        self._configured_site = configured_site
+        self._page = page
+
+    async def read(self, statement: bytes, password: str) -> list[Entry]:
+        """Parse a file or pasted text into entries. Raises: the same errors as `statement_files.extract_text`."""
+        text = await statement_files.extract_text(statement, password)
+        # Parsing a long statement takes a few seconds, which must not block the gateway.
+        return await asyncio.to_thread(
+            statement_parser.read_statement, text, await self._get_currency(), await self._get_own_numbers()
+        )
+
+    async def compare(self, entries: list[Entry]) -> list[tuple[OpenClaim, ClaimMatch]]:
+        """Compare each open claim against these entries alone, and return the findings."""
+        open_claims = await self._db.read(claim_lists.open_claims, await self._get_currency())
+        claimed = [claim.claimed for claim in open_claims]
+        findings = await asyncio.to_thread(matching.reconcile, entries, claimed, await self._db.read(now))
+        return list(zip(open_claims, findings, strict=True))
+
+    async def import_entries(self, operator: AdminIdentity, entries: list[Entry]) -> int:
+        """Store the transactions in these entries, and return how many are new. Raises: DriveRestored."""
+        added = await self._db.run(intake.import_entries, entries, VISITOR.get(), operator.name)
+        await self._save_changes()
+        return added
+
+    async def list_transactions(self, search: str) -> TransactionListing:
+        return await self._db.read(_read_listing, search.strip()[:MAX_SEARCH_LENGTH])
+
+    async def dismiss_alarm(self, operator: AdminIdentity, payment_id: str) -> None:
+        await self._db.run(alarms.dismiss, payment_id, VISITOR.get(), operator.name)
+
+    async def check_key(self, key: str) -> None:
+        """Reject an unauthorised caller before the SMS is read. Raises: ForwarderKeyWrong."""
+        settings = await self._db.read(forwarder.load)
+        if not settings.accepts(key):
+            raise ForwarderKeyWrong
+
+    async def deliver(self, key: str, envelope: SmsEnvelope, text: str) -> None:
+        """Process a forwarded SMS. Raises: the same errors as `intake.deliver`."""
+        entry = await asyncio.to_thread(
+            statement_parser.read_message, text, await self._get_currency(), await self._get_own_numbers()
+        )
+        await self._db.run(intake.deliver, key, envelope, entry)
+        # Once the phone gets a response, it never resends the SMS.
+        await self._save_changes()
+
+    async def get_forwarder_state(self) -> ForwarderState:
+        return await self._db.read(_read_forwarder_state, self._configured_site)
+
+    async def set_forwarder(self, operator: AdminIdentity, rules: ForwarderRules, *, new_key: bool) -> str:
+        """Replace the rules, and return the new forwarding URL, or "" if no new key was requested.
+
+        Raises: InvalidField, ForwarderNeedsPage.
+        """
+        full_rules = _with_default_caps(rules, await self._db.read(site.get_current, self._configured_site))
+        full_rules.check()
+        if new_key and not self._page:
+            raise ForwarderNeedsPage
+        key = secrets.token_hex(KEY_BYTES)
+        await self._db.run(
+            forwarder.configure, full_rules, hash_key(key) if new_key else "", VISITOR.get(), operator.name
+        )
+        await self._save_changes()
+        return f"{self._page}{PATH}{key}" if new_key else ""
+
+    async def disconnect_forwarder(self, operator: AdminIdentity) -> None:
+        await self._db.run(forwarder.disconnect, VISITOR.get(), operator.name)
+        await self._save_changes()
+
+    async def _get_currency(self) -> str:
+        settings = await self._db.read(site.get_current, self._configured_site)
+        return settings.currency
+
+    async def _get_own_numbers(self) -> list[str]:
+        return [place.number for place in await self._db.read(payment_numbers.get_current)]
+
+
+def _read_listing(search: str) -> TransactionListing:
+    return TransactionListing(
+        transactions.list_unused(search), transactions.list_with_alarms(), transactions.list_unchecked()
+    )
+
+
+def _read_forwarder_state(configured_site: SiteSettings) -> ForwarderState:
+    stored = forwarder.load()
+    settings = site.get_current(configured_site)
+    rules = stored.rules
+    # Caps set in a previous currency don't allow any confirmations, and are no basis for new caps.
+    if rules.currency != settings.currency:
+        rules = _with_default_caps(replace(rules, confirms=False, max_payment=0, max_day=0), settings)
+    return ForwarderState(rules, bool(stored.key_digest), alarms.is_forwarder_silent(), forwarder.get_last_deliveries())
+
+
+def _with_default_caps(rules: ForwarderRules, settings: SiteSettings) -> ForwarderRules:
+    """Return the rules in the site's currency, deriving any cap of 0 from the highest tier price."""
+    max_payment = rules.max_payment or max((tier.price_xaf for tier in settings.tiers), default=0)
+    max_day = rules.max_day or min(max_payment * DEFAULT_PAYMENTS_PER_DAY, MAX_PRICE_XAF)
+    return replace(rules, max_payment=max_payment, max_day=max_day, currency=settings.currency)

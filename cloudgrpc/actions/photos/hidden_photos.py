@@ -1,0 +1,62 @@
+"""Hide photos from the timeline, list hidden photos, and apply imported marks."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.files.file_search import DEFAULT_PAGE_SIZE, decode_page_token, encode_page_token
+from cloudgrpc.core.paging import check_page_size
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.photos import hidden_photos, imported_metadata
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence, Sized
+
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.photos.hidden_photos import HiddenPhotosPage
+    from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata, MetadataImportResult
+
+# The maximum number of entries changed per request, which limits how long the drive stays locked.
+MAX_ENTRIES_PER_REQUEST = 100
+MAX_PAGE_SIZE = 200
+
+
+class HiddenPhotos:
+    def __init__(self, database: Database) -> None:
+        self._db = database
+
+    async def set_hidden(
+        self, person: Principal, entry_ids: Sequence[str], *, is_hidden: bool | None, keeps_choice: bool
+    ) -> list[str]:
+        """Hide or show entries. See `hidden_photos.set_hidden`."""
+        _check_count(entry_ids, "file_ids")
+        return await self._db.run(
+            hidden_photos.set_hidden, person, entry_ids, is_hidden=is_hidden, keeps_choice=keeps_choice
+        )
+
+    async def set_screenshots_hidden(self, person: Principal, *, is_hidden: bool) -> None:
+        await self._db.run(hidden_photos.set_screenshots_hidden, person, is_hidden=is_hidden)
+
+    async def page(self, person: Principal, page_size: int, page_token: str) -> tuple[HiddenPhotosPage, str]:
+        """Return a page of hidden items and the next page token ("" on the last page). Raises: InvalidField."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)
+        page = await self._db.read(hidden_photos.list_page, person, decode_page_token(page_token), limit)
+        return page, encode_page_token(page.last)
+
+    async def import_marks(self, person: Principal, photos: Sequence[ImportedMetadata]) -> MetadataImportResult:
+        """Apply the marks in steps. A retry completes an interrupted request. Raises: OwnerOnly, InvalidField."""
+        _check_count(photos, "photos")
+        missing_ids = await self._db.run(imported_metadata.apply, person, photos)
+        ids_to_hide = await self._db.read(imported_metadata.find_hidden, person, photos)
+        hidden_ids = []
+        for start in range(0, len(ids_to_hide), MAX_ENTRIES_PER_REQUEST):
+            hidden_ids += await self._db.run(
+                imported_metadata.hide, person, ids_to_hide[start : start + MAX_ENTRIES_PER_REQUEST]
+            )
+        return imported_metadata.MetadataImportResult(missing_ids, hidden_ids)
+
+
+def _check_count(entries: Sized, field: str) -> None:
+    if len(entries) > MAX_ENTRIES_PER_REQUEST:
+        raise InvalidField(field=field, reason=f"must have at most {MAX_ENTRIES_PER_REQUEST} entries")

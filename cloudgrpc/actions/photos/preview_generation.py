@@ -1,0 +1,161 @@
+"""Generate the previews for one version: read it, decode it and store the resulting images."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import logging
+import secrets
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.downloads import FileChunks
+from cloudgrpc.actions.transfers.readability import check_readable
+from cloudgrpc.chunks.cache import CachePriority
+from cloudgrpc.chunks.sealed_store import build_chunk
+from cloudgrpc.core.photos import media
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.decoder import programs
+from cloudgrpc.decoder.messages import Request
+from cloudgrpc.errors import PreviewPending
+from cloudgrpc.meta.encryption.plain_data import EncryptedChunk
+from cloudgrpc.meta.files import checksums, chunk_lists
+from cloudgrpc.meta.photos import backlog
+from cloudgrpc.meta.photos.backlog import DecodedMetadata, StoredRendition
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator
+
+    from cloudgrpc.actions.jobs import Jobs
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.transfers.upload_receiver import TransferContext
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.decoder.messages import DecodeResult
+    from cloudgrpc.decoder.process import Decoder
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.meta.photos.backlog import ClaimedMediaJob
+
+log = logging.getLogger(__name__)
+
+PRIORITIES: dict[media.Size, CachePriority] = {"thumbnail": CachePriority.THUMBNAIL, "preview": CachePriority.PREVIEW}
+
+
+class PreviewGenerator:
+    def __init__(self, parts: TransferContext, downloads: Downloads, jobs: Jobs, grace_s: float) -> None:
+        self._parts = parts
+        self._jobs = jobs
+        self._db = parts.db
+        self._nodes = parts.nodes
+        self._storing = parts.storing
+        self._downloads = downloads
+        self._cache = parts.cache
+        self.grace_us = int(grace_s * 1_000_000)
+
+    async def attempt(self, version_id: str, decoder: Decoder, *, is_urgent: bool = False) -> int:
+        """Make one attempt if the version's job can be claimed, and return the number of bytes read.
+
+        An urgent attempt is one that a user is waiting for.
+
+        Raises: any node, database or decoder error.
+        """
+        claimed = await self._db.run(backlog.claim, version_id, is_urgent=is_urgent)
+        if claimed is None:
+            return 0
+        parts = media.ranges_to_decode(claimed.kind, claimed.size_bytes)
+        request = Request(claimed.size_bytes, parts, *media.size_budgets(claimed.size_bytes), is_wary=claimed.is_wary)
+        check = functools.partial(self.check_nodes, claimed, parts, request.preview_bytes)
+        # Urgent attempts skip the backoff. If their faults counted, viewing a gallery a few times would make us give up
+        # on an unreadable photo.
+        async with self._jobs.running(claimed.attempt, check=check, counts_faults=not is_urgent):
+            await self._make(claimed, request, decoder)
+        return sum(length for _, length in parts)
+
+    async def check_nodes(self, claimed: ClaimedMediaJob, parts: list[tuple[int, int]], result_bytes: int) -> None:
+        """Check that the nodes can serve these parts of a version and store the result.
+
+        Raises: CopiesUnreachable, DataLost, NodesTooFew, PoolFull.
+        """
+        for offset, length in parts:
+            await check_readable(self._parts, claimed.name, claimed.version_id, offset=offset, length=length)
+        await self._nodes.place(result_bytes)
+
+    async def _make(self, claimed: ClaimedMediaJob, request: Request, decoder: Decoder) -> None:
+        """Decode a version and record the outcome: its images, the reason it has none, or a decoder crash."""
+        version_id = claimed.version_id
+        seal = (await self._db.quick_read(checksums.get_content, version_id)).seal
+        async with contextlib.aclosing(self.content(claimed, seal, request.parts)) as content:
+            result = await decoder.decode(request, content)
+        if result is None:
+            log.warning("decoder crashed or timed out on version %s", version_id)
+            await self._db.run(backlog.record_crash, claimed)
+        elif result.problem or result.needs:
+            log.debug(
+                "can't generate a preview for version %s: %s",
+                version_id,
+                result.problem or f"no decoder installed for {result.needs}",
+            )
+            # Only report a decoder as missing if it isn't installed, or the version would be requeued forever.
+            is_missing = result.needs in programs.REQUIRED_BY_FORMAT and not programs.find(result.needs)
+            await self._db.run(
+                backlog.finish_undecoded, claimed, _to_metadata(result), result.needs if is_missing else ""
+            )
+        else:
+            await self._store_result(claimed, seal, result)
+
+    async def content(
+        self, claimed: ClaimedMediaJob, seal: ContentCipher | None, parts: list[tuple[int, int]]
+    ) -> AsyncGenerator[memoryview]:
+        """Yield the content of a version's `parts`, each given as (offset, length)."""
+        page = functools.partial(chunk_lists.list_chunks, claimed.version_id, seal=seal)
+
+        def priority(piece: VersionChunk) -> CachePriority | None:
+            """Prioritise what a player needs: the start of a video, and its index, which may be at the end."""
+            is_start = not 0 < piece.position < chunk_count(claimed.size_bytes) - 2
+            return CachePriority.VIDEO_START if claimed.kind == "video" and is_start else None
+
+        for offset, length in parts:
+            chunks = FileChunks(claimed.name, chunk_count(offset + length), page, priority)
+            async with contextlib.aclosing(self._downloads.read(chunks, offset // CHUNK_BYTES)) as read:
+                async for _, chunk in read:
+                    for piece in chunk:
+                        yield piece
+
+    async def store(
+        self, seal: ContentCipher | None, images: dict[int, bytes], cached: dict[int, CachePriority]
+    ) -> list[StoredRendition]:
+        """Store each image as a chunk on the nodes, and also cache the images listed in `cached`.
+
+        `images` and `cached` are keyed by chunk position, which distinguishes a version's images.
+        """
+        chunks = {
+            position: build_chunk(seal, secrets.token_hex(16), position, [data]) for position, data in images.items()
+        }
+        planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
+        await self._db.run(functools.partial(backlog.plan_chunks, is_sealed=seal is not None), planned)
+
+        # Small chunks sent to the same node at the same time share one request.
+        placing = await self._storing.place_together(sum(length for _, length in planned))
+        copies = await asyncio.gather(*(self._storing.store(chunk, placing) for chunk in chunks.values()))
+        pictures = []
+        for (position, chunk), stored in zip(chunks.items(), copies, strict=True):
+            pictures.append(
+                StoredRendition(
+                    position, len(images[position]), EncryptedChunk(chunk.chunk_id, chunk.checksum, stored.node_ids)
+                )
+            )
+            # The cache only accepts encrypted chunks, because it relies on decryption to detect corruption.
+            if seal and position in cached:
+                self._cache.put(chunk, cached[position])
+        return pictures
+
+    async def _store_result(self, claimed: ClaimedMediaJob, seal: ContentCipher | None, result: DecodeResult) -> None:
+        made = {media.POSITIONS["thumbnail"]: result.thumbnail, media.POSITIONS["preview"]: result.preview}
+        pictures = await self.store(seal, made, {at: PRIORITIES[size] for size, at in media.POSITIONS.items()})
+        if not await self._db.run(backlog.finish, claimed, _to_metadata(result), pictures, self.grace_us):
+            raise PreviewPending(name=claimed.name)
+
+
+def _to_metadata(result: DecodeResult) -> DecodedMetadata:
+    return DecodedMetadata(
+        result.width, result.height, result.duration_ms, result.taken, result.is_transposed, result.is_motion
+    )

@@ -1,0 +1,150 @@
+"""Store chunks on the target number of nodes. If only unused chunks are in the way, wait for them to be deleted."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import Counter
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
+
+from cloudgrpc.chunks.replicated import ReplicatedStore
+from cloudgrpc.core.replication.pool import MIN_COUNTED_CHUNK_BYTES, check_interval_bytes
+from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed, TooMuchDeleted
+from cloudgrpc.meta.replication import unused_chunks
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from cloudgrpc.actions.nodes.nodes import ChunkPlacement, NodeRegistry
+    from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
+    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.replication.unused_chunks import UploadOwner
+
+RETRY_S = 0.5
+
+
+@dataclass(frozen=True)
+class StoredCopies:
+    """Where a chunk was stored. `node_ids` are the nodes that have it on disk, and `quorum` is the required
+    copy count.
+    """
+
+    node_ids: tuple[str, ...]
+    quorum: int
+
+
+class ChunkWriter:
+    """Admits chunks and stores them on nodes.
+
+    Every chunk of an upload must pass `admit` before it's stored, or `admit_tickets` before it gets tickets.
+    """
+
+    def __init__(self, database: Database, nodes: NodeRegistry, reclaiming: SpaceReclaimer) -> None:
+        self._db = database
+        self._nodes = nodes
+        self._reclaiming = reclaiming
+        # The bytes admitted for each owner since their unused chunks were last found to be within the limit.
+        self._admitted: Counter[str] = Counter()
+        self._checks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+
+    async def admit(self, lengths: Mapping[str, int]) -> set[str]:
+        """Wait until the owners of these planned chunks are within their limit for unused chunks.
+
+        Return the IDs of the chunks that are still planned. If the others were stored now, there would be no record of
+        them.
+
+        Raises: TooMuchDeleted.
+        """
+        deadline = clock.monotonic() + self._reclaiming.longest_wait_s
+        while True:
+            owners = await self._db.quick_read(unused_chunks.get_chunk_owners, list(lengths))
+            due = next(filter(self._is_check_due, owners.values()), None)
+            if due is None:
+                break
+            # Read the time before the check, because the result of a slow check is already out of date.
+            is_last = clock.monotonic() >= deadline
+            if not await self._trim_if_due(due):
+                if is_last:
+                    raise TooMuchDeleted
+                await asyncio.sleep(RETRY_S)
+        for chunk_id, owner in owners.items():
+            self._admitted[owner.account_id] += max(lengths[chunk_id], MIN_COUNTED_CHUNK_BYTES)
+        return set(owners)
+
+    async def admit_tickets(self, upload_id: str, length: int) -> bool:
+        """Return, without waiting, whether an upload can get tickets for `length` more bytes."""
+        owner = await self._db.quick_read(unused_chunks.get_upload_owner, upload_id)
+        if not await self._trim_if_due(owner):
+            return False
+        self._admitted[owner.account_id] += max(length, MIN_COUNTED_CHUNK_BYTES)
+        return True
+
+    async def store(self, chunk: ChunkData, placement: ChunkPlacement | None = None) -> StoredCopies:
+        """Choose nodes and send the chunk to all of them concurrently, replacing any node that fails.
+
+        Pass `placement` if the nodes have already been chosen.
+
+        Raises: NodesTooFew, PoolFull, QuorumMissed.
+        """
+        deadline = clock.monotonic() + self._reclaiming.longest_wait_s
+        while True:
+            try:
+                return await self._send(chunk, placement or await self._nodes.place(len(chunk.data)))
+            except PoolFull:
+                if clock.monotonic() >= deadline or not await self._reclaiming.free_space():
+                    raise
+            placement = None
+            await asyncio.sleep(RETRY_S)
+
+    async def place_together(self, length: int) -> ChunkPlacement | None:
+        """Choose one set of nodes for several small chunks, to save requests.
+
+        Return None if too few nodes can take all the chunks.
+        """
+        try:
+            placement = await self._nodes.place(length)
+        except (NodesTooFew, PoolFull):
+            return None
+        return placement if len(placement.stores) >= placement.wanted else None
+
+    def _is_check_due(self, owner: UploadOwner) -> bool:
+        return self._admitted[owner.account_id] >= check_interval_bytes(owner.quota_bytes)
+
+    async def _trim_if_due(self, owner: UploadOwner) -> bool:
+        """Delete an owner's excess unused chunks if a check is due. Return False if too many must stay for now."""
+        async with self._checks.setdefault(owner.account_id, asyncio.Lock()):
+            if self._is_check_due(owner):
+                if not await self._reclaiming.trim(owner.account_id, owner.quota_bytes):
+                    return False
+                del self._admitted[owner.account_id]
+            return True
+
+    async def _send(self, chunk: ChunkData, placement: ChunkPlacement) -> StoredCopies:
+        """Send a chunk to the chosen nodes, and subtract its size from their free space.
+
+        If the quorum was only missed because of full disks, raise the error from `placement_error`. If that error is
+        PoolFull, `store` can free up space and retry.
+        """
+        nodes = self._nodes
+        heard_at = {store.name: nodes.last_heartbeat_at(store.name) for store in placement.stores}
+        failures: list[CloudError] = []
+
+        def report(name: str, chunk_id: str, error: CloudError) -> None:
+            failures.append(error)
+            nodes.report(name, chunk_id, error)
+
+        try:
+            names = await ReplicatedStore(placement.stores, placement.wanted, placement.quorum, report).put(chunk)
+        except QuorumMissed as error:
+            if not all(isinstance(failure, DiskFull) for failure in failures):
+                raise
+            # The nodes had less free space than they last reported.
+            usable = len(placement.stores) - len(failures)
+            raise nodes.placement_error(len(chunk.data), usable, placement.quorum, set(heard_at)) from error
+        for name in names:
+            nodes.record_placement(name, len(chunk.data), heard_at[name])
+        return StoredCopies(names, placement.quorum)

@@ -1,0 +1,44 @@
+"""Choose which node to read a chunk from: the fastest first, and also the next one if the first lags."""
+
+from __future__ import annotations
+
+import random
+from typing import TYPE_CHECKING
+
+from cloudgrpc.system import clock
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.chunks.lanes import TransferLane
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+# Nodes that can deliver within this time are treated as equally fast, and share the reads evenly.
+EQUALLY_FAST_S = 0.25
+
+LAG_S = 1.0
+
+
+def rank(nodes: NodeRegistry, node: NodeState, length: int) -> tuple[bool, bool, bool, float, float]:
+    """Return a sort key that puts the best node for reading `length` bytes first."""
+    lane = nodes.store(node).line.inward
+    expected_s = max(EQUALLY_FAST_S, lane.expected_s(length) + nodes.round_trip_s(node.node_id))
+    return not node.is_online, nodes.is_suspect(node.node_id), lane.has_lagged, expected_s, random.random()  # noqa: S311 - no secret
+
+
+class ReplicaRead:
+    """A read of `length` bytes that has just started on `lane`."""
+
+    def __init__(self, lane: TransferLane, length: int) -> None:
+        self._lane = lane
+        self._length = length
+        self._began_at = clock.monotonic()
+        self._longest_s = lane.expected_s()
+
+    def lags_behind(self, other: TransferLane) -> bool:
+        """Return whether it's worth asking another node as well. It isn't if both are equally slow."""
+        expected_s = self._lane.expected_s()
+        self._longest_s = max(self._longest_s, expected_s)
+        if clock.monotonic() - self._began_at > 2 * self._longest_s + LAG_S:
+            self._lane.record_lag()
+            return True
+        return expected_s > 2 * max(other.expected_s(self._length), LAG_S)

@@ -1,0 +1,426 @@
+"""Receive the bytes of one upload stream and store them on nodes, a few chunks at a time.
+
+An acknowledgement is the database record that says a chunk is stored, and on which nodes. Each chunk goes through the
+steps below. Several acknowledgements are written in one transaction.
+
+    compress -> encrypt -> checksum -> choose nodes -> send to all concurrently -> acknowledgements
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+import secrets
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.actions.transfers.upload_buffer import UploadBuffer
+from cloudgrpc.chunks.cache import CachePriority, ChunkCache
+from cloudgrpc.chunks.sealed_store import INLINE_BYTES, build_chunk, saved_bytes
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.photos.media import CHUNKS_READ
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_THRESHOLD_BYTES, chunk_count
+from cloudgrpc.core.webdav.phones import get_idle_timeout_s
+from cloudgrpc.errors import CloudError, PeerSilent, UploadEnded
+from cloudgrpc.meta.replication import unused_chunks
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.uploads import PlannedChunk, StoredChunk
+from cloudgrpc.system.fair_semaphore import visitor_queue_name
+from cloudgrpc.system.shielding import shielded
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+    from pathlib import Path
+
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.actions.transfers.budget import MemoryBudget
+    from cloudgrpc.actions.transfers.chunk_writer import ChunkWriter
+    from cloudgrpc.actions.visitors.access_check import DownloadAccessCheck
+    from cloudgrpc.chunks.base import ChunkData
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.core.transfers.content import ContentDigest
+    from cloudgrpc.errors import BadInput
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.system.fair_semaphore import Share
+    from cloudgrpc.system.meters import ProcessMetrics
+
+    # Returns the next bytes, or an empty view at the end of the stream.
+    Read = Callable[[], Awaitable[memoryview]]
+
+# The number of chunk IDs that an upload records in advance. It's more than the memory budget allows in flight, and more
+# than normally arrive between two writes of acknowledgements.
+IDS_AHEAD = 32
+# The minimum time between writes of acknowledgements. Writing each one separately cost 2% of an upload's CPU time. If
+# this process dies before writing an acknowledgement, the client resends that chunk.
+RECEIPTS_EVERY_S = 0.3
+SPOOL_WAIT_S = 15.0
+EMPTY = memoryview(b"")
+
+
+@dataclass(frozen=True)
+class TransferContext:
+    """The components that all transfers share."""
+
+    db: Database
+    nodes: NodeRegistry
+    storing: ChunkWriter
+    budget: MemoryBudget
+    cache: ChunkCache
+    silence_s: float
+    meters: ProcessMetrics
+    # The folder where incoming chunks wait when memory is short.
+    spool_folder: Path
+    # The maximum time a chunk waits for a slot in the spool folder.
+    spool_wait_s: float = SPOOL_WAIT_S
+    may_compress: Callable[[], bool] = lambda: True
+    gate: DownloadAccessCheck = field(kw_only=True)
+
+
+@dataclass(frozen=True)
+class ChunkRange:
+    """The chunks of an upload that arrive in one stream."""
+
+    upload_id: str
+    # The sender's account, or the link owner's account if the sender is a visitor.
+    account_id: str
+    # The size of the whole file.
+    size_bytes: int
+    positions: range
+    lease_us: int
+    # Whether chunks that have already arrived are kept if the connection is lost.
+    is_kept: bool
+    wrong_size: type[BadInput]
+    # Whether the sender is a visitor using one of the account's links.
+    is_guest: bool = False
+    # The file offset where the range starts. Earlier bytes are excluded, even within the first chunk.
+    start_bytes: int = 0
+    # The number added to a chunk's position when it's recorded. `core.transfers.multipart` explains why.
+    shift: int = 0
+    # Whether the file may turn out to be much larger than `size_bytes`.
+    may_grow: bool = False
+    # The media kind (see `media.detect_kind`), which determines the chunks that preview generation will read.
+    media_kind: str = ""
+    # The IDs from `plan` whose chunks haven't been admitted yet.
+    unsent: set[str] = field(default_factory=set)
+
+    @property
+    def length(self) -> int:
+        return self.range_length(self.positions)
+
+    @property
+    def is_compressible(self) -> bool:
+        """Whether the chunks can be compressed, which requires the file to be too small for tickets.
+
+        Clients that use tickets derive each chunk's length from the file size.
+        """
+        return self.size_bytes <= DIRECT_THRESHOLD_BYTES and not self.may_grow
+
+    def is_needed_for_preview(self, position: int) -> bool:
+        """Return whether generating previews will read this chunk."""
+        first, last = CHUNKS_READ.get(self.media_kind, (0, 0))
+        return position < first or (not self.may_grow and position >= chunk_count(self.size_bytes) - last)
+
+    def range_length(self, positions: range) -> int:
+        start = max(positions.start * CHUNK_BYTES, self.start_bytes)
+        return max(0, min(positions.stop * CHUNK_BYTES, self.size_bytes) - start)
+
+    def plan(self, positions: range | None = None) -> list[PlannedChunk]:
+        """Create IDs for the chunks at these positions, or for the first IDS_AHEAD chunks by default."""
+        positions = self.positions[:IDS_AHEAD] if positions is None else positions
+        planned = [plan_chunk(position + self.shift) for position in positions]
+        self.unsent.update(chunk.chunk_id for chunk in planned)
+        return planned
+
+
+class ByteReader:
+    """Reads an exact number of bytes at a time from a client's messages.
+
+    `silence_s` is how long the client may go without sending anything, unless it's a phone. `count` is called with the
+    length of each message.
+    """
+
+    def __init__(
+        self,
+        read: Read,
+        announced: int,
+        silence_s: float,
+        wrong_size: type[BadInput],
+        count: Callable[[int], object],
+    ) -> None:
+        self._read = read
+        self._count = count
+        self._announced = announced
+        self._silence_s = get_idle_timeout_s(VISITOR.get().client, silence_s)
+        self._wrong_size = wrong_size
+        self._received = 0
+        self._left = EMPTY
+        # True while the reader is waiting for the client.
+        self.is_waiting = False
+
+    async def take(self, length: int) -> list[memoryview]:
+        """Return exactly `length` bytes, split as they arrived. Raises: `wrong_size`, PeerSilent."""
+        return [part async for part in self.parts(length)]
+
+    async def parts(self, length: int) -> AsyncIterator[memoryview]:
+        """Yield the same parts as `take`, as they arrive."""
+        while length:
+            if not self._left:
+                self._left = await self._read_message()
+                if not self._left:
+                    raise self._wrong_size(announced=self._announced, received=self._received)
+            part = self._left[:length]
+            # Even an empty view would keep its whole message in memory.
+            self._left = self._left[length:] if len(self._left) > length else EMPTY
+            length -= len(part)
+            yield part
+
+    async def expect_end(self) -> None:
+        """Check that the client sends no more than it announced. Raises: `wrong_size`."""
+        if self._left or await self._read_message():
+            raise self._wrong_size(announced=self._announced, received=f"more than {self._announced}")
+
+    async def _read_message(self) -> memoryview:
+        self.is_waiting = True
+        try:
+            async with asyncio.timeout(self._silence_s):
+                data = await self._read()
+        except TimeoutError as error:
+            raise PeerSilent(seconds=self._silence_s) from error
+        self.is_waiting = False
+        self._received += len(data)
+        self._count(len(data))
+        return data
+
+
+class UploadReceiver:
+    """Receives one range of chunks.
+
+    `planned` contains the IDs already recorded for the first chunks. `seal` encrypts the chunks, or is None to store
+    them unencrypted. `content` is the running digest of all chunks before the range, which is continued here, or None
+    if no digest is needed. `note` is called with the digest after each chunk.
+    """
+
+    def __init__(
+        self,
+        parts: TransferContext,
+        chunk_range: ChunkRange,
+        planned: list[PlannedChunk],
+        read: Read,
+        *,
+        seal: ContentCipher | None,
+        content: ContentDigest | None,
+        note: Callable[[ContentDigest], None] = lambda _: None,
+    ) -> None:
+        self._parts = parts
+        self._db = parts.db
+        self._storing = parts.storing
+        self._range = chunk_range
+        self._cache = parts.cache
+        self._reader = ByteReader(
+            read,
+            chunk_range.length,
+            parts.silence_s,
+            chunk_range.wrong_size,
+            parts.meters.transferred_bytes.labels("in").inc,
+        )
+        self._seal = seal
+        self._compresses = chunk_range.is_compressible and parts.may_compress()
+        self._content = content
+        self._note = note
+        self._first = planned
+        self._to_plan = chunk_range.positions[len(planned) :]
+        self._planned: asyncio.Queue[PlannedChunk] = asyncio.Queue()
+        for chunk in planned:
+            self._planned.put_nowait(chunk)
+        # The chunks whose acknowledgements haven't been recorded yet.
+        self.unwritten: list[StoredChunk] = []
+        # The earliest time for the next write of acknowledgements, on the event loop's clock. If the range has only one
+        # chunk, the caller writes its acknowledgement.
+        self._write_after = 0.0 if len(chunk_range.positions) > 1 else math.inf
+        # The number of chunks currently being sent to nodes.
+        self._at_nodes = 0
+        self._is_write_waiting = False
+        # Once all chunks have arrived, the caller writes the remaining acknowledgements.
+        self._has_all = False
+        self._write_now = asyncio.Event()
+        # The smallest quorum used for any chunk.
+        self.quorum = parts.nodes.settings.write_quorum
+
+    async def run(self) -> None:
+        """Receive all chunks in the range and store them on nodes.
+
+        Raises: the range's `wrong_size` error, PeerSilent, TooManySlow, UploadEnded, and any error from `ChunkWriter`.
+        """
+        renewing = asyncio.create_task(self._keep_lease())
+        try:
+            async with asyncio.TaskGroup() as sending:
+                try:
+                    await self._receive_all(sending)
+                except BaseException:
+                    if self._range.is_kept:
+                        # Give newly created tasks a chance to start. Once started, they store their chunk even if
+                        # cancelled.
+                        await asyncio.sleep(0)
+                    raise
+        except BaseExceptionGroup as group:
+            raise _first_error(group) from group
+        finally:
+            renewing.cancel()
+
+    async def _keep_lease(self) -> None:
+        """Keep renewing the lease while the upload waits for nodes or memory, which can outlast a lease."""
+        while True:
+            await asyncio.sleep(self._range.lease_us / 3_000_000)
+            if self._at_nodes or not self._reader.is_waiting:
+                # A failure can be ignored here, because recording the next acknowledgement will hit the same error.
+                with suppress(CloudError):
+                    await self._db.run(uploads.record_progress, self._range.upload_id, [], [], self._range.lease_us)
+
+    async def run_and_record(self) -> None:
+        """Run like `run`, but also record the first IDs and the last acknowledgements, even after an error."""
+        try:
+            await self._db.run(uploads.record_progress, self._range.upload_id, [], self._first, self._range.lease_us)
+            await self.run()
+        except BaseException:
+            with suppress(CloudError):
+                try:
+                    await self._write_acks([])
+                finally:
+                    # Delete the unsent IDs even if the request has been cancelled in the meantime.
+                    await self._db.run(unused_chunks.delete_unsent, sorted(self._range.unsent))
+            raise
+        await self._write_acks([])
+
+    async def _receive_all(self, sending: asyncio.TaskGroup) -> None:
+        for position in self._range.positions:
+            if self._planned.empty():
+                self._write_now.set()
+            planned = await self._planned.get()
+            length = self._range.range_length(range(position, position + 1))
+            parts, share = await self._new_incoming_chunk(length).receive(self._read_and_admit(planned, length))
+            try:
+                chunk = await self._prepare(planned, length, parts)
+            except BaseException:
+                share.release()
+                raise
+            sending.create_task(self._send(chunk, length, share)).add_done_callback(share.release)
+            # Without this, the bytes would stay in memory outside the budget until the next chunk arrives.
+            del parts, chunk
+        await self._reader.expect_end()
+        self._has_all = True
+        self._write_now.set()
+
+    def _new_incoming_chunk(self, length: int) -> UploadBuffer:
+        """Prepare to receive one chunk. Visitors to an account's links share a budget separate from the owner's."""
+        parts = self._parts
+        account_id = self._range.account_id
+        is_guest = self._range.is_guest
+        return UploadBuffer(
+            parts.budget,
+            length,
+            account=visitor_queue_name(account_id) if is_guest else account_id,
+            device=VISITOR.get().device if is_guest else None,
+            is_lagging=parts.nodes.is_congested,
+            folder=parts.spool_folder,
+            spool_wait_s=parts.spool_wait_s,
+        )
+
+    async def _read_and_admit(self, planned: PlannedChunk, length: int) -> AsyncIterator[memoryview]:
+        """Yield a chunk's bytes, then wait until the chunk is allowed to be stored."""
+        async for part in self._reader.parts(length):
+            yield part
+        if not await self._storing.admit({planned.chunk_id: length}):
+            raise UploadEnded
+        self._range.unsent.remove(planned.chunk_id)
+
+    async def _prepare(self, planned: PlannedChunk, length: int, parts: list[memoryview]) -> ChunkData:
+        """Add a chunk to the file's digest and encrypt it, in another thread unless the chunk is small.
+
+        An encrypted chunk that's needed for previews is also put in the gateway's cache, to avoid fetching it back from
+        a node.
+        """
+        if length < INLINE_BYTES:
+            chunk = self._digest_and_encrypt(planned, parts)
+        else:
+            chunk = await asyncio.to_thread(self._digest_and_encrypt, planned, parts)
+        if self._content is not None:
+            self._note(self._content)
+        if self._seal and self._range.is_needed_for_preview(planned.position - self._range.shift):
+            self._cache.put(chunk, CachePriority.CONTENT)
+        return chunk
+
+    def _digest_and_encrypt(self, planned: PlannedChunk, parts: list[memoryview]) -> ChunkData:
+        if self._content is not None:
+            self._content.add(planned.chunk_id, parts)
+        position = planned.position - self._range.shift
+        return build_chunk(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
+
+    async def _send(self, chunk: ChunkData, length: int, share: Share) -> None:
+        """Store a chunk on nodes and release its memory. When due, write acknowledgements and plan more IDs."""
+        storing = self._store(chunk, length)
+        with share, self._parts.budget.demote_if_slow(share):
+            await (_run_to_completion(storing) if self._range.is_kept else storing)
+            # The bytes must be freed before another chunk gets their share of the budget.
+            del chunk, storing
+        if not self._is_write_waiting and await self._wait_until_write_due():
+            self._write_after = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
+            self._write_now.clear()
+            upcoming = self._range.plan(self._to_plan[: len(self.unwritten)])
+            self._to_plan = self._to_plan[len(upcoming) :]
+            await self._write_acks(upcoming)
+
+    async def _write_acks(self, upcoming: list[PlannedChunk]) -> None:
+        stored = self.unwritten
+        self.unwritten = []
+        await self._db.run(uploads.record_progress, self._range.upload_id, stored, upcoming, self._range.lease_us)
+        for chunk in upcoming:
+            self._planned.put_nowait(chunk)
+
+    async def _wait_until_write_due(self) -> bool:
+        """Wait until acknowledgements can be written again, and return whether this task must write them.
+
+        A single waiting task writes the acknowledgements for all chunks stored in the meantime.
+        """
+        if asyncio.get_running_loop().time() >= self._write_after:
+            return True
+        self._is_write_waiting = True
+        with suppress(TimeoutError):
+            async with asyncio.timeout_at(self._write_after):
+                await self._write_now.wait()
+        self._is_write_waiting = False
+        return not self._has_all
+
+    async def _store(self, chunk: ChunkData, length: int) -> None:
+        """Store a chunk on nodes and queue its acknowledgement.
+
+        `length` is the chunk's size before compression and encryption.
+        """
+        self._at_nodes += 1
+        try:
+            copies = await self._storing.store(chunk)
+        finally:
+            self._at_nodes -= 1
+        self.quorum = min(self.quorum, copies.quorum)
+        saved = saved_bytes(self._seal, chunk, length)
+        self.unwritten.append(StoredChunk(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
+
+
+def plan_chunk(position: int) -> PlannedChunk:
+    return PlannedChunk(position, secrets.token_hex(16))
+
+
+async def _run_to_completion(work: Coroutine[Any, Any, None]) -> None:
+    """Run `work` to completion, delaying any cancellation until it has finished."""
+    task = asyncio.ensure_future(work)
+    try:
+        await shielded(task)
+    except asyncio.CancelledError:
+        await asyncio.gather(task, return_exceptions=True)
+        raise
+
+
+def _first_error(group: BaseExceptionGroup[BaseException]) -> BaseException:
+    """Return the first error, which caused the other tasks to be cancelled."""
+    error = group.exceptions[0]
+    return _first_error(error) if isinstance(error, BaseExceptionGroup) else error

@@ -1,0 +1,123 @@
+"""Serve AdminService's RPCs for statements, incoming transactions and the SMS forwarder."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.grpc.services import payment_serializers as views
+from cloudgrpc.core.payments.incoming.forwarder import ForwarderRules
+from cloudgrpc.core.payments.statements import statement_parser
+from cloudgrpc.core.units import rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.payments.incoming_transactions import IncomingTransactions
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+    from cloudgrpc.core.payments.incoming.matching import ClaimMatch
+    from cloudgrpc.core.payments.incoming.transactions import ReportedTransaction
+    from cloudgrpc.core.payments.statements.entries import Entry
+    from cloudgrpc.meta.payments.claim_lists import OpenClaim
+    from cloudgrpc.meta.payments.models import Payment
+
+# How much of a statement row the admin sees: enough to recognise the payer and the amount.
+MAX_ROW_LENGTH = 400
+
+# The admin console polls these lists, often over mobile data.
+MAX_LISTED = 50
+
+
+@dataclass(kw_only=True)
+class AdminTransactions:
+    incoming: IncomingTransactions
+
+    async def MatchStatement(
+        self, request: pb.MatchStatementRequest, _admin: AdminIdentity
+    ) -> pb.MatchStatementResponse:
+        return await self._compare_entries(await self.incoming.read(request.statement, request.password))
+
+    async def ImportTransactions(
+        self, request: pb.ImportTransactionsRequest, operator: AdminIdentity
+    ) -> pb.ImportTransactionsResponse:
+        entries = await self.incoming.read(request.statement, request.password)
+        added = await self.incoming.import_entries(operator, entries)
+        return pb.ImportTransactionsResponse(success=True, added=added, comparison=await self._compare_entries(entries))
+
+    async def _compare_entries(self, entries: list[Entry]) -> pb.MatchStatementResponse:
+        return pb.MatchStatementResponse(
+            success=True,
+            findings=[_finding_message(claim, finding) for claim, finding in await self.incoming.compare(entries)],
+            transactions=sum(bool(entry.transaction_id) for entry in entries),
+            rounded_ids=statement_parser.count_rounded_ids(entries),
+        )
+
+    async def ListTransactions(
+        self, request: pb.ListTransactionsRequest, _admin: AdminIdentity
+    ) -> pb.ListTransactionsResponse:
+        listing = await self.incoming.list_transactions(request.search)
+        return pb.ListTransactionsResponse(
+            success=True,
+            transactions=map(transaction_message, listing.unused[:MAX_LISTED]),
+            has_more=len(listing.unused) > MAX_LISTED,
+            alarms=[transaction_message(*used) for used in listing.alarms[:MAX_LISTED]],
+            unchecked=[transaction_message(*used) for used in listing.unchecked[-MAX_LISTED:]],
+            unchecked_count=len(listing.unchecked),
+        )
+
+    async def KeepPayment(self, request: pb.KeepPaymentRequest, operator: AdminIdentity) -> pb.KeepPaymentResponse:
+        await self.incoming.dismiss_alarm(operator, views.parse_payment_id(request.payment_id))
+        return pb.KeepPaymentResponse(success=True)
+
+    async def GetForwarder(self, _request: pb.GetForwarderRequest, _admin: AdminIdentity) -> pb.GetForwarderResponse:
+        state = await self.incoming.get_forwarder_state()
+        forwarder = pb.Forwarder(
+            has_key=state.has_key,
+            senders=state.rules.senders,
+            confirms=state.rules.confirms,
+            max_payment=state.rules.max_payment,
+            max_day=state.rules.max_day,
+            currency=state.rules.currency,
+            is_silent=state.is_silent,
+        )
+        for delivery in state.deliveries:
+            forwarder.deliveries.add(
+                outcome=delivery.outcome, delivered_at=rfc3339(delivery.delivered_at), sender=delivery.sender
+            )
+        return pb.GetForwarderResponse(success=True, forwarder=forwarder)
+
+    async def SetForwarder(self, request: pb.SetForwarderRequest, operator: AdminIdentity) -> pb.SetForwarderResponse:
+        senders = tuple(sender.strip() for sender in request.senders)
+        rules = ForwarderRules(senders, request.confirms, request.max_payment, request.max_day)
+        url = await self.incoming.set_forwarder(operator, rules, new_key=request.new_key)
+        return pb.SetForwarderResponse(success=True, url=url)
+
+    async def DisconnectForwarder(
+        self, _request: pb.DisconnectForwarderRequest, operator: AdminIdentity
+    ) -> pb.DisconnectForwarderResponse:
+        await self.incoming.disconnect_forwarder(operator)
+        return pb.DisconnectForwarderResponse(success=True)
+
+
+def transaction_message(transaction: ReportedTransaction, payment: Payment | None = None) -> pb.IncomingTransaction:
+    return pb.IncomingTransaction(
+        transaction_id=transaction.transaction_id,
+        amount="" if transaction.amount is None else f"{transaction.amount.normalize():f}",
+        currency=transaction.currency,
+        payer=f"{transaction.payer_name} {transaction.payer_number}".strip(),
+        occurred_at=rfc3339(transaction.moment),
+        source=transaction.source,
+        sender=transaction.sender,
+        hold=transaction.hold,
+        is_reversed=transaction.is_reversed,
+        alarm=transaction.alarm,
+        payment_id=transaction.payment_id,
+        email=payment.email if payment else "",
+    )
+
+
+def _finding_message(claim: OpenClaim, finding: ClaimMatch) -> pb.StatementFinding:
+    message = pb.StatementFinding(payment=views.admin_record(claim.payment), verdict=finding.verdict)
+    if finding.entry:
+        message.line_number = finding.entry.line_number
+        message.row = finding.entry.text[:MAX_ROW_LENGTH]
+    return message

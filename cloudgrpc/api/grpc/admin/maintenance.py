@@ -1,0 +1,49 @@
+"""Serve AdminService's maintenance RPCs, which let admins allow deletions and retry previews."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.units import parse_timestamp_us, rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.clock_monitor import ClockMonitor
+    from cloudgrpc.actions.photos.scheduling import PreviewScheduler
+    from cloudgrpc.actions.replication.reclaiming import SpaceReclaimer
+    from cloudgrpc.core.accounts.admin_roles import AdminIdentity
+
+
+@dataclass(kw_only=True)
+class AdminMaintenance:
+    clock: ClockMonitor
+    reclaiming: SpaceReclaimer
+    previews: PreviewScheduler
+
+    async def ConfirmClock(self, request: pb.ConfirmClockRequest, operator: AdminIdentity) -> pb.ConfirmClockResponse:
+        await self.clock.confirm(operator, parse_timestamp_us(request.time, "time"))
+        return pb.ConfirmClockResponse(success=True)
+
+    async def ReclaimSpace(self, request: pb.ReclaimSpaceRequest, operator: AdminIdentity) -> pb.ReclaimSpaceResponse:
+        """Delete unused chunks before their grace period ends, or with `dry_run` only report the effect.
+
+        The response shows the space freed and the content that recent backups lose. `until_us` comes from a dry run, so
+        that nothing is deleted beyond what the dry run showed. `waiting_bytes` is data on offline nodes, which will
+        delete it when they reconnect.
+        """
+        estimate = await self.reclaiming.estimate(request.until_us if request.HasField("until_us") else None)
+        waiting = 0 if request.dry_run else await self.reclaiming.reclaim(operator, estimate.until_at)
+        return pb.ReclaimSpaceResponse(
+            success=True,
+            disk_bytes=estimate.disk_bytes,
+            unconfirmed_bytes=estimate.unconfirmed_bytes,
+            waiting_bytes=waiting,
+            backups=[pb.BackupLoss(made_at=rfc3339(at), lost_bytes=size) for at, size in estimate.backups],
+            until_us=estimate.until_at,
+        )
+
+    async def RetryPreviews(
+        self, request: pb.RetryPreviewsRequest, operator: AdminIdentity
+    ) -> pb.RetryPreviewsResponse:
+        return pb.RetryPreviewsResponse(success=True, count=await self.previews.retry())

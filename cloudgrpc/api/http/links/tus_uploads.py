@@ -1,0 +1,97 @@
+"""Receive visitors' large files in pieces over tus, as in the web app, because some tunnels reject large requests.
+
+    POST ?from=SENDER                 start an upload, or find this browser's unfinished upload of the same file
+    HEAD, PATCH, DELETE ?upload=ID    as in `tus`
+
+An account can only have a limited number of open uploads and tails (incomplete chunks). To stop visitors from using
+these up, they can only send large files this way, and only in whole chunks.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.links.visits import VisitorFile
+from cloudgrpc.api.grpc.services.upload import parse_upload_id
+from cloudgrpc.api.http import tus
+from cloudgrpc.api.http.links.pages import link_url
+from cloudgrpc.core.files.mime_types import type_by_name
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.errors import InvalidField, LinkFull, QuotaExceeded, TooManyItems, UploadEnded, UploadUnknown
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.responses import Response
+
+    from cloudgrpc.actions.links.visits import LinkVisit, LinkVisits
+    from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
+    from cloudgrpc.meta.links.visits import VisitorPrincipal
+
+
+class VisitorTusReceiver:
+    def __init__(self, visits: LinkVisits, uploads: OrderedUploads) -> None:
+        self._visits = visits
+        self._uploads = uploads
+        self._steps = tus.TusUploads(uploads).steps()
+
+    def get_rpc_name(self, request: Request) -> str:
+        """Return the RPC equivalent to a tus request, or "" for any other request."""
+        is_tus = "tus-resumable" in request.headers or request.method in {"PATCH", "DELETE"}
+        if is_tus and request.method == "POST":
+            return tus.BEGIN_RPC
+        if is_tus and request.method in self._steps:
+            rpc, _ = self._steps[request.method]
+            return rpc
+        return ""
+
+    async def answer(self, request: Request, visit: LinkVisit) -> Response:
+        """Handle a tus request. Raises: LinkEnded, LinkFull, InvalidField, and the same as `TusUploads`."""
+        try:
+            if request.method == "POST":
+                return await self._begin(request, visit)
+            return await self._continue(request, visit)
+        except (QuotaExceeded, TooManyItems) as error:
+            raise LinkFull from error
+
+    async def _begin(self, request: Request, visit: LinkVisit) -> Response:
+        await self._visits.check_may_upload(visit)
+        size_bytes = tus.parse_size_header(request, "Upload-Length")
+        if size_bytes <= CHUNK_BYTES:
+            raise InvalidField(
+                field="Upload-Length", reason=f"must be greater than {CHUNK_BYTES}; use PUT for smaller files"
+            )
+        metadata = tus.parse_metadata(request.headers.get("upload-metadata", ""))
+        name = metadata.get("filename", "")
+        sender = request.query_params.get("from", "")
+        file = VisitorFile(sender, name, size_bytes, type_by_name(name), request_id=metadata.get("fingerprint", ""))
+        upload = await self._visits.build_upload_request(visit, file, stated=None)
+        # The ID is signed for this visitor. Used as a fingerprint, it only matches an unfinished upload.
+        fingerprint = upload.request_id
+        session = await self._uploads.sessions.begin(replace(upload, request_id=""), fingerprint, is_resumed=True)
+        progress = await self._uploads.find(upload.person, session.upload_id)
+        location = f"{link_url(request, visit.names)}?upload={session.upload_id}"
+        return tus.progress_response(201, progress, Location=location)
+
+    async def _continue(self, request: Request, visit: LinkVisit) -> Response:
+        guest = await self._visits.get_uploader(visit)
+        upload_id = parse_upload_id(request.query_params.get("upload", ""))
+        if "expected_version" in request.query_params:
+            raise InvalidField(field="expected_version", reason="isn't available to visitors")
+        _, step = self._steps[request.method]
+        try:
+            if request.method == "PATCH":
+                await self._check_whole_chunks(request, guest, upload_id)
+            return await step(request, guest, upload_id)
+        except UploadEnded as error:
+            # This error's status makes the browser restart the upload.
+            raise UploadUnknown(upload_id=upload_id) from error
+
+    async def _check_whole_chunks(self, request: Request, guest: VisitorPrincipal, upload_id: str) -> None:
+        end = tus.parse_size_header(request, "Upload-Offset") + tus.parse_size_header(request, "Content-Length")
+        session = await self._uploads.sessions.find(guest, upload_id)
+        if end % CHUNK_BYTES and end != session.size_bytes:
+            raise InvalidField(
+                field="Content-Length",
+                reason=f"must be a multiple of {CHUNK_BYTES}, except for the last part of the file",
+            )

@@ -1,0 +1,78 @@
+"""Compress and encrypt chunks for storage on nodes, and decrypt and decompress them when they're read.
+
+A stored chunk is compressed if and only if it's shorter than its content. Whether it's compressed is authenticated by
+the encryption.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.base import ChunkData
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, ZSTD
+from cloudgrpc.core.transfers.compression import compressed, decompress
+from cloudgrpc.errors import ChunkCorrupt
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+
+# Below this size, encrypting or hashing takes no longer than switching to another thread.
+INLINE_BYTES = 64 << 10
+
+
+def build_chunk(
+    seal: ContentCipher | None,
+    chunk_id: str,
+    position: int,
+    parts: Sequence[bytes | memoryview],
+    *,
+    compress: bool = False,
+) -> ChunkData:
+    """Build a chunk that is ready to send.
+
+    Without a seal the chunk isn't compressed, because the use of compression couldn't be authenticated.
+    """
+    if seal is None:
+        return ChunkData.from_parts(chunk_id, parts)
+    frame = compressed(parts) if compress else None
+    parts = [frame] if frame else parts
+    sealed = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
+    seal.close(chunk_id, position, parts, sealed, ZSTD if frame else b"")
+    return ChunkData.from_parts(chunk_id, [sealed])
+
+
+def saved_bytes(seal: ContentCipher | None, chunk: ChunkData, length: int) -> int:
+    """Return how many bytes `build_chunk` saved by compressing content of the given length."""
+    return length + TAG_BYTES - len(chunk.data) if seal else 0
+
+
+def opened(seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int) -> Sequence[memoryview]:
+    """Decrypt and verify a chunk whose content is `length` bytes long.
+
+    Each returned piece is allocated separately, so a stalled client doesn't keep the whole chunk in memory.
+
+    Raises: ChunkCorrupt.
+    """
+    stored = len(chunk.data) - TAG_BYTES
+    if stored == length:
+        pieces = [memoryview(bytearray(min(piece_bytes, length - start))) for start in range(0, length, piece_bytes)]
+        seal.open(chunk.chunk_id, position, chunk.data, *pieces)
+        return pieces
+    if 0 < stored < length:
+        frame = memoryview(bytearray(stored))
+        seal.open(chunk.chunk_id, position, chunk.data, frame, codec=ZSTD)
+        if content := decompress(frame, length, piece_bytes):
+            return content
+    raise ChunkCorrupt(chunk_id=chunk.chunk_id)
+
+
+async def decrypt_chunk_async(
+    seal: ContentCipher, position: int, chunk: ChunkData, length: int, piece_bytes: int
+) -> Sequence[memoryview]:
+    """Call `opened`, in a thread if the chunk is large. Decryption and decompression release the GIL."""
+    if length < INLINE_BYTES:
+        return opened(seal, position, chunk, length, piece_bytes)
+    return await asyncio.to_thread(opened, seal, position, chunk, length, piece_bytes)

@@ -1,0 +1,35 @@
+"""Define the email topics that users can unsubscribe from individually. Codes, receipts and warnings have no topic.
+
+A subscription is one topic for one mailbox. Its key identifies both without revealing the email address, so it's safe
+to put in a link.
+"""
+
+from dataclasses import dataclass
+
+from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.languages import TranslatableText
+
+UNSUBSCRIBE_PATH = "/unsubscribe"
+
+
+@dataclass(frozen=True)
+class EmailTopic:
+    # The prefix of this topic's subscription keys. The web app uses it to choose the wording of its confirmation
+    # prompt.
+    key_prefix: str
+    # The last paragraph of each email.
+    footer: TranslatableText
+
+    def subscription_key(self, email: str) -> str:
+        return self.key_prefix + mailbox_digest(email)
+
+
+# This prefix must stay empty, because the links in emails sent by release 0.4.0 don't have one.
+SHARES = EmailTopic(
+    key_prefix="",
+    footer=TranslatableText("Unsubscribe from emails about shares: {link}"),
+)
+ANNOUNCEMENTS = EmailTopic(
+    key_prefix="announcements-",
+    footer=TranslatableText("Unsubscribe from announcement emails: {link}"),
+)

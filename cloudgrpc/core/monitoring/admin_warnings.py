@@ -1,0 +1,728 @@
+"""Every warning that admins can receive.
+
+This is a message catalogue, as described in `catalogue.py`. `cluster_health.list_warnings` decides which warnings
+apply. The status, admin console, alerts and metrics all use these same entries.
+"""
+
+import json
+from typing import ClassVar
+
+from cloudgrpc.catalogue import Entry, Gravity, Shown
+from cloudgrpc.core import units
+from cloudgrpc.core.accounts.locales import Locale
+from cloudgrpc.core.clock import CONFIRM_COMMAND
+from cloudgrpc.core.nodes.certificate_expiry import CertificateOwner, ExpiringCertificate
+from cloudgrpc.core.nodes.problems import NodeProblem
+from cloudgrpc.errors import BackupAwaited, DriveReplaced
+
+SAVE_SECRETS_COMMAND = "cloudgrpc secrets code"
+
+
+class AdminWarning(Entry):
+    """A warning for admins. `extra_hint` is additional advice that is left out of the short line in `admin
+    --status`.
+    """
+
+    shown_in = Shown.CONSOLE | Shown.TERMINAL
+
+    gravity: ClassVar[Gravity] = "warning"
+    extra_hint: ClassVar[str] = ""
+    formats = units.FORMATS
+    node_id: str = ""
+
+    @property
+    def kind(self) -> str:
+        """The part of the code before the dot. Warnings with the same kind and node form a single alert."""
+        return self.code.partition(".")[0]
+
+    @property
+    def message(self) -> str:
+        return f"{self} {self.advice}".rstrip()
+
+    @property
+    def symptom(self) -> "AdminWarning":
+        """The warning whose code is reported to scripts and metrics for this one."""
+        return self
+
+    def full_advice(self, locale: Locale) -> str:
+        return f"{locale.advice(self)} {locale.fill(self, self.extra_hint)}".strip()
+
+    @classmethod
+    def hints_in(cls, places: Shown) -> list[str]:
+        return [hint for hint in (cls.hint, cls.extra_hint) if hint and places & cls.shown_in]
+
+
+class RootCauseWarning(AdminWarning):
+    """A warning that explains the cause of another warning, its symptom. Scripts and metrics still get the symptom's
+    code.
+    """
+
+    def set_symptom(self, symptom: AdminWarning) -> None:
+        self._symptom = symptom
+
+    @property
+    def symptom(self) -> AdminWarning:
+        return getattr(self, "_symptom", self)
+
+
+class DataLostWarning(AdminWarning):
+    code = "lost"
+    words = "Data has been lost: {count} chunks have no good copies left."
+    words_for_one = "Data has been lost: {count} chunk has no good copies left."
+    counted_by = "count"
+    gravity = "critical"
+    hint = "To list the affected files, run: cloudgrpc admin check"
+    count: int
+
+
+class FilesUnreadable(AdminWarning):
+    code = "unreadable"
+    words = "Some files can't be read: all copies of {count} chunks are on offline nodes."
+    words_for_one = "Some files can't be read: all copies of {count} chunk are on offline nodes."
+    counted_by = "count"
+    gravity = "critical"
+    count: int
+
+
+class WriteQuorumLost(AdminWarning):
+    code = "no_writes"
+    words = "Nothing can be stored: only {takers} of the {quorum} required nodes can accept new chunks."
+    gravity = "critical"
+    extra_hint = "Bring the nodes back online, or add a node."
+    takers: int
+    quorum: int
+
+
+class DatabaseEmpty(AdminWarning):
+    code = "database_empty"
+    words = BackupAwaited.words
+    gravity = "critical"
+    hint = BackupAwaited.hint
+
+
+class ReadOnlyAfterRestore(AdminWarning):
+    code = "restored"
+    words = "The server was restored from a backup on {restored_at:minute} and is read-only."
+    hint = "To allow changes again, run: cloudgrpc admin reconcile"
+    restored_at: int
+
+
+class DatabaseBehind(AdminWarning):
+    code = "database_behind"
+    words = (
+        "The server is read-only because its database is out of date. The nodes have newer changes, made up to "
+        "{newer_at:minute}."
+    )
+    hint = "To restore the state saved on the nodes, or continue without those changes, run: cloudgrpc admin reconcile"
+    gravity = "critical"
+    newer_at: int
+
+
+class TimelineAbandonedWarning(AdminWarning):
+    code = "timeline_abandoned"
+    words = (
+        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
+        "{expires_at:minute}. Payments and revocations aren't affected."
+    )
+    hint = "[Until then, you can restore them from the restore point {name}. ]See: cloudgrpc admin backups"
+    made_at: int
+    expires_at: int
+    name: str
+
+
+class TimelineUnreadable(AdminWarning):
+    code = "timeline_abandoned.unreadable"
+    words = (
+        "Some changes made up to {made_at:minute} are missing from the database and will be deleted from the nodes on "
+        "{expires_at:minute}. The payments and revocations in these changes can't be read."
+    )
+    hint = "{error} Bring all nodes online and check that the server has the latest recovery kit."
+    gravity = "critical"
+    made_at: int
+    expires_at: int
+    error: str
+
+
+class ServerMoveInProgress(AdminWarning):
+    code = "moving"
+    words = "This server is read-only because the cluster is moving to another server."
+    hint = (
+        "Once the new server is accepting changes, shut this one down. To cancel the move, run: cloudgrpc move --cancel"
+    )
+
+
+class ServerReplaced(AdminWarning):
+    code = "replaced"
+    words = DriveReplaced.words
+    hint = DriveReplaced.hint
+    gravity = "critical"
+
+
+class NodeUsesOldHostname(AdminWarning):
+    code = "former_name"
+    words = "{node_id} may still be using an old hostname to reach the server."
+    hint = "Before that hostname expires, upgrade the node or update its [node] gateways setting."
+
+
+class NodeOfflineWarning(AdminWarning):
+    code = "offline"
+    words = "{node_id} is offline."
+    gravity = "critical"
+    extra_hint = (
+        "Check its power and network connection.[ If it's permanently lost, run: cloudgrpc admin node remove --lost "
+        "{lost_id}]"
+    )
+    # Only set after a day, and only while other nodes are online. Otherwise the node may be working for a server that
+    # has replaced this one.
+    lost_id: str = ""
+
+
+class NodeDiskFailed(RootCauseWarning):
+    code = "offline.disk"
+    words = "The disk at {folder} ({node_id}) is missing or has failed."
+    gravity = "critical"
+    hint = "Mount that disk or a replacement at the same path, then run: sudo cloudgrpc setup"
+    folder: str
+
+
+class NodeStopped(RootCauseWarning):
+    code = "offline.stopped"
+    words = "{node_id} is offline, although its disk at {folder} is present."
+    gravity = "critical"
+    hint = "To start it, run: sudo systemctl restart cloudgrpc-node@{node_id}"
+    folder: str
+
+
+class NodeUnreachableWarning(AdminWarning):
+    code = "unreachable"
+    words = "{node_id} is sending heartbeats, but no gateway can read from it."
+    gravity = "critical"
+    hint = "Check its port, network connection and disk."
+
+
+class NodeCutOff(AdminWarning):
+    code = "cut_off"
+    words = "This gateway can't read from {node_id}."
+    hint = "The node's copies still count as available as long as another gateway can read them."
+
+
+class NodeDistrustedWarning(AdminWarning):
+    code = "distrusted"
+    words = "{node_id} couldn't return chunks it should have stored, so its copies are no longer trusted."
+    gravity = "critical"
+    extra_hint = (
+        "Check the node's disk and who manages it. Then drain the node, or trust it again by running: cloudgrpc admin "
+        "node trust {node_id}"
+    )
+
+
+class NodeUnproven(AdminWarning):
+    code = "unproven"
+    words = "No chunks have been successfully read from {node_id} for several days."
+    extra_hint = "Check its [node] upkeep_hours, repair_mib_s and scrub_mib_s settings."
+
+
+class NodeRejectingChunks(AdminWarning):
+    code = "refusing"
+    words = "{node_id} isn't accepting new chunks[: {problem}]."
+    extra_hint = "Check its disk, then run: cloudgrpc admin --nodes"
+    problem: NodeProblem | None
+
+
+class NodeUnhealthy(AdminWarning):
+    code = "unwell"
+    words = "{node_id} is unhealthy: {problem}."
+    extra_hint = "Check its disk and network connection, then run: cloudgrpc admin --nodes"
+    problem: NodeProblem
+
+
+class NodeFull(AdminWarning):
+    code = "node_full"
+    words = "{node_id} is {percent}% full."
+    extra_hint = "Add a node, or increase this node's capacity."
+    percent: int
+
+
+class TooManyStrayFiles(AdminWarning):
+    code = "strays"
+    words = "Cleanup is paused on {node_id} because too many of its files aren't in the database."
+    extra_hint = "Check that the gateway is using the right database: cloudgrpc admin check"
+
+
+class TooFewNodes(AdminWarning):
+    code = "few_nodes"
+    words = "Not enough nodes: each chunk has only {copies} of the {promised} expected copies."
+    hint = "Add a node, or accept fewer copies by setting [cluster] accepted_copies = {copies}."
+    copies: int
+    promised: int
+
+
+class TooFewZones(AdminWarning):
+    code = "few_zones"
+    words = (
+        "Each chunk has {copies} copies, but there aren't enough machines or zones to keep them apart (only {zones})."
+    )
+    hint = "Add a node on another machine."
+    zones: int
+    copies: int
+
+
+class CopiesInSameZone(AdminWarning):
+    code = "together"
+    words = "{count} chunks have multiple copies on the same machine or in the same zone."
+    words_for_one = "{count} chunk has multiple copies on the same machine or in the same zone."
+    counted_by = "count"
+    extra_hint = (
+        "The repair process will separate the copies once a node on another machine or in another zone is online and "
+        "has free space."
+    )
+    count: int
+
+
+class CopiesMissingWarning(AdminWarning):
+    code = "missing"
+    words = "{count} chunks don't have enough copies. Copies to create: {copies} ({size_bytes:size})."
+    words_for_one = "{count} chunk doesn't have enough copies. Copies to create: {copies} ({size_bytes:size})."
+    counted_by = "count"
+    extra_hint = (
+        "The repair process will create the copies once enough nodes are online. To check its progress, run: cloudgrpc "
+        "admin --status"
+    )
+    count: int
+    copies: int
+    size_bytes: int
+
+
+class ClockUnconfirmed(AdminWarning):
+    code = "clock"
+    words = "Expired items aren't being deleted because the current time hasn't been confirmed: {finding}."
+    hint = f"Correct the clock, or run: {CONFIRM_COMMAND}"
+    finding: str
+
+
+class GatewayClockOff(AdminWarning):
+    code = "gateway_clock"
+    words = "This gateway's clock is {offset} the database's clock."
+    offset: str
+
+
+class ServerDiskLow(AdminWarning):
+    code = "disk_low"
+    words = "The server's own disk has only {free_bytes:size} free. If it fills up, nothing more can be stored."
+    gravity = "critical"
+    hint = "Free up space on the disk that contains {folder}, or increase its size."
+    extra_hint = "To remove old logs and packages, run: journalctl --vacuum-size=100M; apt-get clean"
+    free_bytes: int
+    folder: str
+
+
+class ServerDiskFull(ServerDiskLow):
+    code = "disk_low.full"
+    words = "The server's own disk is full. Downloads still work, but uploads and new sign-ins will fail."
+
+
+class DatabaseFailing(AdminWarning):
+    code = "database_fails"
+    words = "The database isn't working, so no one can sign in or upload files."
+    gravity = "critical"
+    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
+    error: str
+
+
+class DatabaseCorrupt(AdminWarning):
+    code = "database_damaged"
+    words = "The database is damaged: {reason}."
+    gravity = "critical"
+    hint = (
+        "Stop the gateway, move the database somewhere else and start the gateway again. Then restore the backup from "
+        "the nodes by running: cloudgrpc admin backups --restore newest"
+    )
+    reason: str
+
+
+class KeysDamaged(AdminWarning):
+    code = "keys_damaged"
+    words = "{count} encryption keys are damaged, and no online node has a good copy."
+    words_for_one = "{count} encryption key is damaged, and no online node has a good copy."
+    counted_by = "count"
+    gravity = "critical"
+    hint = "Bring any offline nodes back online. To list the unreadable files, run: cloudgrpc admin check"
+    count: int
+
+
+class DatabaseExposed(AdminWarning):
+    code = "database_exposed"
+    words = "The connection to PostgreSQL uses {protection}."
+    hint = 'Set [database] sslmode = "verify-full".'
+    protection: str
+
+
+class EmailBudgetNearLimit(AdminWarning):
+    code = "mail_near"
+    words = "The daily email limit has almost been reached: {sent} of {per_day} emails were sent in the last 24 hours."
+    hint = "Increase [limits] codes_per_day if your email provider allows more."
+    sent: int
+    per_day: int
+
+
+class EmailBudgetLow(EmailBudgetNearLimit):
+    code = "mail_budget.low"
+    hint = "The daily email limit is set by [limits] codes_per_day."
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only existing accounts can receive emails "
+        "for now."
+    )
+
+
+class EmailBudgetEstablishedOnly(EmailBudgetLow):
+    code = "mail_budget.established"
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only established accounts can receive "
+        "emails for now."
+    )
+
+
+class EmailBudgetReserveOnly(EmailBudgetLow):
+    code = "mail_budget.reserve"
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. Only paying customers on known devices can "
+        "receive emails for now."
+    )
+
+
+class EmailBudgetExhausted(EmailBudgetLow):
+    code = "mail_budget.empty"
+    words = (
+        "{sent} of {per_day} allowed emails were sent in the last 24 hours. No one can receive a sign-in code for now."
+    )
+
+
+class EmailDelayed(AdminWarning):
+    code = "mail_waiting"
+    words = "The oldest unsent email has been queued for {hours} h. Queued notifications: {count}."
+    hint = EmailBudgetLow.hint
+    count: int
+    hours: int
+
+
+class SmsDelayed(AdminWarning):
+    code = "sms_waiting"
+    words = "The oldest unsent SMS has been queued for {hours} h."
+    hint = "Check [sms] per_day and the gateway's log."
+    hours: int
+
+
+class JobsGivenUp(AdminWarning):
+    """Background jobs were aborted.
+
+    `details` counts the jobs by kind and reason, as in "2 preview (data_lost), 1 mail (expired)".
+    """
+
+    code = "jobs_given_up"
+    words = "Some background jobs were aborted in the last 24 hours: {details}."
+    hint = "See Monitoring in the manual. To retry previews and videos, run: cloudgrpc admin retry-previews"
+    count: int
+    details: str
+
+
+class JobsFailing(AdminWarning):
+    """Background jobs keep failing. `details` has the same format as in `JobsGivenUp`."""
+
+    code = "jobs_failing"
+    words = "Some background jobs keep failing: {details}. Each job downloads its file again every day."
+    hint = "To look for a node with an unstable connection, run: cloudgrpc admin --nodes"
+    count: int
+    details: str
+
+
+class EmailFailing(AdminWarning):
+    code = "mail"
+    words = "Email isn't working, so no one can sign in."
+    gravity = "critical"
+    hint = "{error}. To diagnose the problem, run: cloudgrpc doctor"
+    error: str
+
+
+class CampayFailing(AdminWarning):
+    code = "campay"
+    words = "Campay isn't working, so no one can buy storage."
+    hint = "{error} To diagnose the problem, run: cloudgrpc doctor"
+    error: str
+
+
+class ServerAddressChanged(AdminWarning):
+    code = "address_changed"
+    words = (
+        "This machine's address changed from {former} to {present}, so apps and links that use the old address no "
+        "longer work."
+    )
+    hint = (
+        "Reserve {former} for this machine in your router settings, or keep the new address by running: sudo cloudgrpc "
+        "setup"
+    )
+    former: str
+    present: str
+
+
+class LocalHostnameChanged(AdminWarning):
+    code = "local_name_changed"
+    words = (
+        "This machine's hostname changed from {former} to {present}, so apps and links that use the old hostname no "
+        "longer work."
+    )
+    hint = "To restore the old hostname, run: sudo cloudgrpc setup"
+    former: str
+    present: str
+
+
+class ProxyDown(AdminWarning):
+    code = "proxy_down"
+    words = "No one can access the server because its proxy isn't running."
+    gravity = "critical"
+    hint = "Start the proxy, for example: systemctl restart caddy"
+
+
+class ProxyUntrusted(AdminWarning):
+    code = "proxy.untrusted"
+    words = "Browsers don't trust {host}: {error}."
+    gravity = "critical"
+    hint = "Check the proxy's log and make sure port 80 is open."
+    host: str
+    error: str
+
+
+class ProxyCertificateExpiring(AdminWarning):
+    code = "proxy.ending"
+    words = "The certificate for {host} expires on {ends_at:minute}."
+    hint = ProxyUntrusted.hint
+    host: str
+    ends_at: int
+
+
+class BackupFailedWarning(AdminWarning):
+    code = "backup.failed"
+    words = "The backup failed:"
+    hint = "{error} To try again, run: cloudgrpc admin backups --now"
+    error: str
+
+
+class ChangesUnsaved(BackupFailedWarning):
+    code = "backup.money"
+    words = "The latest changes haven't been saved to the nodes:"
+
+
+class BackupForged(AdminWarning):
+    code = "backup.forged"
+    words = "{node_id} has files that look like backups but can't be decrypted with any known key."
+    hint = "These files are ignored. Check who has access to that machine, or replace the node."
+    node_id: str
+
+
+class BackupMissing(AdminWarning):
+    code = "backup.missing"
+    words = "There's no backup on the nodes."
+    hint = "To create a backup, run: cloudgrpc admin backups --now"
+
+
+class BackupOld(BackupMissing):
+    code = "backup.old"
+    words = "The last backup to the nodes was on {made_at:minute}."
+    made_at: int
+
+
+class MasterKeyNotBackedUp(AdminWarning):
+    code = "key_unsaved"
+    words = "If you lose the master key, you'll lose every file. To back up the key, run:"
+    hint = SAVE_SECRETS_COMMAND
+    extra_hint = (
+        "(Run this on the server. The warning will clear once you've confirmed the recovery code and a node has stored "
+        "the encrypted recovery kit.)"
+    )
+
+
+class ExportOverdue(AdminWarning):
+    code = "export_overdue"
+    words = "The nightly export to {folder} hasn't succeeded since {since_at:day}."
+    hint = "Connect the export disk, or find the cause by running: journalctl -u cloudgrpc-export"
+    folder: str
+    since_at: int
+
+
+class PlaceholderAdminKey(AdminWarning):
+    code = "placeholder_admin_key"
+    words = "The admin key is a placeholder, so anyone could guess it and take control of the server."
+    gravity = "critical"
+    hint = (
+        "Remove ADMIN_KEY or [admin] key from the environment, .env and config.toml. Then delete secrets/admin.key in "
+        "the data folder and restart the gateway, which will generate a random key in that file."
+    )
+    extra_hint = "Then check for keys you didn't add: cloudgrpc admin key list"
+
+
+class PlaceholderClusterSecret(AdminWarning):
+    code = "placeholder_cluster_secret"
+    words = "The cluster secret is a placeholder, so anyone could guess it."
+    hint = (
+        "Set [cluster] secret to the same random string on the gateway and every node, remove the placeholder from "
+        "old_secrets, and restart them all."
+    )
+
+
+class PlaceholderDigestKey(AdminWarning):
+    code = "placeholder_digest_key"
+    words = "The digest key is a placeholder, so anyone could guess it."
+    hint = (
+        "Set [gateway] digest_key to a random string and restart the gateway. Everyone will need to sign in again, "
+        "including in their apps."
+    )
+
+
+class CertificateExpiringWarning(AdminWarning):
+    # The name of the node or certificate authority.
+    name: str
+    ends_at: int
+
+
+class NodeCertificateExpiring(CertificateExpiringWarning):
+    code = "certificate.node"
+    words = (
+        "The certificate for {name} expires on {ends_at:minute} and hasn't been renewed. Check that machine's log to "
+        "find out why."
+    )
+
+
+class GatewayCertificateExpiring(CertificateExpiringWarning):
+    code = "certificate.gateway"
+    words = (
+        "The gateway's certificate expires on {ends_at:minute} and hasn't been renewed. Check the gateway's log to "
+        "find out why."
+    )
+
+
+class CertificateFileExpiring(CertificateExpiringWarning):
+    code = "certificate.file"
+    words = "The certificate in [tls] certificate_file expires on {ends_at:minute}. Replace it with a newer one."
+
+
+class CaExpiringWarning(CertificateExpiringWarning):
+    code = "certificate.authority"
+    words = (
+        "The certificate authority {name} expires on {ends_at:minute}. To start replacing it, run: cloudgrpc certs ca "
+        "add"
+    )
+
+
+class PoolFullWarning(AdminWarning):
+    code = "pool_full"
+    words = "The storage pool is {share} full:"
+    hint = "add a node[, or free up {deleted_bytes:size} used by deleted files by running: cloudgrpc admin reclaim]"
+    share: str
+    deleted_bytes: int
+
+
+class SellsSharedQuotas(AdminWarning):
+    code = "shared_quotas"
+    words = "This server sells storage, but any new account can use all of the server's space for free."
+    hint = "To fix this, run: sudo cloudgrpc setup --sells yes"
+
+
+class PoolOvercommitted(AdminWarning):
+    code = "promised"
+    words = "Account quotas add up to {promised_bytes:size}, and the server can allocate at most {limit_bytes:size}."
+    hint = "Add a node. Once the limit is reached, no one will be able to sign up or get more storage."
+    promised_bytes: int
+    limit_bytes: int
+
+
+class NodeTooSmall(AdminWarning):
+    code = "too_small"
+    words = "{node_id} is too small to store a copy of everything, so new files are stored with one less copy."
+    hint = "Increase its capacity, or add a larger node."
+
+
+class PaymentsWaiting(AdminWarning):
+    code = "payments"
+    words = "{count} payments are waiting for an admin:"
+    words_for_one = "{count} payment is waiting for an admin:"
+    counted_by = "count"
+    hint = "cloudgrpc admin --payments --attention"
+    count: int
+
+
+class RecurringWarning(AdminWarning):
+    """A warning about a recurring event. Each newer `latest_at` triggers an alert, but no alert is sent when it
+    clears.
+    """
+
+    latest_at: int
+
+
+class ClaimsWaiting(RecurringWarning):
+    code = "claims"
+    words = "{count} payments are waiting for your confirmation[: {amounts}]."
+    words_for_one = "{count} payment is waiting for your confirmation[: {amounts}]."
+    counted_by = "count"
+    hint = "Check the details against your own statement. Use the admin console, or run: cloudgrpc admin payment claims"
+    extra_hint = "[— Open {url}]"
+    count: int
+    # The total for each currency.
+    amounts: str = ""
+    url: str = ""
+
+
+class MoneyMissing(RecurringWarning):
+    code = "money_missing"
+    words = "Some confirmed payments were reversed or are missing from your statement ({count} in total)."
+    hint = (
+        "Record a refund for each payment, or choose to keep it. Use the admin console, or start by running: cloudgrpc "
+        "admin transactions"
+    )
+    count: int
+
+
+class ForwarderSilent(AdminWarning):
+    code = "forwarder_silent"
+    words = "Customers are reporting payments, but your phone isn't forwarding the matching SMS messages."
+    extra_hint = "Check that the phone is switched on and online, and that its forwarding app is running."
+
+
+class PaymentNumbersChangedWarning(RecurringWarning):
+    code = "places_changed"
+    words = "The payment numbers were changed using the admin key {operator}. The numbers are now: {places}."
+    extra_hint = "If this wasn't you, replace the admin key, then change the numbers back with: cloudgrpc admin places"
+    operator: str
+    places: str
+
+
+class LinksReported(AdminWarning):
+    code = "reports"
+    words = "Reported links waiting for admin review: {count}."
+    hint = "To review them, run: cloudgrpc admin reports"
+    count: int
+
+
+class GatewayOverloaded(AdminWarning):
+    code = "overloaded"
+    words = "The gateway is overloaded and is asking clients to retry later."
+    hint = "Move the gateway to a faster machine, or run multiple gateways with PostgreSQL."
+
+
+def decode(code: str, facts: str) -> AdminWarning | None:
+    """Rebuild a warning from its `Entry.coded` form, or return None if it comes from a newer release."""
+    values = json.loads(facts or "{}")
+    try:
+        if problem := values.get("problem"):
+            values["problem"] = NodeProblem.entries()[problem["code"]](**json.loads(problem["facts"]))
+        return AdminWarning.entries()[code](**values)
+    except KeyError:
+        return None
+
+
+def from_certificate_expiry(expiry: ExpiringCertificate) -> AdminWarning:
+    kinds: dict[CertificateOwner, type[CertificateExpiringWarning]] = {
+        CertificateOwner.NODE: NodeCertificateExpiring,
+        CertificateOwner.GATEWAY: GatewayCertificateExpiring,
+        CertificateOwner.PEOPLE: CertificateFileExpiring,
+        CertificateOwner.AUTHORITY: CaExpiringWarning,
+    }
+    return kinds[expiry.whose](name=expiry.name, ends_at=expiry.ends_at)

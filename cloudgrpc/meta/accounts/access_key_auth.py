@@ -1,0 +1,129 @@
+"""Authenticate callers by access key.
+
+Every request queries the database, so a revoked key stops working everywhere immediately.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.access_keys import KeyScope
+from cloudgrpc.core.accounts.notifications import DeviceAdded
+from cloudgrpc.core.units import format_day, format_minute
+from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed, DatabaseUnavailable
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import notifications
+from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
+from cloudgrpc.meta.accounts.models import AccessKey, Account
+from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.db import clock_column, now
+from cloudgrpc.meta.files import tree
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.models import Columns
+
+
+@dataclass(frozen=True)
+class _KeyRow(AccountRow):
+    key_id: str
+    name: str
+    folder_id: str
+    is_read_only: bool
+    is_for_backups: bool
+    is_for_device: bool
+    until_at: int | None
+    read_at: int | None
+
+
+def find(digest: str) -> Caller:
+    """Return the caller whose key has this digest.
+
+    Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone, DatabaseUnavailable.
+    """
+    return _authenticate(_by_digest(digest))
+
+
+def find_by_id(key_id: str) -> Caller:
+    """Recheck a key during a long-running request. Raises: same as `find`."""
+    return _authenticate(_by_id(key_id))
+
+
+def touch(digest: str, visitor: PeerInfo) -> None:
+    """Record a use of the key. On a device's first use, clear the key's expiry and notify the owner."""
+    usage: Columns = {AccessKey.last_used_at: now(), AccessKey.peer: visitor.host, AccessKey.client: visitor.client}
+    is_this_key = AccessKey.digest == digest
+    # A device key only has an expiry until its first use.
+    is_new = AccessKey.is_for_device & AccessKey.until_at.is_null(False)
+    if AccessKey.update(usage).where(is_this_key, ~is_new).execute():
+        return
+    if key := _by_digest(digest):
+        # Lock the account before the key's row, in the same order as when a key is revoked.
+        tree.lock([key.account_id])
+        if AccessKey.update(usage | {AccessKey.until_at: None}).where(is_this_key, is_new).execute():
+            notifications.add(key.email, DeviceAdded(device=key.name, added_at=now()))
+
+
+def _authenticate(row: _KeyRow | None) -> Caller:
+    """Check that a key and its account are currently usable, and return the key's owner as the caller.
+
+    If the key is restricted to a folder, that folder becomes the caller's root. Raises: same as `find`.
+    """
+    if row is None:
+        # Restoring the backup may bring the key back, but an app would sign out if we told it that its key is wrong.
+        if restore_mode.is_awaiting_backup():
+            raise DatabaseUnavailable(reason="it's waiting for a backup to be restored")
+        raise AccessKeyWrong
+    now_us = row.read_at or now()
+    if row.until_at is not None and row.until_at <= now_us:
+        raise AccessKeyExpired(name=row.name, until=format_minute(row.until_at))
+    check_enabled(row.disabled_at, row.disabled_reason)
+    if row.closes_at is not None:
+        raise AccountClosed(closes_at=format_day(row.closes_at))
+    if row.folder_id and not tree.is_within(row.root_id, row.folder_id):
+        raise AccessKeyFolderGone(name=row.name)
+    return Caller(
+        account_id=row.account_id,
+        email=row.email,
+        full_name=row.full_name,
+        root_id=row.folder_id or row.root_id,
+        created_at=row.created_at,
+        session_id="",
+        session_expires_at=row.until_at,
+        closes_at=None,
+        # Callers use this as the request time, which saves another database query.
+        read_at=now_us,
+        key=KeyScope(
+            row.key_id,
+            row.name,
+            bool(row.folder_id),
+            bool(row.is_read_only),
+            bool(row.is_for_backups),
+            bool(row.is_for_device),
+        ),
+    )
+
+
+def _keys_query() -> Any:
+    return AccessKey.select(
+        AccessKey.key_id,
+        AccessKey.name,
+        AccessKey.folder_id,
+        AccessKey.is_read_only,
+        AccessKey.is_for_backups,
+        AccessKey.is_for_device,
+        AccessKey.until_at,
+        clock_column().alias("read_at"),
+        *ACCOUNT_COLUMNS,
+    ).join(Account)
+
+
+@prepared.row(_KeyRow)
+def _by_digest(digest: str) -> Any:
+    return _keys_query().where(AccessKey.digest == digest)
+
+
+@prepared.row(_KeyRow)
+def _by_id(key_id: str) -> Any:
+    return _keys_query().where(AccessKey.key_id == key_id)

@@ -1,0 +1,262 @@
+"""Count the emails sent in the last 24 hours, and apply the decisions from `core.accounts.email_priority` to new ones.
+
+Each email has its own row (a sliding window log), because a token bucket would allow twice the budget on the first day.
+"""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, fn
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts import anonymous_limits, email_priority
+from cloudgrpc.core.accounts.email_priority import CodeRequest, CodeRequestRoute, EmailPriority
+from cloudgrpc.core.accounts.rate_limit import ceil_seconds, per_hour
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.monitoring import admin_warnings as warnings
+from cloudgrpc.errors import MailBudgetSpent
+from cloudgrpc.meta import named_locks, prepared
+from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.accounts.models import Account, MailedCode
+from cloudgrpc.meta.clock.confirmed_time import earliest_now
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.payments.models import Payment
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.accounts.email_priority import AccountSeniority, EmailBudget, EmailLimit, SentCounts
+    from cloudgrpc.core.accounts.rate_limit import RateLimit
+    from cloudgrpc.core.nodes.peers import PeerInfo
+
+# The percentage of a limit on newcomers at which the admin is warned.
+WARNING_PERCENT = 75
+
+# The warning to show when each rank's codes are cut off, most severe first.
+_WARNING_WHEN_CLOSED = {
+    EmailPriority.OWN_DEVICE: warnings.EmailBudgetExhausted,
+    EmailPriority.PAYING: warnings.EmailBudgetReserveOnly,
+    EmailPriority.YOUNG: warnings.EmailBudgetEstablishedOnly,
+    EmailPriority.NEWCOMER: warnings.EmailBudgetLow,
+}
+
+
+class EmailGrant(Enum):
+    """The budget's decision on a code request. See `email_priority.CodeRequestRoute` for RESERVE and NO_MAIL."""
+
+    MAIL = "mail"
+    RESERVE = "reserve"
+    NO_MAIL = "no mail"
+
+
+@dataclass(frozen=True)
+class _CallerLimits:
+    """The rate limits that stop a single caller from using up the budget."""
+
+    unused: anonymous_limits.UnusedEmailLimits
+    first_mails: list[RateLimit]
+    reserve_requests: list[RateLimit]
+
+    def open_part_wait_us(self) -> int:
+        return rate_limits.get_wait_us(self.unused.of_address)
+
+    def reserve_wait_us(self) -> int:
+        return rate_limits.get_wait_us([*self.unused.from_reserve, *self.reserve_requests])
+
+    def for_route(self, route: CodeRequestRoute) -> list[RateLimit]:
+        """Return the limits that a request on this route counts against."""
+        return {
+            CodeRequestRoute.OPEN: self.unused.of_address,
+            CodeRequestRoute.FIRST: self.first_mails,
+            CodeRequestRoute.RESERVE: [*self.reserve_requests, *self.unused.from_reserve],
+            CodeRequestRoute.NO_MAIL: self.reserve_requests,
+        }[route]
+
+
+def get_seniority(email: str) -> AccountSeniority | None:
+    """Return the seniority of the account with this email address, or None if there's no such account."""
+    row = _seniority_row(email)
+    if row is None:
+        return None
+    created_at, quota_bytes, has_paid = row
+    return email_priority.get_seniority(has_paid=bool(has_paid), age_us=now() - created_at, quota_bytes=quota_bytes)
+
+
+def take_for_code(budget: EmailBudget, mail_id: str, email: str, visitor: PeerInfo) -> EmailGrant:
+    """Decide on a sign-in code request and count its email against the budget.
+
+    The budget has an open part for any address, and a reserve for addresses that have an account. Once only the reserve
+    is left, an address without an account gets NO_MAIL. The caller sees the same response as for RESERVE, so they can't
+    tell who has an account. `mail_id` lets `refund_unsent` refund an email that couldn't be sent.
+
+    Raises: MailBudgetSpent.
+    """
+    sent = _lock_and_count()
+    caller = _CallerLimits(
+        unused=anonymous_limits.unused_email_limits(email, visitor, budget.open_part),
+        first_mails=[anonymous_limits.first_email_limit(visitor)],
+        reserve_requests=anonymous_limits.reserve_request_limits(email, visitor),
+    )
+    request = CodeRequest(
+        seniority=get_seniority(email),
+        is_known_device=visitor.has_verified(email),
+        may_use_open_part=not caller.open_part_wait_us(),
+        may_be_first=not rate_limits.get_wait_us(caller.first_mails),
+        may_use_reserve=not caller.reserve_wait_us(),
+        is_wasteful=bool(rate_limits.get_wait_us(caller.unused.before_receipts)),
+    )
+    route = email_priority.choose_route(request, budget, sent)
+    if route is CodeRequestRoute.REFUSED:
+        raise _budget_spent_error(request, caller, budget, sent)
+
+    rate_limits.take(caller.for_route(route))
+    if route is not CodeRequestRoute.NO_MAIL:
+        _record(budget, mail_id, email_priority.counted_rank(request, route, budget, sent), sent)
+    if route in {CodeRequestRoute.OPEN, CodeRequestRoute.FIRST}:
+        return EmailGrant.MAIL
+
+    # Codes are refunded when they're used, so this limit counts the codes that the network has wasted.
+    rate_limits.take(caller.unused.before_receipts)
+    # The budget still has emails for newcomers, so the caller was only blocked by the limit on their IP address.
+    if not request.may_use_open_part and budget.allows(EmailPriority.NEWCOMER, sent):
+        _report_limited_host(visitor.host, sent)
+    return EmailGrant.RESERVE if route is CodeRequestRoute.RESERVE else EmailGrant.NO_MAIL
+
+
+def refund_used_code(email: str, visitor: PeerInfo, rules: Sequence[RateLimit]) -> None:
+    """Refund a code to these limits once it has been used.
+
+    An established account on a new device also refunds its network's first code, since those are meant for newcomers.
+    """
+    refunded = list(rules)
+    account_seniority = None if visitor.has_verified(email) else get_seniority(email)
+    if account_seniority and account_seniority.is_established:
+        refunded.append(anonymous_limits.first_email_limit(visitor))
+    rate_limits.refund(refunded)
+
+
+def take_for_notification(budget: EmailBudget, mail_id: str, rank: EmailPriority) -> int:
+    """Count a non-urgent email and return 0, or return the microseconds to wait if it can't be sent yet."""
+    sent = _lock_and_count()
+    wait_us = _wait_us(budget.limits(rank), sent)
+    if not wait_us:
+        _record(budget, mail_id, rank, sent)
+    return wait_us
+
+
+def refund_unsent(mail_id: str, rules: Sequence[RateLimit] = ()) -> None:
+    """Refund an email that couldn't be sent, both to the budget and to the given per-caller limits."""
+    rate_limits.refund(rules)
+    MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
+
+
+def sent_by_rank() -> dict[int, int]:
+    """Count the emails sent in the last 24 hours, by rank."""
+    return dict(_count_by_rank(now() - DAY_US))
+
+
+def get_warnings(budget: EmailBudget) -> list[warnings.AdminWarning]:
+    """Return admin warnings if sign-in codes are about to be cut off for some users, or already have been."""
+    sent = sent_by_rank()
+    is_near = any(limit.is_reached(sent, WARNING_PERCENT) for limit in budget.limits(EmailPriority.NEWCOMER))
+    if not sent or not is_near:
+        return []
+    result: list[warnings.AdminWarning] = [
+        warnings.EmailBudgetNearLimit(sent=sum(sent.values()), per_day=budget.per_day)
+    ]
+    if closed := _closed_warning(budget, sent):
+        result.append(closed)
+    return result
+
+
+def _lock_and_count() -> dict[int, int]:
+    """Lock the budget until the transaction ends, and count the emails sent in the last 24 hours."""
+    named_locks.lock("mail budget")
+    _delete_until(earliest_now() - DAY_US)
+    return sent_by_rank()
+
+
+def _record(budget: EmailBudget, mail_id: str, rank: EmailPriority, sent: SentCounts) -> None:
+    """Count an email. If this cuts off another rank's codes, record an event (at most hourly per kind)."""
+    prepared.insert_row(MailedCode, mail_id=mail_id, sent_at=now(), rank=int(rank))
+    sent_now = {**sent, rank: sent.get(rank, 0) + 1}
+    before = _closed_warning(budget, sent)
+    after = _closed_warning(budget, sent_now)
+    if after is None or (before and before.code == after.code):
+        return
+    if _is_first_in_hour(f"mail warning {after.code}"):
+        events.record(kinds.EmailLimitReached(warning=after, sent=sum(sent_now.values())))
+
+
+def _report_limited_host(host: str, sent: SentCounts) -> None:
+    if _is_first_in_hour(f"mail warning {host}"):
+        events.record(kinds.HostLimited(host=host, sent=sum(sent.values())))
+
+
+def _is_first_in_hour(name: str) -> bool:
+    return not rate_limits.take([per_hour(name, 1)])
+
+
+def _closed_warning(budget: EmailBudget, sent: SentCounts) -> warnings.AdminWarning | None:
+    """Return the warning for the highest rank whose codes are cut off, if any."""
+    for rank, warning in _WARNING_WHEN_CLOSED.items():
+        if not budget.allows(rank, sent):
+            return warning(sent=sum(sent.values()), per_day=budget.per_day)
+    return None
+
+
+def _budget_spent_error(
+    request: CodeRequest, caller: _CallerLimits, budget: EmailBudget, sent: SentCounts
+) -> MailBudgetSpent:
+    """Build the error that tells this caller when the open part or the reserve will next have a code for them."""
+    open_part_us = max(_wait_us(budget.limits(EmailPriority.NEWCOMER), sent), caller.open_part_wait_us())
+    reserve_us = max(_wait_us(email_priority.reserve_limits(request, budget), sent), caller.reserve_wait_us())
+    seconds = max(1, ceil_seconds(min(open_part_us, reserve_us)))
+    return MailBudgetSpent(seconds=seconds, hours=math.ceil(seconds / 3600))
+
+
+def _wait_us(limits: Sequence[EmailLimit], sent: SentCounts) -> int:
+    """Return the time until none of the limits is reached. This is only 0 if none is reached now."""
+    waits_us = [max(1, _time_until_allowed_us(limit)) for limit in limits if limit.is_reached(sent)]
+    return max(waits_us, default=0)
+
+
+def _time_until_allowed_us(limit: EmailLimit) -> int:
+    """Return the time until enough emails have left the 24-hour window for the limit to allow another."""
+    if not limit.max_mails:
+        return DAY_US
+    # The limit counts emails across a range of ranks. It allows another email when the oldest of the newest `max_mails`
+    # emails leaves the window.
+    blocking_at = _sent_at(int(limit.highest), int(limit.lowest), newer_mails=limit.max_mails - 1)
+    if blocking_at is None:
+        return 0
+    return min(DAY_US, blocking_at + DAY_US - now())
+
+
+@prepared.row(tuple[int, int, int])
+def _seniority_row(email: str) -> Any:
+    is_paid = Payment.completed_at.is_null(False) & Payment.refunded_at.is_null()
+    payments = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, is_paid)
+    return Account.select(Account.created_at, Account.quota_bytes, fn.EXISTS(payments)).where(Account.email == email)
+
+
+@prepared.rows(tuple[int, int])
+def _count_by_rank(since_at: int) -> Any:
+    query = MailedCode.select(MailedCode.rank, fn.COUNT(SQL("*"))).group_by(MailedCode.rank)
+    return query.where(MailedCode.sent_at > since_at)
+
+
+@prepared.row(int)
+def _sent_at(highest_rank: int, lowest_rank: int, newer_mails: int) -> Any:
+    query = MailedCode.select(MailedCode.sent_at).where(MailedCode.rank.between(highest_rank, lowest_rank))
+    return query.order_by(MailedCode.sent_at.desc()).limit(1).offset(newer_mails)
+
+
+@prepared.change
+def _delete_until(until_at: int) -> Any:
+    return MailedCode.delete().where(MailedCode.sent_at <= until_at)

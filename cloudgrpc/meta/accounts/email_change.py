@@ -1,0 +1,109 @@
+"""Change an account's email address, and update everything that refers to the account by its address.
+
+Payments and events keep the address that was in use at the time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notifications import NOTIFICATION_TYPES, EmailChangedNotification
+from cloudgrpc.core.accounts.site import DOMAIN
+from cloudgrpc.core.database.revocations import RevocationKind
+from cloudgrpc.errors import EmailTaken, SessionEnded
+from cloudgrpc.meta.accounts import invitations, mailboxes, notifications, overcommit, sessions, site
+from cloudgrpc.meta.accounts.accounts import check_enabled, revoke_sign_in_link, use_proof
+from cloudgrpc.meta.accounts.models import Account, Notice
+from cloudgrpc.meta.database import revocations
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import authors
+from cloudgrpc.meta.sharing import contacts, share_names, share_tombstones
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+
+def change_own_email(
+    caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, visitor: PeerInfo
+) -> None:
+    """Change the caller's email address and sign out their other sessions.
+
+    `proofs` contains the proofs for the current and new addresses. Each is the digest of the token issued for a
+    verified sign-in code. `configured` is the site settings from the configuration, which admins may have overridden.
+    The account's passkeys are revoked along with the other sessions.
+
+    Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
+    """
+    use_proof(caller.email, proofs[0], visitor)
+    # Check the proof first, so that only the new address's owner can find out whether it has an account.
+    use_proof(email, proofs[1], visitor)
+    overcommit.lock_quotas()
+    has_same_email = (Account.account_id == caller.account_id) & (Account.email == caller.email)
+    account = locked(Account.select().where(has_same_email)).first()
+    if account is None:
+        raise SessionEnded
+    check_enabled(account.disabled_at, account.disabled_reason)
+    check_available(email)
+    settings = site.get_current(configured)
+    # Without this check, one allowed address could be used to bring in any number of others.
+    if settings.join == DOMAIN or settings.is_blocked(email):
+        invitations.check_can_sign_up(email, configured)
+    sessions.revoke_others(caller, visitor)
+    move(account, email, visitor=visitor)
+
+
+def check_available(email: str) -> None:
+    """Check that no account has this email address. Call `lock_quotas` first. Raises: EmailTaken."""
+    if Account.select().where(Account.email == email).exists():
+        raise EmailTaken(email=email)
+
+
+def move(account: Account, email: str, **cause: Any) -> None:
+    """Move a locked account to an unused email address and notify both addresses.
+
+    `cause` is passed on to the event. Each module that refers to the account by its address updates its own records.
+    Queued emails only go to the new address if their kind has `follows_account` set. The revocation stops a restore
+    from giving the account back to the old address.
+    """
+    before = account.email
+    Account.update(email=email).where(Account.account_id == account.account_id).execute()
+    revocations.record(RevocationKind.ACCOUNT, account.account_id)
+    revoke_sign_in_link(account.account_id)
+    _move_shares(account, email)
+    share_names.change_email(account.account_id, before, email)
+    share_tombstones.change_email(account.account_id, before, email)
+    contacts.change_email(before, email)
+    authors.update_email(account.account_id, before)
+    forwarded_codes = [code for code, notice in NOTIFICATION_TYPES.items() if notice.follows_account]
+    Notice.update(email=email).where(Notice.email == before, Notice.kind.in_(forwarded_codes)).execute()
+    mailboxes.record_new_address(account.account_id, email)
+    invitations.discard(email)
+    for recipient in (before, email):
+        notifications.add(recipient, EmailChangedNotification(before=before, email=email))
+    events.record(kinds.EmailAddressChanged(before=before, email=email), account_id=account.account_id, **cause)
+
+
+def _move_shares(account: Account, email: str) -> None:
+    """Move received shares to the new address.
+    If an entry is shared with both addresses, keep the share that allows more.
+    """
+    Share.delete().where((Share.email == email) & (Share.account == account.account_id)).execute()
+    for new_address_share in list(Share.select().where(Share.email == email)):
+        if current_share := Share.get_or_none(
+            (Share.entry == new_address_share.entry_id) & (Share.email == account.email)
+        ):
+            Share.delete().where(
+                Share.share_id == min(new_address_share, current_share, key=_share_priority).share_id
+            ).execute()
+    Share.update(email=email).where(Share.email == account.email).execute()
+
+
+def _share_priority(share: Share) -> tuple[bool, bool, float]:
+    """Return a sort key that prefers working shares, then writable ones, then those that expire later."""
+    until_at = share.until_at or float("inf")
+    return until_at > now() and not share.is_suspended, share.permission == "write", until_at

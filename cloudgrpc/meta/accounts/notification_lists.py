@@ -1,0 +1,137 @@
+"""Store each account's recent notifications, which are shown in the web app and the sync apps."""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING, Any, TypedDict
+
+from cloudgrpc.core.accounts import notifications
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import sms
+from cloudgrpc.meta.accounts.models import Account, ListedNotice
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.payments.models import Countdown
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+# The limit is per kind, so that a flood of one kind of notification doesn't push out the others.
+MAX_KEPT_PER_KIND = 10
+
+# The sync apps store a notification's number as a signed 32-bit integer.
+MAX_NUMBER = (1 << 31) - 1
+
+
+class NotificationColumns(TypedDict, total=False):
+    """The account columns that store the owner's notification preferences."""
+
+    language: str
+    time_zone: str
+    wants_sms: bool
+
+
+@prepared.row(Account)
+def find_recipient(email: str) -> Any:
+    """Return the account with this email address, or None."""
+    return Account.select().where(Account.email == email)
+
+
+def add(email: str, notice: notifications.Notification) -> int:
+    """Add a notification to the list of the account with this email address, and queue an SMS if needed.
+
+    Return the number of notifications of this kind that the account has received in the last 24 hours.
+    """
+    account = find_recipient(email)
+    if account is None:
+        return 0
+    number = _new_number()
+    prepared.insert_row(
+        ListedNotice,
+        account=account.account_id,
+        number=number,
+        kind=notice.code,
+        facts=notice.coded()["facts"],
+        created_at=now(),
+    )
+    if notice.is_costly and account.wants_sms:
+        sms.add(account.account_id, number)
+
+    newest_first = _list_by_kind(account.account_id, notice.code)
+    # Keep only the newest notifications of each kind. Deleting a notification also cancels its unsent SMS.
+    for surplus_number, _ in newest_first[MAX_KEPT_PER_KIND:]:
+        ListedNotice.delete().where(_has_number(account.account_id, [surplus_number])).execute()
+        sms.cancel(account.account_id, surplus_number)
+    day_ago = now() - DAY_US
+    return sum(1 for _, created_at in newest_first if created_at > day_ago)
+
+
+def add_for_all(accounts: Any, notice: notifications.Notification) -> None:
+    """Add a notification to the list of every account selected by the `accounts` query."""
+    row = {
+        "account": Account.account_id,
+        "number": _new_number(),
+        "kind": notice.code,
+        "facts": notice.coded()["facts"],
+        "created_at": now(),
+        "is_read": False,
+    }
+    ListedNotice.insert_from(accounts.select(*row.values()), list(row)).execute()
+
+    # This kind is always sent to all accounts together, so its newest timestamps are the same in every list.
+    is_of_kind = ListedNotice.kind == notice.code
+    times = ListedNotice.select(ListedNotice.created_at).where(is_of_kind).distinct()
+    kept_times = times.order_by(ListedNotice.created_at.desc()).limit(MAX_KEPT_PER_KIND)
+    ListedNotice.delete().where(is_of_kind, ListedNotice.created_at.not_in(kept_times)).execute()
+
+
+@prepared.rows(ListedNotice)
+def list_all(account_id: str) -> Any:
+    """Return an account's notifications, newest first."""
+    return _select_newest_first(account_id)
+
+
+@prepared.rows(ListedNotice)
+def list_unread(account_id: str) -> Any:
+    """Return an account's unread notifications, newest first."""
+    return _select_newest_first(account_id).where(~ListedNotice.is_read)
+
+
+def mark_read(account_id: str, numbers: Sequence[int]) -> None:
+    """Mark notifications as read. Reading a deletion warning allows its countdown to expire."""
+    is_newly_read = _has_number(account_id, numbers) & ~ListedNotice.is_read
+    read_kinds = ListedNotice.select(ListedNotice.kind).where(is_newly_read)
+    has_unseen_warning = (Countdown.account == account_id) & (Countdown.warnings > 0) & Countdown.seen_at.is_null()
+    Countdown.update(seen_at=now()).where(has_unseen_warning, Countdown.kind.in_(read_kinds)).execute()
+    ListedNotice.update(is_read=True).where(is_newly_read).execute()
+
+
+def get_unwarned_excess_bytes() -> list[int]:
+    """Return the excess bytes of each over-quota account whose owner hasn't read any of the warnings."""
+    has_unseen_warning = (
+        (Countdown.kind == notifications.OVER_QUOTA) & (Countdown.warnings > 0) & Countdown.seen_at.is_null()
+    )
+    query = Account.select(Account.used_bytes - Account.quota_bytes).join(Countdown).where(has_unseen_warning)
+    return [excess_bytes for (excess_bytes,) in rows(query)]
+
+
+def set_preferences(account_id: str, choices: NotificationColumns) -> None:
+    Account.update(**choices).where(Account.account_id == account_id).execute()
+
+
+def _select_newest_first(account_id: str) -> Any:
+    return ListedNotice.select().where(ListedNotice.account == account_id).order_by(ListedNotice.created_at.desc())
+
+
+def _new_number() -> int:
+    return 1 + secrets.randbelow(MAX_NUMBER)
+
+
+def _has_number(account_id: str, numbers: Sequence[int]) -> Any:
+    return (ListedNotice.account == account_id) & ListedNotice.number.in_(numbers)
+
+
+@prepared.rows(tuple[int, int])
+def _list_by_kind(account_id: str, kind: str) -> Any:
+    query = ListedNotice.select(ListedNotice.number, ListedNotice.created_at).order_by(ListedNotice.created_at.desc())
+    return query.where(ListedNotice.account == account_id, ListedNotice.kind == kind)

@@ -1,0 +1,72 @@
+"""Store the sign-in links that admins create. Callers pass only the keyed digest of a link's code."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.notifications import NewSignInLinkNotification, SignInLinkUsedNotification
+from cloudgrpc.core.accounts.sign_in_links import VALID_US
+from cloudgrpc.errors import OperatorLinkEnded
+from cloudgrpc.meta.accounts import account_admin, accounts, notifications, overcommit
+from cloudgrpc.meta.accounts.models import Account, OperatorLink
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.events import events
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import PeerInfo
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+
+@dataclass(frozen=True)
+class StoredSignInLink:
+    expires_at: int
+    is_new_account: bool
+
+
+def create(
+    email: str, full_name: str, digest: str, policy: OvercommitPolicy, *, operator: str, visitor: PeerInfo
+) -> StoredSignInLink:
+    """Store a sign-in link, replacing the account's previous one.
+
+    If the account doesn't exist, create it with `full_name`.
+
+    Raises: AccountDisabled, PoolPromised.
+    """
+    overcommit.lock_quotas()
+    is_new_account = _lock_account(email) is None
+    if is_new_account:
+        account_admin.create(email, full_name, policy, operator, visitor, notify=False)
+    account = Account.get(Account.email == email)
+    accounts.check_enabled(account.disabled_at, account.disabled_reason)
+    moment = now()
+    accounts.revoke_sign_in_link(account.account_id)
+    OperatorLink.create(account=account.account_id, digest=digest, expires_at=moment + VALID_US)
+    events.record(
+        kinds.SignInLinkCreated(email=email), account_id=account.account_id, operator=operator, visitor=visitor
+    )
+    # A new account doesn't have an owner to alert yet.
+    if not is_new_account:
+        notifications.add(email, NewSignInLinkNotification(at=moment))
+    return StoredSignInLink(moment + VALID_US, is_new_account)
+
+
+def redeem(email: str, digest: str, proof_digest: str, visitor: PeerInfo) -> None:
+    """Exchange a link for the same proof that verifying a code gives. Raises: OperatorLinkEnded."""
+    account = _lock_account(email)
+    if account is None:
+        raise OperatorLinkEnded(email=email)
+    moment = now()
+    is_this_link = (OperatorLink.account == account.account_id) & (OperatorLink.digest == digest)
+    if not OperatorLink.delete().where(is_this_link, OperatorLink.expires_at > moment).execute():
+        raise OperatorLinkEnded(email=email)
+    accounts.add_proof(email, proof_digest, visitor)
+    events.record(kinds.SignInLinkUsed(email=email), account_id=account.account_id, visitor=visitor)
+    if account.last_login_at is not None:
+        notifications.add(email, SignInLinkUsedNotification(at=moment))
+
+
+def _lock_account(email: str) -> Account | None:
+    account: Account | None = locked(Account.select().where(Account.email == email)).first()
+    return account

@@ -1,0 +1,62 @@
+"""Track entries that were restored before their folder, so that they can be moved back when the folder is restored too.
+
+Apps restore multiple items one at a time, in any order. An item whose folder is still in the trash goes to the root
+folder in the meantime.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import tree, undo_log
+from cloudgrpc.meta.files.models import DisplacedEntry
+from cloudgrpc.meta.jobs import continuations
+from cloudgrpc.meta.jobs.continuations import Step
+from cloudgrpc.meta.models import first_rows
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Principal
+
+# After this long, the owner is used to the new location, so the entry stays there.
+MOVE_BACK_WINDOW_US = 3_600_000_000
+
+# One transaction may restore 25 folders, each with this many followers.
+FOLLOWERS_PER_STEP = 20
+
+
+def remember(person: Principal, entry_id: str, folder_id: str, name: str, trashed_at: int) -> None:
+    """Record the folder and name that an entry should have been restored to. Call this after the restore."""
+    DisplacedEntry.delete().where(DisplacedEntry.entry == entry_id).execute()
+    DisplacedEntry.create(
+        entry=entry_id,
+        actor_id=person.account_id,
+        folder_id=folder_id,
+        name=name,
+        trashed_at=trashed_at,
+        restored_at=now(),
+    )
+
+
+def pop_for_folder(person: Principal, folder_id: str) -> list[DisplacedEntry]:
+    """Return and forget entries that were restored elsewhere while this folder was in the trash.
+
+    If there are more than `FOLLOWERS_PER_STEP`, queue a step for the rest.
+
+    That includes those that belong in its subfolders. The caller moves them back to their places. Entries that were
+    changed since their restore, or were restored more than FOLLOWS_US ago, stay where they are.
+    """
+    is_own = DisplacedEntry.actor_id == person.account_id
+    is_recent = DisplacedEntry.restored_at >= now() - MOVE_BACK_WINDOW_US
+    DisplacedEntry.delete().where(first_rows(DisplacedEntry, is_own & ~is_recent)).execute()
+    folders = DisplacedEntry.select(DisplacedEntry.folder_id).distinct().where(is_own, is_recent)
+    entries: list[DisplacedEntry] = []
+    for original_id in [row.folder_id for row in folders]:
+        if len(entries) < FOLLOWERS_PER_STEP and tree.is_within(folder_id, original_id):
+            waiting = DisplacedEntry.select().where(is_own, is_recent, DisplacedEntry.folder_id == original_id)
+            entries += list(waiting.order_by(DisplacedEntry.restored_at).limit(FOLLOWERS_PER_STEP - len(entries)))
+    if entries:
+        DisplacedEntry.delete().where(DisplacedEntry.entry.in_([entry.entry_id for entry in entries])).execute()
+    if len(entries) == FOLLOWERS_PER_STEP:
+        continuations.add(Step.MOVE_FOLLOWERS, person.account_id, folder_id)
+    return [entry for entry in entries if not undo_log.filter_changed([entry.entry_id], entry.restored_at + 1)]

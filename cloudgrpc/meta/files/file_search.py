@@ -1,0 +1,275 @@
+"""Search for files and folders anywhere under a folder, and list recent files and favourites."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, cast
+
+from peewee import JOIN, SQL, NodeList, fn
+
+from cloudgrpc.core.paging import count_fitting
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import prefer_indexes, rows
+from cloudgrpc.meta.files import descriptions, favourites, files, tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.files.provenance import is_owners_own
+from cloudgrpc.meta.photos import hidden_filter
+from cloudgrpc.meta.photos.models import Media, SideFile
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.core.files.name_patterns import NamePattern
+    from cloudgrpc.meta.files.descriptions import File, Folder
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+
+# (timestamp, entry ID, parent ID, name)
+DatedRow = tuple[int, str, str, str]
+
+# The maximum number of entries read per call, not counting those that an index rules out by name.
+LOOKED_AT = 5000
+
+
+@dataclass(frozen=True)
+class SearchFilter:
+    """Search criteria. None and "" match everything."""
+
+    name: NamePattern | None
+    # "file" or "folder".
+    kind: str
+    # A lower-case MIME type prefix.
+    mime_type: str
+    larger_than: int | None  # bytes
+    newer_than: int | None  # microseconds since 1970
+    without_hidden_photos: bool = False
+
+
+@dataclass(frozen=True)
+class SearchHit:
+    entry: File | Folder
+    # The path as the user sees it.
+    path: str
+    # Set only for favourites, because they can come from different drives.
+    permission: str = ""
+    # The video part of a Live Photo.
+    motions: Sequence[File] = ()
+
+
+def search(
+    person: Principal, folder_id: str, wanted: SearchFilter, after: str, limit: int
+) -> tuple[list[SearchHit], str]:
+    """Return up to `limit` matching entries under a folder, ordered by ID and starting after `after`.
+
+    The second return value is the `after` for the next call, or "" at the end. A page can be empty even if more pages
+    follow.
+
+    Raises: Missing.
+    """
+    folder = tree.resolve_folder(person, folder_id)
+    prefer_indexes()
+    entry_ids, last = _find_candidates(folder, wanted, after)
+    paths: dict[str, str] = {}
+    for entry_id, names in _iter_matches(folder, entry_ids, wanted):
+        paths[entry_id] = f"{folder.path.rstrip('/')}/{'/'.join(names)}"
+        if len(paths) > limit:
+            break
+    count = min(limit, count_fitting(len(path.encode()) for path in paths.values()))
+    page_ids = list(paths)[:count]
+    return _load_results(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+
+
+def list_recent(
+    person: Principal, after: tuple[int, str] | None, limit: int
+) -> tuple[list[SearchHit], tuple[int, str] | None]:
+    """Return a page of the user's own files, most recently stored first, in the format of `build_dated_page`.
+
+    Files are ordered by when their newest version was stored. Hidden photos and Google sidecar files are excluded.
+    """
+    columns = Entry.modified_at, Entry.entry_id, Entry.parent, Entry.name
+    query = Entry.select(*columns).where(
+        Entry.account == person.account_id, Entry.kind == SQL("'file'"), Entry.parent.is_null(False)
+    )
+    query = query.where(_is_not_hidden(person.account_id))
+    prefer_indexes(for_order=True)
+    return build_dated_page(
+        person, tree.resolve_folder(person, ""), rows(paginate_by_time(query, after, limit + 1)), limit
+    )
+
+
+def list_favourites(person: Principal, after: str, limit: int) -> tuple[list[SearchHit], str]:
+    """Return a page of the user's favourites, including those in other drives, in the format of `search`."""
+    accessible, last = favourites.list_accessible(person, after, limit)
+    shown = accessible[: count_fitting(len(entry.seen_path.encode()) for entry in accessible)]
+    results = [SearchHit(files.locate(entry, person).entry, entry.seen_path, entry.permission) for entry in shown]
+    return results, shown[-1].entry_id if len(shown) < len(accessible) else last
+
+
+def paginate_by_time(query: Any, after: tuple[int, str] | None, count: int) -> Any:
+    """Paginate `query` by descending timestamp. The query must select the columns of `DatedRow`."""
+    timestamp = query.selected_columns[0]
+    if after:
+        # `moment <= ...` is a separate condition so that the database can use an index.
+        query = query.where(timestamp <= after[0], (timestamp < after[0]) | (Entry.entry_id < after[1]))
+    return query.order_by(timestamp.desc(), Entry.entry_id.desc()).limit(count)
+
+
+def build_dated_page(
+    person: Principal, folder: AccessibleEntry, dated_rows: list[DatedRow], limit: int
+) -> tuple[list[SearchHit], tuple[int, str] | None]:
+    """Build a page from the first `limit` rows of a `paginate_by_time` query, keeping only the files under the folder.
+    `dated_rows` has `limit` + 1 rows if more follow. The second return value is the `after` for the next page, or None
+    at the end. A page can be empty even if more pages follow.
+    """
+    paths = _get_paths_below(folder, dated_rows)
+
+    # Very long paths can fill a message before the limit is reached.
+    path_lengths = (len(paths.get(entry_id, "").encode()) for _, entry_id, _, _ in dated_rows)
+    page_rows = dated_rows[: min(limit, count_fitting(path_lengths))]
+
+    file_ids = [entry_id for _, entry_id, _, _ in page_rows if entry_id in paths]
+    positions = {file_id: position for position, file_id in enumerate(file_ids)}
+    # Skip the digests. They would account for most of the time it takes to read a list, and half of its size on the
+    # wire.
+    results = _load_results(person, list(positions), paths, is_own=folder.is_own, with_digests=False)
+    results.sort(key=lambda result: positions[cast("File", result.entry).file_id])
+
+    if len(page_rows) == len(dated_rows):
+        return results, None
+    last_at, last_id, _, _ = page_rows[-1]
+    return results, (last_at, last_id)
+
+
+def _get_paths_below(folder: AccessibleEntry, rows: list[DatedRow]) -> dict[str, str]:
+    """Return the paths of the rows that are under the folder, keyed by entry ID."""
+    ancestry = Ancestry()
+    ancestry.load(parent_id for _, _, parent_id, _ in rows)
+    paths = {}
+    for _, entry_id, parent_id, name in rows:
+        folder_names = ancestry.relative_names(parent_id, folder.entry_id)
+        if folder_names is not None:
+            paths[entry_id] = "/".join([folder.path.rstrip("/"), *folder_names, name])
+    return paths
+
+
+def get_files_by_id(person: Principal, folder: AccessibleEntry, file_ids: list[str]) -> dict[str, File]:
+    """Return files under the folder with the same details as `build_dated_page`, but without their paths."""
+    results = _load_results(person, file_ids, dict.fromkeys(file_ids, ""), is_own=folder.is_own, with_digests=False)
+    return {cast("File", result.entry).file_id: cast("File", result.entry) for result in results}
+
+
+def _find_candidates(folder: AccessibleEntry, wanted: SearchFilter, after: str) -> tuple[list[str], str]:
+    """Return the sorted entry IDs to examine in this call, and the last of them ("" if no more remain).
+
+    If the folder contains few entries, only those are read. Otherwise, to bound the duration of the call, read the next
+    batch of entries from the whole drive whose names could match.
+    """
+    descendant_ids = None if folder.depth == 0 else _list_descendant_ids(folder.entry_id)
+    if descendant_ids is not None:
+        return sorted(entry_id for entry_id in descendant_ids if entry_id > after), ""
+    like = "%".join(["", *(wanted.name.key_parts if wanted.name else ()), ""])
+    ids = _list_ids_by_name(folder.owner_id, after, like, limit=LOOKED_AT)
+    return ids, ids[-1] if len(ids) == LOOKED_AT else ""
+
+
+def _list_descendant_ids(folder_id: str) -> list[str] | None:
+    """Return the IDs of all of a folder's descendants, or None if there are more than `LOOKED_AT`.
+
+    The folder is read one level at a time, so that the search can stop early in a large folder.
+    """
+    ids: list[str] = []
+    folders = [folder_id]
+    while folders:
+        children: list[tuple[str, str]] = []
+        for batch in tree.split_batches(folders):
+            query = Entry.select(Entry.entry_id, Entry.kind).where(Entry.parent.in_(batch))
+            children += rows(query.limit(LOOKED_AT + 1 - len(ids) - len(children)))
+            if len(ids) + len(children) > LOOKED_AT:
+                return None
+        ids += [entry_id for entry_id, _ in children]
+        folders = [entry_id for entry_id, kind in children if kind == "folder"]
+    return ids
+
+
+def _is_not_hidden(owner_id: str) -> Any:
+    """Return the condition that `Entry` is no hidden photo, and none of the owner's sidecar files from Google."""
+    photo = Media.select(Media.version).where(Media.version == Entry.version_id, Media.kind != "pdf")
+    sidecar = SideFile.select(SideFile.version).where(SideFile.version == Entry.version_id)
+    is_sidecar = fn.EXISTS(sidecar.where(SideFile.taken_at.is_null(False), is_owners_own(Entry)))
+    # With an EXISTS inside an OR, PostgreSQL might read every account's photos.
+    is_not_photo = fn.COALESCE(photo, "") == ""
+    return (is_not_photo | hidden_filter.is_shown(owner_id)) & ~is_sidecar
+
+
+def _iter_matches(
+    folder: AccessibleEntry, entry_ids: list[str], wanted: SearchFilter
+) -> Iterator[tuple[str, list[str]]]:
+    """Yield the ID and path components of each matching entry under a folder, ordered by ID."""
+    query = Entry.select(Entry.entry_id, Entry.parent, Entry.name)
+    query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)).where(
+        _build_condition(wanted)
+    )
+    if wanted.without_hidden_photos:
+        query = query.where(_is_not_hidden(folder.owner_id))
+    ancestry = Ancestry()
+    for batch in tree.split_batches(entry_ids):
+        candidates = rows(query.where(Entry.entry_id.in_(batch)).order_by(Entry.entry_id))
+        matching = [row for row in candidates if wanted.name is None or wanted.name.matches(row[2])]
+        ancestry.load(parent_id for _, parent_id, _ in matching)
+        for entry_id, parent_id, name in matching:
+            names = ancestry.relative_names(parent_id, folder.entry_id)
+            if names is not None:
+                yield entry_id, [*names, name]
+
+
+def _build_condition(wanted: SearchFilter) -> Any:
+    """Convert the search filter to a condition on `Entry` and `Version`, except the parts checked in Python."""
+    condition = Entry.parent.is_null(False)
+    if wanted.kind:
+        condition &= Entry.kind == wanted.kind
+    if wanted.mime_type:
+        condition &= fn.LOWER(fn.SUBSTR(Version.mime_type, 1, len(wanted.mime_type))) == wanted.mime_type
+    if wanted.larger_than is not None:
+        condition &= Version.size_bytes > wanted.larger_than
+    if wanted.newer_than is not None:
+        condition &= fn.COALESCE(descriptions.MODIFIED_NS / 1000, Entry.modified_at) > wanted.newer_than
+    return condition
+
+
+def _load_results(
+    person: Principal, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
+) -> list[SearchHit]:
+    """Load the entries' details and pair each with its path from `paths`. The order isn't preserved.
+
+    `is_own` means that the user owns the entries, and so may see whether they're shared.
+    """
+    results = []
+    for batch in tree.split_batches(entry_ids):
+        listed = (_load_details if with_digests else _load_details_without_digests)(batch)
+        folders, found_files = descriptions.convert_rows(listed, person, is_own=is_own)
+        results += [SearchHit(folder, paths[folder.folder_id]) for folder in folders]
+        results += [SearchHit(file, paths[file.file_id]) for file in found_files]
+    return results
+
+
+@prepared.rows(descriptions.ListedEntryRow)
+def _load_details(ids: Sequence[str]) -> Any:
+    return descriptions.entries_query().where(Entry.entry_id.in_(ids))
+
+
+@prepared.rows(descriptions.ListedEntryRow)
+def _load_details_without_digests(ids: Sequence[str]) -> Any:
+    return descriptions.entries_query(with_digests=False).where(Entry.entry_id.in_(ids))
+
+
+# The `entry_account` index covers all of these columns.
+@prepared.rows(str)
+def _list_ids_by_name(owner_id: str, after: str, like: str, limit: int) -> Any:
+    return (
+        Entry.select(Entry.entry_id)
+        .where(Entry.account == owner_id, Entry.entry_id > after)
+        # Spell out the operator, because peewee's `like` becomes GLOB on SQLite.
+        .where(NodeList([Entry.sort_key, SQL("LIKE"), like]))
+        .order_by(Entry.entry_id)
+        .limit(limit)
+    )

@@ -1,0 +1,185 @@
+"""Keep an undo log for each drive, with the state of every entry before each change. A rewind reads it as a
+`DriveTimeline`.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN, Case, Cast, Tuple, Value, fn
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files.rewind_planner import REWIND_DAYS
+from cloudgrpc.core.files.timeline import DELETED_VERSION, DriveTimeline, EntryState, PreviousEntryState
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry, FormerState, Version
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Principal
+
+# The extra day gives a rewind to the earliest restore point time to finish.
+RETENTION_US = (REWIND_DAYS + 1) * DAY_US
+
+
+def record_state(person: Principal, entry_id: str, moment: int, *, is_loss: bool) -> None:
+    """Record the state that an entry had until the given time, before `entry_updates` changes it.
+
+    `is_loss` is True if the entry is about to be moved to the trash or overwritten.
+    """
+    _insert_state(entry_id, tree.get_device_id(person), moment, is_loss=is_loss)
+
+
+def mark_as_rewind(account_id: str, since_at: int) -> None:
+    """Mark all changes to a locked drive since `since_at` as made by a rewind."""
+    _mark_as_rewind(account_id, since_at)
+
+
+def load_timeline(account_id: str, root_id: str, start_at: int) -> DriveTimeline:
+    return DriveTimeline(
+        root_id, start_at, _select_current_states(account_id, start_at), _select_previous_states(account_id, start_at)
+    )
+
+
+def is_changed_since(moment: int, *, counts_rewinds: bool = True) -> Any:
+    """Return a condition that is true if an `Entry` was created or changed at or after the given time.
+
+    If `counts_rewinds` is False, changes made by a rewind are ignored.
+    """
+    changes = FormerState.select(FormerState.entry_id).where(
+        FormerState.entry_id == Entry.entry_id, FormerState.ended_at >= moment
+    )
+    if not counts_rewinds:
+        changes = changes.where(~FormerState.is_by_rewind)
+    return (Entry.created_at >= moment) | fn.EXISTS(changes)
+
+
+def filter_changed(entry_ids: Sequence[str], since_at: int) -> set[str]:
+    """Return the IDs of the given entries that have changed since `since_at`, ignoring rewinds."""
+    return set(_select_changed(entry_ids, since_at))
+
+
+def path_ids_at(entry_id: str, moment: int) -> set[str]:
+    """Return the IDs of an entry and of its ancestors at the given time.
+
+    The parent at that time comes from the entry's first state that has ended since then. If there is no such state, the
+    current parent is used.
+    """
+    path_ids: set[str] = set()
+    next_id: str | None = entry_id
+    while next_id and next_id not in path_ids:
+        path_ids.add(next_id)
+        (next_id,) = _previous_parent(next_id, moment) or _current_parent(next_id) or (None,)
+    return path_ids
+
+
+def sweep(limit: int) -> int:
+    """Delete up to `limit` states that are too old for any rewind. Return the number deleted."""
+    return _sweep(confirmed_now() - RETENTION_US, limit)
+
+
+@prepared.change
+def _insert_state(entry_id: str, key_id: str, moment: int, *, is_loss: bool) -> Any:
+    """Copy an entry's current parent, name and version to the undo log, as its state until the given time.
+
+    `key_id` identifies the device making the change. `is_loss` is True if the change deletes or replaces content, which
+    counts towards mass change detection.
+    """
+    # Nothing is lost if the file is empty. A folder has no version but could contain anything, so it always counts.
+    has_content = fn.COALESCE(Version.size_bytes, 1) > 0
+    values = {
+        FormerState.entry_id: Entry.entry_id,
+        FormerState.account: Entry.account,
+        FormerState.parent_id: Entry.parent,
+        FormerState.name: Entry.name,
+        FormerState.version_id: Entry.version_id,
+        FormerState.created_at: Entry.created_at,
+        FormerState.ended_at: Cast(moment, "BIGINT"),
+        FormerState.key_id: key_id,
+        FormerState.is_by_rewind: Value(False),
+        FormerState.is_loss: has_content & is_loss,
+    }
+    query = (
+        Entry.select(*values.values())
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(Entry.entry_id == entry_id)
+    )
+    # If two changes happen in the same microsecond, keep the state from before the first one.
+    return FormerState.insert_from(query, list(values)).on_conflict_ignore()
+
+
+@prepared.change
+def _mark_as_rewind(account_id: str, moment: int) -> Any:
+    query = FormerState.update(is_by_rewind=True)
+    return query.where(FormerState.account == account_id, FormerState.ended_at >= moment)
+
+
+@prepared.rows(PreviousEntryState)
+def _select_previous_states(account_id: str, moment: int) -> Any:
+    """Return the states of a drive's entries that ended at or after the given time, oldest first.
+
+    A state whose version no longer exists gets DELETED_VERSION, so that a rewind can list what it can't bring back.
+    """
+    # A permanently deleted version belongs to a purged entry until its row is removed.
+    is_state_version = (Version.version_id == FormerState.version_id) & (Version.entry == FormerState.entry_id)
+    is_file = FormerState.version_id.is_null(False)
+    version_id = Case(None, [(is_file, fn.COALESCE(Version.version_id, DELETED_VERSION))])
+    return (
+        FormerState.select(
+            FormerState.entry_id,
+            FormerState.parent_id,
+            FormerState.name,
+            version_id.alias("version_id"),
+            fn.COALESCE(Version.size_bytes, 0).alias("size_bytes"),
+            FormerState.created_at,
+            FormerState.ended_at,
+            FormerState.is_by_rewind,
+        )
+        .join(Version, JOIN.LEFT_OUTER, on=is_state_version)
+        .where(FormerState.account == account_id, FormerState.ended_at >= moment)
+        .order_by(FormerState.ended_at)
+    )
+
+
+@prepared.rows(EntryState)
+def _select_current_states(account_id: str, moment: int) -> Any:
+    """Return the current state of all a drive's folders, and of files created or changed since a given time."""
+    size_bytes = fn.COALESCE(Version.size_bytes, 0).alias("size_bytes")
+    return (
+        Entry.select(Entry.entry_id, Entry.parent, Entry.name, Entry.version_id, size_bytes, Entry.created_at)
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+        .where(
+            Entry.account == account_id,
+            Entry.purged_at.is_null(),
+            (Entry.kind == "folder") | is_changed_since(moment),
+        )
+    )
+
+
+@prepared.rows(str)
+def _select_changed(ids: Sequence[str], moment: int) -> Any:
+    return FormerState.select(FormerState.entry_id).where(
+        FormerState.entry_id.in_(ids), FormerState.ended_at >= moment, ~FormerState.is_by_rewind
+    )
+
+
+@prepared.row(tuple[str | None])
+def _previous_parent(entry_id: str, moment: int) -> Any:
+    query = FormerState.select(FormerState.parent_id)
+    query = query.where(FormerState.entry_id == entry_id, FormerState.ended_at >= moment)
+    return query.order_by(FormerState.ended_at).limit(1)
+
+
+@prepared.row(tuple[str | None])
+def _current_parent(entry_id: str) -> Any:
+    return Entry.select(Entry.parent).where(Entry.entry_id == entry_id)
+
+
+@prepared.change
+def _sweep(before: int, limit: int) -> Any:
+    key = (FormerState.entry_id, FormerState.ended_at)
+    oldest = FormerState.select(*key).where(FormerState.ended_at < before).order_by(FormerState.ended_at).limit(limit)
+    return FormerState.delete().where(Tuple(*key).in_(oldest))

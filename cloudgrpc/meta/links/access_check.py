@@ -1,0 +1,195 @@
+"""Decide whether a visitor may download a file. This is the single policy enforcement point for all protocols.
+
+A visitor is anyone the owner hasn't shared with by name. Visitors can get access in three ways:
+
+    a public link           the visitor is a `VisitorPrincipal`
+    a streaming URL         meant for media players; its holder is a `PlayerPrincipal`
+    an invitation link      the member is signed in and has a share with a `link_id`
+
+Visitors can't download content that was taken down, or anything from an account whose links are suspended. Their
+downloads count against the daily allowance of a `TrafficPayer`. None of this applies to the owner or to people the
+owner has shared with by name.
+
+The caller has already checked that the person has access to the file. For a guest, `visits.find` has checked the link's
+state. The link's route counts entire responses, including pages and archives, so this module returns no payer for a
+guest.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.errors import ContentTakenDown, InvitationStopped, LinksSuspended
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry, Version
+from cloudgrpc.meta.links import takedowns, traffic
+from cloudgrpc.meta.links.models import Report
+from cloudgrpc.meta.links.visits import VisitorPrincipal
+from cloudgrpc.meta.sharing.models import Share
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.meta.files.descriptions import File
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+    from cloudgrpc.meta.links.traffic import TrafficPayer
+
+
+@dataclass(frozen=True)
+class PlayerPrincipal:
+    """The holder of a streaming URL, as a `Principal`. They have the same access as the key that requested the URL."""
+
+    account_id: str
+    email: str
+    root_id: str
+    key: KeyScope | None
+
+
+@dataclass(frozen=True)
+class TrafficCharge:
+    """The size of a copy that leaves its owner's drive, and the account it counts against."""
+
+    payer: TrafficPayer
+    size_bytes: int
+
+
+@dataclass(frozen=True)
+class _HeldShare:
+    account_id: str
+    link_id: str
+
+
+def is_owner(person: Principal, file: File) -> bool:
+    """Return whether the person owns the file. This needs no query, so most downloads skip the database here."""
+    return person.account_id == file.owner_id and not isinstance(person, VisitorPrincipal | PlayerPrincipal)
+
+
+def authorise(person: Principal, file: File) -> TrafficPayer | None:
+    """Check that the person may download a file. Return the payer, or None if the bytes aren't counted here.
+
+    Raises: ContentTakenDown, LinksSuspended, InvitationStopped.
+    """
+    admitted = authorise_all(person, [file])
+    if not admitted:
+        raise ContentTakenDown(name=file.name)
+    return admitted[file.file_id]
+
+
+def authorise_all(person: Principal, files: Sequence[File]) -> dict[str, TrafficPayer | None]:
+    """Return payers by file ID, omitting taken-down files. Raises: LinksSuspended, InvitationStopped.
+
+    A payer is the account whose daily allowance the bytes count against. It is None for the owner, for someone the
+    owner has shared with by name, and for a public link's visitor, whose bytes are counted by the link's route. For a
+    player, the payer is the inviting owner if there is one, and otherwise the account that issued the streaming URL.
+    """
+    payers: dict[str, TrafficPayer | None] = {file.file_id: None for file in files}
+    is_member = is_invited(person)
+    for file in files:
+        if is_member:
+            payers[file.file_id] = _get_invitation_payer(person, file.file_id)
+        if isinstance(person, PlayerPrincipal):
+            publisher = _get_streaming_payer(person, file)
+            payers[file.file_id] = payers[file.file_id] or publisher
+
+    # An admin who is reviewing a link needs to see what was taken down.
+    is_visitor = isinstance(person, VisitorPrincipal) and not person.is_operator
+    public_files = [file for file in files if is_visitor or payers[file.file_id]]
+    for file in takedowns.find_blocked(public_files):
+        payers.pop(file.file_id, None)
+    return payers
+
+
+def get_archive_payers(person: Principal, entry_ids: Sequence[str]) -> list[TrafficPayer]:
+    """Return the payers for these entries before their archive download starts. Raises: InvitationStopped."""
+    if not is_invited(person):
+        return []
+    payers = (_get_invitation_payer(person, entry_id) for entry_id in entry_ids)
+    return [payer for payer in payers if payer]
+
+
+def check_copy(person: Principal, source: AccessibleEntry) -> None:
+    """Check that the person may copy a file or folder. Raises: InvitationStopped, ContentTakenDown."""
+    if not source.is_own and _get_invitation_payer(person, source.entry_id):
+        takedowns.check_below(source.owner_id, [source.entry_id])
+
+
+def get_copy_charge(person: Principal, entry_id: str, target_folder_id: str) -> TrafficCharge | None:
+    """Return the charge for copying into a folder, or None if it's free. Raises: Missing, InvitationStopped."""
+    if not is_invited(person):
+        return None
+    source = tree.resolve_entry(person, entry_id)
+    return get_transfer_charge(person, source, tree.resolve_folder(person, target_folder_id).owner_id)
+
+
+def get_transfer_charge(person: Principal, source: AccessibleEntry, target_owner_id: str) -> TrafficCharge | None:
+    """Return the charge for copying into an account's drive, or None if it's free. Raises: InvitationStopped.
+
+    Copying into another drive counts as a download, because the member could then download the copy without being
+    metered.
+    """
+    if source.is_own or source.owner_id == target_owner_id:
+        return None
+    payer = _get_invitation_payer(person, source.entry_id)
+    if payer is None:
+        return None
+    if source.is_folder:
+        return TrafficCharge(payer, Entry.get_by_id(source.entry_id).total_bytes)
+    return TrafficCharge(payer, Version.get_by_id(source.version_id).size_bytes)
+
+
+def is_invited(person: Principal) -> bool:
+    """Return whether the person has joined any folder through an invitation link."""
+    return not isinstance(person, VisitorPrincipal) and _has_joined_by_link(person.email)
+
+
+def _get_invitation_payer(person: Principal, entry_id: str) -> TrafficPayer | None:
+    """Return the entry's owner as the payer if the person only has access through invitation links.
+
+    The bytes count against that owner's daily allowance. Return None if the entry isn't shared with the person, or is
+    shared with them by name. One invitation that is neither suspended nor taken down is enough for access.
+
+    Raises: InvitationStopped.
+    """
+    path_ids = [path_id for path_id, _ in tree.get_path_entries(entry_id)]
+    shares = _active_shares(person.email, now(), path_ids) if path_ids else []
+    if not shares or not all(share.link_id for share in shares):
+        return None
+    for share in shares:
+        if not _are_links_suspended(share.account_id) and not _is_taken_down(share.link_id):
+            return traffic.get_payer(share.account_id, share.link_id)
+    raise InvitationStopped
+
+
+def _get_streaming_payer(player: PlayerPrincipal, file: File) -> TrafficPayer:
+    """Return the account that issued the streaming URL. Raises: LinksSuspended."""
+    if any(_are_links_suspended(account_id) for account_id in {player.account_id, file.owner_id}):
+        raise LinksSuspended
+    return traffic.get_payer(player.account_id, link_id="")
+
+
+@prepared.exists
+def _has_joined_by_link(email: str) -> Any:
+    return Share.select(Share.share_id).where(Share.email == email, Share.link_id != "")
+
+
+@prepared.rows(_HeldShare)
+def _active_shares(email: str, moment: int, entry_ids: Sequence[str]) -> Any:
+    is_active = ~Share.is_suspended & (Share.until_at.is_null() | (Share.until_at > moment))
+    query = Share.select(Share.account, Share.link_id)
+    return query.where(Share.entry.in_(entry_ids), Share.email == email, is_active)
+
+
+@prepared.exists
+def _are_links_suspended(account_id: str) -> Any:
+    return Account.select(Account.account_id).where(Account.account_id == account_id, Account.are_links_suspended)
+
+
+@prepared.exists
+def _is_taken_down(link_id: str) -> Any:
+    """Check the report rather than the link, because the owner can disable the link and its shares outlive it."""
+    return Report.select(Report.link_id).where(Report.link_id == link_id, Report.is_taken_down)

@@ -1,0 +1,117 @@
+"""Define which photos are hidden from timelines and searches, as conditions on `Entry`.
+
+An entry is hidden by its owner's mark, or by a default that the owner has not overruled. The defaults cover folders
+in which the owner has put a file `.nomedia`, the owner's folders of thumbnails, and on request screenshots. A hidden
+folder hides all that is below it.
+
+Only the marks are stored. Each query derives the rest from small partial indexes, so a move, a copy or a rewind has
+nothing to keep in step. Hiding does not change who may read a file.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from peewee import SQL, Value, fn
+
+from cloudgrpc.meta.accounts.models import Account
+from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files.provenance import is_placed_by_owner
+
+# These SQL literals must be the same as in the partial indexes. SQLite won't match those indexes against bound
+# parameters.
+_NO_MEDIA = SQL("'.nomedia'")
+# The thumbnail folder names used by Android, Synology, QNAP and desktop apps.
+THUMBNAIL_FOLDER_NAMES = (".thumbnails", ".thumbs", "@eaDir", ".@__thumb", "@__thumb")
+_THUMBNAIL_FOLDERS = SQL(repr(THUMBNAIL_FOLDER_NAMES))
+# The sort key prefixes of "Screenshot", "Screen Shot", "Capture d'écran" and "Captures d'écran".
+_SCREENSHOT_KEYS = SQL("('screenshot', 'screen!sho', 'capture!d*', 'captures!d')")
+
+# The hidden folder where the web app's import puts Google's locked photos.
+LOCKED_FOLDER = "Locked Folder"
+
+
+def is_shown(owner_id: str) -> Any:
+    """Return a condition that is true if an `Entry` in this account's drive isn't hidden in any way."""
+    is_hidden_by_default = is_screenshot(Entry) & _hides_screenshots(owner_id)
+    return ~fn.COALESCE(Entry.is_hidden, is_hidden_by_default) & ~is_in_hidden_folder(owner_id)
+
+
+def is_in_hidden_folder(owner_id: str) -> Any:
+    """Return a condition that is true if `Entry` is anywhere inside a hidden folder."""
+    # Concatenating turns the column into an expression, which stops the database from using an index on it.
+    return Entry.parent.concat("").in_(_hidden_folder_ids(owner_id))
+
+
+def is_in_locked_folder(owner_id: str) -> Any:
+    """Return a condition that is true if `Entry` is anywhere inside the hidden folder for locked photos."""
+    top = Entry.alias("locked_top")
+    marked = top.select(top.entry_id).where(top.account == owner_id, top.kind == "folder", top.is_hidden)
+    return Entry.parent.concat("").in_(_with_subfolders(marked.where(top.name == LOCKED_FOLDER)))
+
+
+def keep_hidden(owner_id: str, entry_id: str, former_folder_id: str) -> None:
+    """Hide an entry that couldn't be restored to its original folder, if that folder is hidden."""
+    was_hidden = Value(former_folder_id).in_(_hidden_folder_ids(owner_id))
+    Entry.update(is_hidden=True).where(Entry.entry_id == entry_id, was_hidden).execute()
+
+
+def is_directly_hidden(owner_id: str, kind: str) -> Any:
+    """Return a condition for files or folders that are hidden regardless of their parent, even if deleted."""
+    return is_in(Entry.entry_id, _directly_hidden_ids(owner_id, kind))
+
+
+def is_hidden_file(owner_id: str) -> Any:
+    """Return a condition that matches all files that `is_shown` excludes, without scanning the rest."""
+    inner = Entry.alias("hidden_file")
+    in_folders = inner.select(inner.entry_id).where(is_in(inner.parent, _hidden_folder_ids(owner_id)))
+    return is_in(Entry.entry_id, _directly_hidden_ids(owner_id, "file") + in_folders.where(inner.kind == "file"))
+
+
+def _directly_hidden_ids(owner_id: str, kind: str) -> Any:
+    top = Entry.alias("hidden_top")
+    entries = top.select(top.entry_id).where(top.account == owner_id, top.kind == kind)
+    unmarked = entries.where(top.is_hidden.is_null())
+    hidden_ids = entries.where(top.is_hidden) + unmarked.where(is_screenshot(top), _hides_screenshots(owner_id))
+    if kind == "file":
+        return hidden_ids
+
+    marker = Entry.alias("marker")
+    parent_ids = marker.select(marker.parent).where(marker.account == owner_id, marker.name_key == _NO_MEDIA)
+    parent_ids = parent_ids.where(is_placed_by_owner(marker))
+    # A stray `.nomedia` in the root folder (which has an empty name) must not hide the whole timeline.
+    with_marker = top.select(top.entry_id).where(
+        is_in(top.entry_id, parent_ids), top.is_hidden.is_null(), top.name != ""
+    )
+    return hidden_ids + unmarked.where(top.name_key.in_(_THUMBNAIL_FOLDERS), ~top.is_foreign) + with_marker
+
+
+def is_in(column: Any, query: Any) -> Any:
+    """Return `column IN query` in a form that runs the query once and looks up each value by index.
+
+    PostgreSQL would turn a plain IN into a join, and might then rerun the query for every entry in the drive.
+    """
+    return column == fn.ANY(fn.ARRAY(query)) if is_postgres() else column.in_(query)
+
+
+def _hidden_folder_ids(owner_id: str) -> Any:
+    return _with_subfolders(_directly_hidden_ids(owner_id, "folder"))
+
+
+def _with_subfolders(folder_ids: Any) -> Any:
+    folder = Entry.alias("hidden_folder")
+    cte = folder_ids.cte("hidden_folders", recursive=True, columns=("entry_id",))
+    children = folder.select(folder.entry_id).join(cte, on=(folder.parent == cte.c.entry_id))
+    folders = cte.union(children.where(folder.kind == "folder"))
+    return folders.select_from(folders.c.entry_id)
+
+
+def is_screenshot(entry: Any) -> Any:
+    """Return a condition that is true if `Entry`, or an alias of it, is named like a screenshot."""
+    return fn.SUBSTR(entry.sort_key, SQL("1"), SQL("10")).in_(_SCREENSHOT_KEYS)
+
+
+def _hides_screenshots(owner_id: str) -> Any:
+    owner = Account.alias("hiding_owner")
+    return fn.EXISTS(owner.select(owner.account_id).where(owner.account_id == owner_id, owner.hides_screenshots))

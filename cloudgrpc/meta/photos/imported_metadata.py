@@ -1,0 +1,95 @@
+"""Apply dates and marks imported from another service to stored photos, without overriding the owner's changes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.files import change_tokens, favourites, tree
+from cloudgrpc.meta.files.contents import VersionFinder
+from cloudgrpc.meta.photos import hidden_photos, photo_dates
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import AccessibleEntry, Principal
+
+# The maximum number of same-size versions to check for duplicates of a photo. Raw photos may all have the same size.
+MAX_DUPLICATE_CANDIDATES = 500
+
+
+@dataclass(frozen=True)
+class ImportedMetadata:
+    """A photo's metadata from its sidecar file. `taken_at` is in UTC."""
+
+    file_id: str
+    taken_at: int | None = None
+    is_hidden: bool = False
+    is_favourite: bool = False
+
+
+@dataclass(frozen=True)
+class MetadataImportResult:
+    missing_ids: list[str]
+    # The photos to hide and their duplicates, except any that the owner has unhidden.
+    hidden_ids: list[str]
+
+
+def find_hidden(person: Principal, photos: Sequence[ImportedMetadata]) -> list[str]:
+    """Return the IDs of the photos to hide and of all their copies. Call this in a read. Raises: OwnerOnly.
+
+    A photo is hidden with all its copies, because a phone's backup or an album's folder may have it too.
+    """
+    hidden_ids = set[str]()
+    holders = VersionFinder(person)
+    for photo in photos:
+        if photo.is_hidden and (file := _own_file(person, photo.file_id)):
+            hidden_ids.update([file.entry_id], _find_duplicate_ids(holders, file))
+    return sorted(hidden_ids)
+
+
+def apply(person: Principal, photos: Sequence[ImportedMetadata]) -> list[str]:
+    """Set the dates and favourites of the person's own files. Return the IDs of missing files. Raises: OwnerOnly."""
+    tree.lock([person.account_id])
+    missing_ids = []
+    for photo in photos:
+        file = _own_file(person, photo.file_id)
+        if file is None:
+            missing_ids.append(photo.file_id)
+            continue
+        if photo.is_favourite:
+            favourites.mark(person, file.entry_id, is_favourite=True)
+        if photo.taken_at is not None and photo_dates.refresh_date(file.version_id or "", imported_at=photo.taken_at):
+            change_tokens.touch(file.parent_id)
+    return missing_ids
+
+
+def hide(person: Principal, file_ids: Sequence[str]) -> list[str]:
+    """Hide some of the files that `find_hidden` found. Return those that are hidden now."""
+    tree.lock([person.account_id])
+    live_ids = [file_id for file_id in file_ids if _own_file(person, file_id)]
+    hidden_photos.set_hidden(person, live_ids, is_hidden=True, keeps_choice=True)
+    return hidden_photos.filter_marked(live_ids)
+
+
+def _own_file(person: Principal, file_id: str) -> AccessibleEntry | None:
+    """Return a live file, or None if it's gone. Raises: OwnerOnly."""
+    try:
+        return tree.resolve_file(person, file_id).check_own()
+    except Missing:
+        return None
+
+
+def _find_duplicate_ids(holders: VersionFinder, file: AccessibleEntry) -> list[str]:
+    """Return the IDs of the live files that are known to have the same content as this file."""
+    (version,) = holders.find_by_id([file.version_id or ""]).values()
+    digest = holders.get_digest(version)
+    if not digest or not version.size_bytes:
+        return []
+    candidates = holders.find_by_size(version.size_bytes, MAX_DUPLICATE_CANDIDATES)
+    return [
+        other.file_id
+        for other in candidates
+        if other.is_live and other.is_newest and holders.get_digest(other) == digest
+    ]

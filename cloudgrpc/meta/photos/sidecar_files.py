@@ -1,0 +1,79 @@
+"""Find the side files of photos among stored files: by their names, or because the gateway has read a date in them.
+
+Only the owner's own sidecar files affect photos, and only those are left out of lists. Links withhold everyone's.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.photos.sidecar_files import has_sidecar_name
+from cloudgrpc.core.photos.takeout import MAX_BYTES
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.files.provenance import is_owners_own
+from cloudgrpc.meta.photos.models import SideFile
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.meta.files.descriptions import File
+
+
+def find_ids(files: Sequence[File]) -> set[str]:
+    """Return the IDs of the sidecar files in `files`."""
+    return _find_sidecar_ids({file.file_id: file.name for file in files})
+
+
+def owners_among(files: Sequence[File]) -> set[str]:
+    """Return the IDs of the sidecar files that a list leaves out: the owner's own, unless they're too large to read."""
+    readable = [file for file in files if not (file.name.endswith(".json") and file.size_bytes > MAX_BYTES)]
+    return set(_owners_among(sorted(find_ids(readable))))
+
+
+def count_below(folder_ids: Sequence[str]) -> int:
+    """Count the sidecar files in these folders and their subfolders.
+
+    This reads every file name, so the caller must limit the number of files.
+    """
+    count = 0
+    for batch in tree.split_batches(folder_ids):
+        folders = tree.subfolders_cte(Entry.entry_id.in_(batch))
+        names = tree.select_entries(folders, Entry.entry_id, Entry.name, by=Entry.parent).where(Entry.kind == "file")
+        count += len(_find_sidecar_ids(dict(rows(names))))
+    return count
+
+
+def count_per_folder(folder_ids: Sequence[str]) -> Counter[str]:
+    """Count the owner's side files that lie directly in each of these folders."""
+    candidates = _candidates_in(folder_ids)
+    sidecar_ids = _find_sidecar_ids({file_id: name for file_id, name, _ in candidates})
+    return Counter(folder_id for file_id, _, folder_id in candidates if file_id in sidecar_ids)
+
+
+@prepared.rows(tuple[str, str, str])
+def _candidates_in(folder_ids: Sequence[str]) -> Any:
+    files = Entry.select(Entry.entry_id, Entry.name, Entry.parent).where(Entry.parent.in_(folder_ids))
+    return files.where(
+        Entry.kind == "file", Entry.name.endswith(".json") | Entry.name.endswith(".xmp"), is_owners_own(Entry)
+    )
+
+
+@prepared.rows(str)
+def _owners_among(ids: Sequence[str]) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.entry_id.in_(ids), is_owners_own(Entry))
+
+
+def _find_sidecar_ids(names_by_id: Mapping[str, str]) -> set[str]:
+    named_ids = {file_id for file_id, name in names_by_id.items() if has_sidecar_name(name)}
+    json_ids = {file_id for file_id, name in names_by_id.items() if name.endswith(".json")}
+    return named_ids.union(_filter_dated(sorted(json_ids - named_ids)))
+
+
+@prepared.rows(str)
+def _filter_dated(ids: Sequence[str]) -> Any:
+    query = Entry.select(Entry.entry_id).join(SideFile, on=(SideFile.version == Entry.version_id))
+    return query.where(Entry.entry_id.in_(ids), SideFile.taken_at.is_null(False))

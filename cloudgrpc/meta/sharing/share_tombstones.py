@@ -1,0 +1,193 @@
+"""Keep ended shares listed for sync apps for 30 days, as tombstones.
+
+When a folder disappears from the server, a sync app deletes its local copy, including any edits it hasn't uploaded yet.
+To give the recipient time to save that work, a share stays in the app's listings after it stops granting access.
+
+The tombstone is the share's `ShareName`, which outlives the share, the entry and the owner. A name with no live share
+counts as ended, whatever the cause, so code that ends a share doesn't have to write a tombstone. Maintenance later
+detects that the share has ended, notifies the recipient and starts the countdown.
+
+A name is "watched" once its share is accepted, because only then can a device have a copy. Its `ended_at` is then one
+of:
+
+    None        The share was live when maintenance last checked.
+    a time      When maintenance found that the share had ended. It stays listed for `RETENTION_US` from then.
+    REMOVED     The share has ended and is no longer listed.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.core.accounts.notifications import SharingStoppedNotification
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.sharing.consent import ACCEPTED
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import notifications
+from cloudgrpc.meta.accounts.models import AccessKey, Account
+from cloudgrpc.meta.clock.confirmed_time import confirmed_now
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.files import change_tokens, tree
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.sharing.models import Share, ShareName
+from cloudgrpc.meta.sharing.share_names import owner_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    from cloudgrpc.meta.files.change_tokens import ReceivedShareState
+    from cloudgrpc.meta.files.tree import Principal
+
+RETENTION_US = 30 * DAY_US
+REMOVED = 0
+
+_IS_WATCHED = ShareName.entry_number > 0
+
+
+@dataclass(frozen=True)
+class ShareTombstone:
+    """The columns of a watched `ShareName`, which are enough to list a share after its own rows are deleted."""
+
+    owner: str
+    entry_id: str
+    name: str
+    entry_number: int
+    owner_number: int
+    is_folder: bool
+    ended_at: int | None
+
+    @property
+    def kept_until_at(self) -> int:
+        """When the share stops being listed. Counted from now if maintenance hasn't detected its end yet."""
+        return (self.ended_at or now()) + RETENTION_US
+
+
+def list_for(person: Principal, live: Iterable[ReceivedShareState]) -> list[ShareTombstone]:
+    """Return the person's ended shares that are still listed. `live` is the result of
+    `change_tokens.list_received_shares`.
+    """
+    if tree.is_confined(person):
+        return []
+    names = _with_liveness(person.email, live)
+    return [name for name, is_live in names if not is_live and name.ended_at != REMOVED]
+
+
+def watch(shares: Any, *, ended_at: int | None = None) -> None:
+    """Start watching the shares that match an SQL condition, as they now sync to recipients' devices.
+
+    Each `ShareName` gets a copy of the data that apps need to recognise the share after it ends.
+    """
+    root = Entry.alias()
+    query = (
+        Share.select(Share.email, Account.email, Share.entry, Entry.entry_number, Entry.kind, root.entry_number)
+        .join(Entry)
+        .switch(Share)
+        .join(Account)
+        .join(root, on=(root.entry_id == Account.root_id))
+        .where(shares)
+    )
+    for email, owner_email, entry_id, entry_number, kind, owner_number in rows(query):
+        name_matches = _matches_owner(email, owner_folder(owner_email)) & (ShareName.entry_id == entry_id)
+        ShareName.update(
+            ended_at=ended_at, entry_number=entry_number, owner_number=owner_number, is_folder=kind == "folder"
+        ).where(name_matches).execute()
+
+
+def watch_legacy() -> None:
+    """Start watching the accepted shares in a database or backup that predates watched names.
+
+    They start as REMOVED, so that no one is notified about a share that ended long ago. Maintenance then reactivates
+    the ones that are still live.
+    """
+    name_matches = (ShareName.email == Share.email) & (ShareName.entry_id == Share.entry)
+    is_watched = fn.EXISTS(ShareName.select(ShareName.name).where(name_matches, _IS_WATCHED))
+    watch((Share.consent == ACCEPTED) & ~is_watched, ended_at=REMOVED)
+
+
+def remove(email: str, owner_email: str, name: str = "") -> None:
+    """Stop listing the ended share called `name`, or all of this owner's ended shares if `name` is ""."""
+    condition = _matches_owner(email, owner_folder(owner_email))
+    if name:
+        condition &= ShareName.name == name
+    ShareName.update(ended_at=REMOVED).where(condition).execute()
+
+
+def change_email(account_id: str, old_email: str, new_email: str) -> None:
+    """Watch the shares that an account has sent or received under its new email address.
+
+    Names under the old address don't get a tombstone if their share still exists. That way, apps move the folder to the
+    new address instead of keeping it as an ended share.
+    """
+    matching_share = Share.select(Share.share_id).where(
+        Share.account == account_id, Share.email == ShareName.email, Share.entry == ShareName.entry_id
+    )
+    has_moved = (ShareName.owner == owner_folder(old_email)) & fn.EXISTS(matching_share)
+    ShareName.update(ended_at=REMOVED).where(has_moved).execute()
+
+    is_sent_or_received = (Share.account == account_id) | (Share.email == new_email)
+    watch(is_sent_or_received & (Share.consent == ACCEPTED))
+
+
+def find_outdated(after: str, limit: int) -> tuple[list[str], str]:
+    """Check a page of up to `limit` recipients whose addresses sort after `after`.
+
+    Return the addresses that need an `update`, and the `after` value for the next page ("" after the last page).
+    """
+    emails = _recipients(after, limit)
+    stale_emails = [email for email in emails if any(_pending_changes(email))]
+    next_after = emails[-1] if len(emails) == limit else ""
+    return stale_emails, next_after
+
+
+def update(email: str) -> None:
+    """Record which of a recipient's shares have ended, have resumed or should no longer be listed.
+
+    Only recipients with an access key are notified that a share has ended, because without one no device has a copy to
+    lose.
+    """
+    has_access_key = AccessKey.select().join(Account).where(Account.email == email).exists()
+    for share, ended_at in list(_pending_changes(email)):
+        name_matches = _matches_owner(email, share.owner) & (ShareName.entry_id == share.entry_id)
+        ShareName.update(ended_at=ended_at).where(name_matches).execute()
+        if ended_at is not None and ended_at != REMOVED and has_access_key:
+            notifications.add(
+                email, SharingStoppedNotification(owner=share.owner, name=share.name, until_at=ended_at + RETENTION_US)
+            )
+
+
+def _pending_changes(email: str) -> Iterator[tuple[ShareTombstone, int | None]]:
+    """Yield each of a recipient's watched names whose `ended_at` is out of date, with the correct value."""
+    for share, is_live in _with_liveness(email, change_tokens.list_accepted_shares(email, now())):
+        was_live = share.ended_at is None
+        if is_live:
+            if not was_live:
+                yield share, None
+        elif was_live:
+            yield share, now()
+        elif share.ended_at != REMOVED and share.kept_until_at <= confirmed_now():
+            yield share, REMOVED
+
+
+def _with_liveness(email: str, live: Iterable[ReceivedShareState]) -> list[tuple[ShareTombstone, bool]]:
+    """Return each of a recipient's watched names, paired with whether its share is in `live`."""
+    live_keys = {(share.owner, share.entry_id) for share in live}
+    return [(name, (name.owner, name.entry_id) in live_keys) for name in _watched_names(email)]
+
+
+def _matches_owner(email: str, owner: str) -> Any:
+    return (ShareName.email == email) & (ShareName.owner == owner)
+
+
+@prepared.rows(ShareTombstone)
+def _watched_names(email: str) -> Any:
+    columns = [getattr(ShareName, field.name) for field in fields(ShareTombstone)]
+    return ShareName.select(*columns).where(ShareName.email == email, _IS_WATCHED).order_by(ShareName.entry_number)
+
+
+@prepared.rows(str)
+def _recipients(after: str, limit: int) -> Any:
+    query = ShareName.select(ShareName.email).distinct().where(ShareName.email > after, _IS_WATCHED)
+    return query.order_by(ShareName.email).limit(limit)

@@ -1,0 +1,613 @@
+"""Commit uploads for all protocols. A single file is handled as a batch of one.
+
+Each upload in a batch succeeds or fails independently. `_validate` applies the rules that can reject an upload, without
+writing anything. `_add_version` writes the rows for the accepted uploads in bulk, and `_after_commit` does the
+follow-up work for each new version.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN, fn
+
+from cloudgrpc.core import event_kinds as kinds
+from cloudgrpc.core.accounts.item_limits import NO_ITEMS
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.files.attributes import FileAttributes
+from cloudgrpc.core.files.saves import inherits_mode
+from cloudgrpc.core.files.temporary_names import is_temporary
+from cloudgrpc.errors import CloudError, Missing, UploadEnded
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import access_key_auth, devices, quota
+from cloudgrpc.meta.accounts.accounts import check_enabled
+from cloudgrpc.meta.accounts.models import Account, MissingFile
+from cloudgrpc.meta.db import is_postgres, locked, now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import auto_free, entry_updates, new_versions, saves, vacated_names
+from cloudgrpc.meta.files.changes import record
+from cloudgrpc.meta.files.entry_updates import SetVersion, VersionCause
+from cloudgrpc.meta.files.names import name_columns
+from cloudgrpc.meta.jobs import queue
+from cloudgrpc.meta.links import visitor_uploads
+from cloudgrpc.meta.models import Cluster, new_id
+from cloudgrpc.meta.nodes.models import Node
+from cloudgrpc.meta.photos import media, photo_dates
+from cloudgrpc.meta.prepared import batch_inserts
+from cloudgrpc.meta.replication import audit
+from cloudgrpc.meta.transfers import upload_queries as queries
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.models import Receipt, Upload, UploadChunk
+from cloudgrpc.meta.transfers.upload_targets import split_into_groups
+from cloudgrpc.meta.transfers.uploads import StoredChunk, UploadResult, result_or_error, unwrap_single
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.meta.files.tree import Principal
+    from cloudgrpc.meta.transfers.upload_targets import UploadTarget, UploadTargetResolver
+
+
+@dataclass(frozen=True)
+class StoredUpload:
+    """An upload whose chunks have all been stored on nodes."""
+
+    upload_id: str
+    # The final chunks, whose acknowledgements haven't been recorded yet. Most files have only one.
+    stored: Sequence[StoredChunk]
+    digest: str
+    # The number of acknowledgements that each chunk needs.
+    quorum: int
+    # If not None, overrides the value given when the upload began.
+    expected_version: int | None = None
+    # See `saves.VersionWrite`.
+    is_placeholder: bool = False
+    # "" if the gateway hasn't computed the checksums.
+    checksums: str = ""
+    # Who reported the digest, if the gateway didn't compute it.
+    claimed_by: str = ""
+    # The chunks of an existing version, if no data was sent. See `deduplication`.
+    shared: Sequence[StoredChunk] = ()
+
+
+@dataclass(slots=True)
+class OpenUpload:
+    """An open upload and its uploader."""
+
+    upload_id: str
+    owner_id: str
+    parent_id: str
+    name: str
+    mime_type: str
+    size_bytes: int
+    expected_version: int | None
+    credit_bytes: int
+    # None if the credit no longer applies.
+    credited_id: str | None
+    link_id: str
+    key_id: str
+    shell_id: str
+    modified_ns: int | None
+    creation_s: int | None
+    mode: int | None
+    link_target: str
+    only_if_changed: bool
+    created_at: int
+    wrapped_key: str
+    owners_key: str
+    # The fields from here on describe the uploader.
+    account_id: str
+    email: str
+    root_id: str
+    disabled_at: int | None
+    disabled_reason: str
+    # Whether a file with this name was previously rejected from one of the uploader's devices.
+    was_missing: bool
+    key: KeyScope | None = None
+    # Not used when committing.
+    stored_request_id: str = ""
+
+    @property
+    def person(self) -> Principal:
+        return self
+
+    @property
+    def is_by_owner(self) -> bool:
+        return self.account_id == self.owner_id and not self.link_id
+
+    @property
+    def claim(self) -> quota.QuotaClaim:
+        return quota.QuotaClaim(
+            self.owner_id, self.name, self.size_bytes, self.credit_bytes, self.is_by_owner, not self.credited_id
+        )
+
+
+@dataclass(slots=True)
+class _ChunkRow:
+    """A chunk of an open upload, joined with one of its acknowledgements."""
+
+    upload_id: str
+    position: int
+    chunk_id: str
+    length: int | None
+    checksum: str
+    saved_bytes: int
+    node_id: str | None
+
+
+@dataclass(frozen=True)
+class _CheckedUpload:
+    """An upload that has passed every check except the item limits."""
+
+    upload: OpenUpload
+    target: UploadTarget
+    chunks: Sequence[StoredChunk]
+    digest: str
+    stored_digest: str
+    writing: saves.VersionWrite
+    stored_checksums: str
+    claimed_by: str
+    is_shared: bool
+    is_overdrawn: bool
+
+
+def commit_all(sent: Sequence[StoredUpload], keep: int) -> list[UploadResult | CloudError]:
+    """Commit each upload, in order, as its file's newest version. Return a response or an error for each.
+
+    `keep` is the maximum number of versions per file, including the new one. An upload that fails is left unchanged.
+
+    Errors: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
+    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField,
+    TooManyItems.
+    """
+    by_id = {item.upload_id: item for item in sent}
+    uploads.lock_drives(list(by_id))
+    open_by_id = {upload.upload_id: upload for upload in _lock_open_uploads(list(by_id), now())}
+    find_key_holder = cache(access_key_auth.find_by_id)
+    outcomes: dict[str, UploadResult | CloudError] = {}
+    opened = []
+    for upload_id in by_id:
+        outcome = result_or_error(_authorise_uploader, open_by_id.get(upload_id), find_key_holder)
+        if isinstance(outcome, CloudError):
+            outcomes[upload_id] = outcome
+        else:
+            opened.append(outcome)
+    chunks = _load_chunks([by_id[upload.upload_id] for upload in opened])
+    for part, targets in split_into_groups(opened):
+        checked = []
+        for upload in opened[part]:
+            result = result_or_error(
+                _validate, upload, by_id[upload.upload_id], chunks[upload.upload_id], targets, keep
+            )
+            if isinstance(result, CloudError):
+                outcomes[upload.upload_id] = result
+            else:
+                checked.append(result)
+        outcomes |= _apply_item_limits(checked)
+        outcomes |= _write_versions([item for item in checked if item.upload.upload_id not in outcomes], keep)
+    return [outcomes[item.upload_id] for item in sent]
+
+
+def commit(
+    upload_id: str,
+    stored: Sequence[StoredChunk],
+    digest: str,
+    quorum: int,
+    keep: int,
+    *,
+    expected_version: int | None = None,
+    checksums: str = "",
+    claimed_by: str = "",
+) -> UploadResult:
+    """Call `commit_all` for a single upload, and raise the error if it fails.
+
+    `keep` is the maximum number of versions per file, including the new one. `checksums` has the SHA-1 and MD5 for
+    WebDAV clients, or is "" if they haven't been computed yet. `claimed_by` is the account or access key that reported
+    `digest`, or "" if the gateway computed it.
+    """
+    sent = StoredUpload(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
+    return unwrap_single(commit_all([sent], keep))
+
+
+def _authorise_uploader(upload: OpenUpload | None, find_key_holder: Callable[[str], Principal]) -> OpenUpload:
+    """Check that the upload is open and its uploader is still authorised, and apply its access key's scope."""
+    if upload is None:
+        raise UploadEnded
+    check_enabled(upload.disabled_at, upload.disabled_reason)
+    if upload.key_id:
+        holder = find_key_holder(upload.key_id)
+        upload.root_id = holder.root_id
+        upload.key = holder.key
+    return upload
+
+
+def _load_chunks(sent: Sequence[StoredUpload]) -> dict[str, list[StoredChunk] | None]:
+    """Return each upload's chunks in order, or None for an upload with a gap.
+
+    Acknowledgements from removed nodes are ignored, and chunks with too few copies are flagged for repair.
+    """
+    recorded = _chunk_rows([item.upload_id for item in sent])
+
+    # Acknowledgements are either already recorded or arrive with the commit. Look up the nodes for both kinds in one
+    # query.
+    holder_ids = {row.node_id for row in recorded if row.node_id}
+    for upload in sent:
+        for chunk in upload.stored:
+            holder_ids.update(chunk.node_ids)
+    node_rows = _existing_nodes(sorted(holder_ids))
+    existing_node_ids = {node_id for node_id, _, _ in node_rows}
+    counting_node_ids = {node_id for node_id, counts, _ in node_rows if counts}
+    expected_copies = max((copies or 0 for _, _, copies in node_rows), default=0)
+
+    by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
+    for row in recorded:
+        by_upload[row.upload_id].setdefault(row.position, []).append(row)
+    chunks = {}
+    for upload in sent:
+        chunks[upload.upload_id] = _order_chunks(by_upload[upload.upload_id], upload.stored, existing_node_ids)
+
+    under_replicated_ids = []
+    for upload_chunks in chunks.values():
+        for chunk in upload_chunks or ():
+            if len(counting_node_ids.intersection(chunk.node_ids)) < expected_copies:
+                under_replicated_ids.append(chunk.chunk_id)
+    audit.request_recount(under_replicated_ids)
+    return chunks
+
+
+def _order_chunks(
+    recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[StoredChunk], nodes: set[str]
+) -> list[StoredChunk] | None:
+    """Return an upload's chunks in order, or None if a position is missing or a chunk was replaced.
+
+    `recorded` maps each position to its rows, one per acknowledgement. `stored` has the final chunks, whose
+    acknowledgements arrive with the commit and override their rows. Only acknowledgements from `nodes`, the nodes that
+    still exist, are counted.
+    """
+    final_chunks = {chunk.chunk_id: chunk for chunk in stored}
+    chunks = []
+    for position in range(len(recorded)):
+        if position not in recorded:
+            return None
+        row = recorded[position][0]
+        acknowledged_by = tuple(replica.node_id or "" for replica in recorded[position])
+        chunk = final_chunks.pop(row.chunk_id, None) or StoredChunk(
+            row.chunk_id, row.length or 0, row.checksum, acknowledged_by, row.saved_bytes
+        )
+        if not nodes.issuperset(chunk.node_ids):
+            chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
+        chunks.append(chunk)
+    # Any leftover chunk was replaced by another attempt.
+    return None if final_chunks else chunks
+
+
+def _validate(
+    upload: OpenUpload,
+    sent: StoredUpload,
+    chunks: Sequence[StoredChunk] | None,
+    targets: UploadTargetResolver,
+    keep: int,
+) -> _CheckedUpload:
+    """Validate an upload for commit, and encrypt its digest and checksums. Don't write anything.
+
+    The target, permissions and expected version are checked again, because they may have changed during the upload.
+    `chunks` is None if a chunk is missing. `keep` is the maximum number of versions per file.
+    """
+    if upload.link_id:
+        name = visitor_uploads.check_upload(
+            upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes
+        )
+        # Don't record the owner as the author of a file that a visitor uploaded.
+        upload = replace(upload, name=name, email="")
+    if upload.link_target:
+        FileAttributes(link_target=upload.link_target).check_content(upload.size_bytes, sent.digest)
+    try:
+        target = targets.find(upload, upload.parent_id, upload.name)
+    except Missing as error:
+        raise UploadEnded from error
+    target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
+    # The reservation relied on this commit pruning previous versions (its credit), but they may already be gone.
+    is_overdrawn = upload.credit_bytes > 0 and quota.check_credit(
+        replace(upload.claim, file_id=target.existing_id), target.freed_bytes(upload, keep)
+    )
+    # A deduplicated upload sends no data, and reuses the chunks of an existing version.
+    chunks = sent.shared or chunks
+    # The caller has stored every chunk, so a missing one means that the upload was changed in the meantime.
+    if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
+        raise UploadEnded
+    if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
+        raise UploadEnded
+    seal = sealing.get_seal(upload.owners_key, upload.wrapped_key)
+    writing = saves.VersionWrite(upload.created_at, sent.is_placeholder, upload.only_if_changed)
+    digest, checksums = (seal.encrypt_digest(text) if seal and text else text for text in (sent.digest, sent.checksums))
+    return _CheckedUpload(
+        upload,
+        target,
+        chunks,
+        sent.digest,
+        digest,
+        writing,
+        checksums,
+        sent.claimed_by,
+        bool(sent.shared),
+        is_overdrawn,
+    )
+
+
+def _apply_item_limits(checked: Sequence[_CheckedUpload]) -> dict[str, CloudError]:
+    """Count the new files and versions that fit, and return errors for the other uploads by upload ID.
+
+    This enforces the drive's item limits, not its storage quota. An upload with a credit prunes a previous version, and
+    the version limit takes that into account.
+    """
+    additions = [
+        quota.ItemAddition(
+            item.upload.owner_id, item.target.items, bool(item.upload.credited_id), item.upload.account_id
+        )
+        for item in checked
+    ]
+    added = dict.fromkeys((item.owner_id for item in additions), NO_ITEMS)
+    rejected = {}
+    for item, addition, error in zip(checked, additions, quota.check_item_limits(additions), strict=True):
+        if error:
+            rejected[item.upload.upload_id] = error
+        else:
+            added[addition.owner_id] += addition.items
+    for owner_id, items in added.items():
+        quota.count(owner_id, items)
+    return rejected
+
+
+def _write_versions(checked: Sequence[_CheckedUpload], keep: int) -> dict[str, UploadResult]:
+    """Store validated uploads as new versions, and return their responses by upload ID.
+
+    No upload can be rejected at this point. The rows are inserted in bulk, and the reserved quota is converted to used
+    quota. Each version is then merged with the earlier steps of an editor's save, its event is recorded, and versions
+    beyond `keep` are pruned.
+    """
+    moment = now()
+    sizes = Counter[str]()
+    tables = (
+        queries.insert_file,
+        new_versions.add_uploaded,
+        queries.insert_chunk,
+        queries.insert_copy,
+        queries.insert_extent,
+    )
+    with batch_inserts(*tables, media.insert, media.insert_sidecar, queue.insert):
+        added = {item.upload.upload_id: _add_version(item, moment) for item in checked}
+    queries.delete_upload_chunks(list(added))
+    for item in checked:
+        sizes[item.upload.owner_id] += item.upload.size_bytes
+        photo_dates.queue_if_sidecar(
+            item.upload, item.upload.parent_id, item.target.owner_path, is_by_owner=item.upload.is_by_owner
+        )
+    for owner_id, size_bytes in sizes.items():
+        quota.settle(owner_id, size_bytes)
+    devices.record_stored([_stored_file(item.upload) for item in checked], moment)
+    began_at = min((item.upload.created_at for item in checked), default=moment)
+    has_vacated = cache(lambda key_id: vacated_names.has_any(key_id, began_at))
+    responses = {
+        item.upload.upload_id: _merge_with_save(item, *added[item.upload.upload_id], has_vacated) for item in checked
+    }
+    with batch_inserts(events.insert):
+        for item in checked:
+            _mark_committed(item, responses[item.upload.upload_id])
+    for item in checked:
+        _after_commit(item, responses[item.upload.upload_id], keep)
+    # Only settle overdrafts after every upload has pruned its previous versions.
+    for item in checked:
+        if item.is_overdrawn:
+            auto_free.free_file_versions(item.upload.owner_id, responses[item.upload.upload_id].file_id)
+        if item.upload.credit_bytes and item.upload.claim.is_by_owner:
+            auto_free.repay_overdraft(item.upload, item.upload.owner_id, item.target.owner_path)
+    return responses
+
+
+def _stored_file(upload: OpenUpload) -> devices.StoredFile:
+    is_from_device = upload.key is not None and upload.key.is_for_device
+    return devices.StoredFile(
+        account_id=upload.account_id,
+        device_key_id=upload.key_id if is_from_device else "",
+        name=upload.name,
+        mime_type=upload.mime_type,
+        size_bytes=upload.size_bytes,
+        was_missing=upload.was_missing,
+    )
+
+
+def _add_version(checked: _CheckedUpload, moment: int) -> tuple[str, int]:
+    """Write the rows for a new version, and return the file ID and version number.
+
+    The inserts are deferred, so queries here must not depend on them.
+    """
+    upload = checked.upload
+    target = checked.target
+    version_id = new_id()
+    mode, is_foreign = _resolve_mode(upload, target)
+    entry_id, number = _set_newest_version(upload, target, version_id, moment)
+    new_versions.add_uploaded(
+        version_id=version_id,
+        entry_id=entry_id,
+        owner_id=upload.owner_id,
+        number=number,
+        size_bytes=upload.size_bytes,
+        digest=checked.stored_digest,
+        mime_type=upload.mime_type,
+        created_at=moment,
+        made_by=upload.email,
+        claimed_by=checked.claimed_by,
+        checksums=checked.stored_checksums,
+        modified_ns=upload.modified_ns,
+        creation_s=upload.creation_s,
+        mode=mode,
+        is_foreign=is_foreign,
+        link_target=upload.link_target,
+        wrapped_key=upload.wrapped_key,
+        is_extra=False,
+    )
+    media.add(upload, version_id, moment)
+    if not checked.is_shared:
+        _add_chunks(checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
+    for position, chunk in enumerate(checked.chunks):
+        queries.insert_extent(version_id, position, chunk.chunk_id, chunk.length)
+    return entry_id, number
+
+
+def _merge_with_save(
+    checked: _CheckedUpload, file_id: str, number: int, has_vacated: Callable[[str], bool]
+) -> UploadResult:
+    """Merge the new version with the earlier steps of an editor's save, and return the upload's response.
+
+    The version may be reassigned to a document that had this name until just now, so the file ID and version number can
+    change. `has_vacated` returns whether an access key has recently moved or deleted any file. Most new files aren't
+    part of a multi-step save, and don't need a query here.
+    """
+    upload = checked.upload
+    is_save_step = checked.writing.is_placeholder or (
+        upload.key_id and (is_temporary(upload.name) or has_vacated(upload.key_id))
+    )
+    if checked.target.existing_id or is_save_step:
+        file_id, number = saves.reconcile_version(upload, upload.owner_id, file_id, checked.writing)
+    return UploadResult(file_id, len(checked.chunks), checked.digest, number)
+
+
+def _mark_committed(checked: _CheckedUpload, answer: UploadResult) -> None:
+    """Mark the upload as committed, save its response for retries, and record its event.
+
+    For an upload through a link, `_after_commit` records the event instead.
+    """
+    upload = checked.upload
+    target = checked.target
+    entry_id = answer.file_id
+    number = answer.version
+    queries.mark_committed(upload.upload_id, entry_id, answer.chunks_stored, checked.stored_digest, version=number)
+    if not upload.link_id:
+        uploaded = kinds.FileUploaded(path=target.owner_path, file_id=entry_id, version=number, bytes=upload.size_bytes)
+        record(uploaded, upload, target.owner_id, target.seen_path, change=target.change(entry_id, number))
+
+
+def _after_commit(checked: _CheckedUpload, answer: UploadResult, keep: int) -> None:
+    """Count an upload through a link and notify the owner. For other uploads, prune versions to `keep`.
+
+    An upload through a link always creates a new file, so there's nothing to prune.
+    """
+    upload = checked.upload
+    path = checked.target.owner_path
+    if upload.link_id:
+        change = checked.target.change(answer.file_id, answer.version)
+        visitor_uploads.record(upload.link_id, answer.file_id, path, upload.size_bytes, change)
+    else:
+        saves.prune(
+            upload, upload.owner_id, answer.file_id, path, number=answer.version, keep=keep, how=checked.writing
+        )
+
+
+def _resolve_mode(upload: OpenUpload, target: UploadTarget) -> tuple[int | None, bool]:
+    """Return the new version's `mode` and `is_foreign`."""
+    if target.existing_id:
+        mode, link_target, is_foreign = queries.get_latest_mode(target.existing_id) or (None, "", False)
+        if inherits_mode(upload.mode, upload.link_target, link_target):
+            return mode, bool(is_foreign)
+    return upload.mode, upload.account_id != upload.owner_id or bool(upload.link_id)
+
+
+def _set_newest_version(upload: OpenUpload, target: UploadTarget, version_id: str, moment: int) -> tuple[str, int]:
+    """Point the file at its new version, creating the file if needed. Return its ID and the version number."""
+    if target.existing_id is not None:
+        number = queries.next_version_number(target.existing_id)
+        update = SetVersion(upload, upload.owner_id, target.existing_id, version_id, VersionCause.UPLOAD)
+        entry_updates.apply([update], moment)
+        return target.existing_id, number
+    entry_id = new_id()
+    queries.insert_file(
+        entry_id, upload.owner_id, target.folder_id, version_id, moment=moment, **name_columns(upload.name)
+    )
+    return entry_id, 1
+
+
+def _add_chunks(chunks: Sequence[StoredChunk], moment: int, *, is_sealed: bool) -> None:
+    for chunk in chunks:
+        chunk_id = chunk.chunk_id
+        length = chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
+        queries.insert_chunk(chunk_id, length, chunk.checksum, chunk.saved_bytes, moment, is_sealed=is_sealed)
+        for node_id in chunk.node_ids:
+            queries.insert_copy(chunk_id, node_id, moment)
+
+
+@prepared.rows(OpenUpload)
+def _lock_open_uploads(ids: Sequence[str], moment: int) -> Any:
+    """Lock and select the given uploads that are open and have an unexpired lease, with their uploaders."""
+    return locked(
+        Upload.select(
+            Upload.upload_id,
+            Upload.account.alias("owner_id"),
+            Upload.parent_id,
+            Upload.name,
+            Upload.mime_type,
+            Upload.size_bytes,
+            Upload.expected_version,
+            Upload.credit_bytes,
+            Upload.entry_id.alias("credited_id"),
+            Upload.link_id,
+            Upload.key_id,
+            Upload.shell_id,
+            Upload.modified_ns,
+            Upload.creation_s,
+            Upload.mode,
+            Upload.link_target,
+            Upload.only_if_changed,
+            Upload.created_at,
+            Upload.wrapped_key,
+            sealing.owner_key_subquery(Upload.account).alias("owners_key"),
+            Account.account_id,
+            Account.email,
+            Account.root_id,
+            Account.disabled_at,
+            Account.disabled_reason,
+            fn.EXISTS(
+                MissingFile.select(MissingFile.name).where(
+                    MissingFile.account == Upload.actor_id, MissingFile.name == Upload.name
+                )
+            ).alias("was_missing"),
+        )
+        .join(Account, on=(Account.account_id == Upload.actor_id))
+        .where(Upload.upload_id.in_(ids), Upload.state == "open", Upload.lease_until_at > moment),
+        # Lock only the upload. The uploader's account row is also a drive, so locking it would break the lock order.
+        only=Upload,
+    )
+
+
+@prepared.rows(tuple[str, int, int | None])
+def _existing_nodes(ids: Sequence[str]) -> Any:
+    """Select the given nodes that still exist, and prevent their removal until the transaction ends.
+
+    Each row also says whether copies on that node count, and how many copies a chunk needs. This saves one query when
+    committing.
+    """
+    counts = Node.is_online & Node.draining_at.is_null() & Node.distrusted_at.is_null()
+    expected = Cluster.select(fn.MAX(Cluster.copies_expected))
+    query = Node.select(Node.node_id, counts, expected).where(Node.node_id.in_(ids))
+    return query.for_update("FOR KEY SHARE") if is_postgres() else query  # type: ignore[arg-type]
+
+
+@prepared.rows(_ChunkRow)
+def _chunk_rows(ids: Sequence[str]) -> Any:
+    return (
+        UploadChunk.select(
+            UploadChunk.upload,
+            UploadChunk.position,
+            UploadChunk.chunk_id,
+            UploadChunk.length,
+            UploadChunk.checksum,
+            UploadChunk.saved_bytes,
+            Receipt.node_id,
+        )
+        .join(Receipt, JOIN.LEFT_OUTER)
+        .where(UploadChunk.upload.in_(ids))
+    )

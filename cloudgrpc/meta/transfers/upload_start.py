@@ -1,0 +1,266 @@
+"""Begin uploads for all protocols. A single file is handled as a batch of one.
+
+Each upload in a batch succeeds or fails independently. `_validate` applies the rules that can reject an upload, the
+quota ledger reserves space for the remaining ones, and `_insert_upload` writes their rows in bulk.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.item_limits import NEW_UPLOAD
+from cloudgrpc.errors import CloudError, RequestIdReused
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import visitor_uploads
+from cloudgrpc.meta.prepared import batch_inserts
+from cloudgrpc.meta.transfers import upload_queries as queries
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.models import Upload
+from cloudgrpc.meta.transfers.upload_targets import UploadTargetResolver, split_into_groups
+from cloudgrpc.meta.transfers.uploads import UploadRow, result_or_error
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.core.encryption.sealing import ContentCipher
+    from cloudgrpc.meta.files.tree import DriveLimits
+    from cloudgrpc.meta.transfers.upload_targets import UploadTarget
+    from cloudgrpc.meta.transfers.uploads import PlannedChunk, UploadRequest, UploadResult
+
+
+@dataclass(frozen=True)
+class PlannedUpload:
+    """An upload to begin, with its first chunks."""
+
+    upload_id: str
+    request: UploadRequest
+    planned: Sequence[PlannedChunk] = ()
+    is_resumable: bool = False
+    fingerprint: str = ""
+
+
+@dataclass(frozen=True)
+class StartedUpload:
+    """A new upload that can receive chunks. `seal` encrypts them, and is None if they are stored unencrypted."""
+
+    seal: ContentCipher | None
+
+
+@dataclass(frozen=True)
+class _AdmittedUpload:
+    """An upload that has passed validation, and only needs its quota reserved."""
+
+    upload: PlannedUpload
+    target: UploadTarget
+    claim: quota.QuotaClaim
+    wrapped_key: str
+    seal: ContentCipher | None
+
+
+def begin_all(
+    wanted: Sequence[PlannedUpload], lease_us: int, limits: DriveLimits
+) -> list[UploadResult | StartedUpload | CloudError]:
+    """Reserve quota and open the uploads, each with its own data key. Return a result or an error for each.
+
+    If an upload with the same request_id has already been committed, its response is returned. If that upload is still
+    open, it's an earlier attempt that lost its connection, and the new upload replaces it.
+
+    Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
+    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems.
+    """
+    errors = lock_drives([upload.request for upload in wanted])
+    reachable = [upload for upload, error in zip(wanted, errors, strict=True) if error is None]
+    outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
+    for part, targets in split_into_groups([upload.request for upload in reachable]):
+        outcomes |= _begin_group(reachable[part], targets, lease_us, limits)
+    return [error or outcomes[upload.upload_id] for upload, error in zip(wanted, errors, strict=True)]
+
+
+def begin(
+    upload_id: str, request: UploadRequest, planned: Sequence[PlannedChunk], lease_us: int, limits: DriveLimits
+) -> UploadResult | StartedUpload:
+    """Call `begin_all` for a single upload, and raise the error if it fails."""
+    (result,) = begin_all([PlannedUpload(upload_id, request, planned)], lease_us, limits)
+    if isinstance(result, CloudError):
+        raise result
+    return result
+
+
+def lock_drives(requests: Sequence[UploadRequest]) -> list[CloudError | None]:
+    """Lock the uploads' target drives. For each upload, return None, or Missing if its folder is inaccessible.
+
+    An upload with an inaccessible folder must fail even if the folder becomes accessible a moment later, because its
+    drive isn't locked.
+    """
+    targets = UploadTargetResolver()
+    folders = [result_or_error(targets.resolve_parent, request.person, request.parent_id) for request in requests]
+    # Lock all the drives in one call, because two batches that locked them one at a time could deadlock.
+    tree.lock(folder.owner_id for folder in folders if not isinstance(folder, CloudError))
+    return [folder if isinstance(folder, CloudError) else None for folder in folders]
+
+
+def load_earlier_uploads(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], UploadRow | None]:
+    """Return a function that finds a request's earlier upload, matching on the uploader and request_id.
+
+    The function raises RequestIdReused if the earlier upload had a different name, size or folder.
+    """
+    rows_by_request = {
+        (actor_id, row.request_id): row
+        for actor_id in {request.person.account_id for request in requests}
+        for row in _earlier_uploads([pending.stored_request_id for pending in requests if pending.request_id], actor_id)
+    }
+
+    def earlier(request: UploadRequest) -> UploadRow | None:
+        row = rows_by_request.get((request.person.account_id, request.stored_request_id))
+        expected = request.parent_id or request.person.root_id, request.name, request.size_bytes
+        if row is not None and (row.parent_id, row.name, row.size_bytes) != expected:
+            raise RequestIdReused
+        return row
+
+    return earlier
+
+
+def claim_for(request: UploadRequest, target: UploadTarget, keep: int) -> quota.QuotaClaim:
+    """Return the quota claim for an upload, given that a file can have `keep` versions.
+
+    The claim's credit is the size of the previous versions that the commit will prune. It reduces the free space needed
+    now.
+    """
+    freed_bytes = target.freed_bytes(request.person, keep)
+    credit_bytes = quota.calculate_credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
+    is_by_owner = request.person.account_id == target.owner_id and not request.link_id
+    return quota.QuotaClaim(
+        target.owner_id, request.name, request.size_bytes, credit_bytes, is_by_owner, file_id=target.existing_id
+    )
+
+
+def credited_id(target: UploadTarget, granted: quota.QuotaClaim) -> str | None:
+    """Return the ID of the file whose previous versions provide the reservation's credit, if any."""
+    return target.existing_id if granted.credit_bytes and not granted.has_credit_ended else None
+
+
+def _begin_group(
+    wanted: Sequence[PlannedUpload], targets: UploadTargetResolver, lease_us: int, limits: DriveLimits
+) -> dict[str, UploadResult | StartedUpload | CloudError]:
+    """Begin a group of independent uploads, and return their results or errors by upload ID.
+
+    An upload can be rejected at three stages: the rules in `_validate`, the drive's item limits and the storage quota.
+    An upload that has already been committed gets its original response.
+    """
+    find_earlier = load_earlier_uploads([item.request for item in wanted])
+    get_wrapped_key = cache(sealing.get_wrapped_key)
+    outcomes: dict[str, UploadResult | StartedUpload | CloudError] = {}
+    admitted = []
+    for item in wanted:
+        outcome = result_or_error(_validate, item, targets, limits, find_earlier, get_wrapped_key)
+        if isinstance(outcome, _AdmittedUpload):
+            admitted.append(outcome)
+        else:
+            outcomes[item.upload_id] = outcome
+    additions = [
+        quota.ItemAddition(
+            item.claim.owner_id,
+            item.target.items + NEW_UPLOAD,
+            item.claim.credit_bytes > 0,
+            item.upload.request.person.account_id,
+            is_by_owner=item.claim.is_by_owner,
+        )
+        for item in admitted
+    ]
+    rejected = {
+        item.upload.upload_id: error
+        for item, error in zip(admitted, quota.check_item_limits(additions), strict=True)
+        if error
+    }
+    outcomes |= rejected
+    admitted = [item for item in admitted if item.upload.upload_id not in rejected]
+    granted = quota.reserve([item.claim for item in admitted])
+    current_time = now()
+    with batch_inserts(queries.insert_upload, queries.insert_planned_chunk):
+        for accepted, claim in zip(admitted, granted, strict=True):
+            opened = claim if isinstance(claim, CloudError) else _insert_upload(accepted, claim, current_time, lease_us)
+            outcomes[accepted.upload.upload_id] = opened
+    return outcomes
+
+
+def _validate(
+    upload: PlannedUpload,
+    targets: UploadTargetResolver,
+    limits: DriveLimits,
+    find_earlier: Callable[[UploadRequest], UploadRow | None],
+    get_wrapped_key: Callable[[str], str],
+) -> _AdmittedUpload | UploadResult:
+    """Check an upload against every rule except the quota. Any writes persist even if it's rejected.
+
+    `find_earlier` finds an earlier upload with the same request_id. If that upload was committed, its response is
+    returned. If it's still open, it has lost its connection and is aborted. `get_wrapped_key` returns an account's
+    wrapped key, which is used to wrap the upload's new data key.
+    """
+    request = upload.request
+    earlier = find_earlier(request)
+    name = request.name
+    if earlier is not None:
+        if response := earlier.answer():
+            return response
+        if earlier.is_resumable:
+            raise RequestIdReused
+    if request.link_id:
+        replaced_id = earlier.upload_id if earlier else ""
+        name = visitor_uploads.check_upload(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
+    target = targets.find(request.person, request.parent_id, name)
+    target.check_path_limits(limits)
+    target.check_version(request.expected_version)
+    wrapped_key, seal = sealing.new_data_key(target.owner_id, get_wrapped_key(target.owner_id))
+    if earlier is not None:
+        uploads.abort(earlier.upload_id)
+    claim = claim_for(request, target, limits.keep_versions)
+    return _AdmittedUpload(upload, target, claim, wrapped_key, seal)
+
+
+def _insert_upload(admitted: _AdmittedUpload, claim: quota.QuotaClaim, moment: int, lease_us: int) -> StartedUpload:
+    """Insert an upload whose quota is reserved, and record its first chunks before they're sent.
+
+    `claim` is the granted reservation. While the upload is open, `entry_id` is the file whose previous versions provide
+    its credit. `key_id` and `shell_id` identify the uploading device.
+    """
+    upload = admitted.upload
+    request = admitted.upload.request
+    queries.insert_upload(
+        upload_id=upload.upload_id,
+        account=claim.owner_id,
+        actor_id=request.person.account_id,
+        parent_id=request.parent_id or request.person.root_id,
+        name=request.name,
+        mime_type=request.mime_type,
+        size_bytes=request.size_bytes,
+        request_id=request.stored_request_id or None,
+        lease_until_at=moment + lease_us,
+        created_at=moment,
+        expected_version=request.expected_version,
+        is_resumable=upload.is_resumable,
+        fingerprint=upload.fingerprint,
+        credit_bytes=claim.credit_bytes,
+        entry_id=credited_id(admitted.target, claim),
+        link_id=request.link_id,
+        key_id=tree.get_key_id(request.person),
+        shell_id=tree.get_shell_id(request.person),
+        modified_ns=request.attributes.modified_ns,
+        creation_s=request.attributes.creation_s,
+        mode=request.attributes.mode,
+        link_target=request.attributes.link_target,
+        only_if_changed=request.only_if_changed,
+        wrapped_key=admitted.wrapped_key,
+    )
+    uploads.plan_chunks(upload.upload_id, upload.planned)
+    return StartedUpload(admitted.seal)
+
+
+@prepared.rows(UploadRow)
+def _earlier_uploads(ids: Sequence[str], actor_id: str) -> Any:
+    return locked(uploads.select_rows().where(Upload.actor_id == actor_id, Upload.request_id.in_(ids)))

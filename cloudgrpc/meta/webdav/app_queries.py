@@ -1,0 +1,112 @@
+"""Queries used only by the sync apps, which refer to entries by number but expect paths in every response."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.files.link_policy import INVITATION_PERMISSIONS
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta import prepared
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import checksums, favourites, tree
+from cloudgrpc.meta.files.descriptions import File
+from cloudgrpc.meta.files.models import Entry
+from cloudgrpc.meta.links.models import Link
+from cloudgrpc.meta.webdav import path_lookup, read_operations
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.webdav.read_operations import DavResource
+
+
+@dataclass(frozen=True)
+class ExtraResourceFields:
+    """The optional `DavResource` fields to populate."""
+
+    checksums: bool
+    favourites: bool
+    links: bool
+
+
+@dataclass(frozen=True)
+class WrittenEntry:
+    number: int
+    is_own: bool
+
+
+def add_extras(person: Caller, resources: Sequence[DavResource], wanted: ExtraResourceFields) -> None:
+    """Populate the requested optional fields.
+
+    Checksums that haven't been computed yet are left empty, so that a first sync doesn't have to wait for them.
+    """
+    by_id = {get_entry_id(resource): resource for resource in resources if resource.entry}
+    if wanted.checksums:
+        files = {resource.entry.version_id: resource for resource in resources if isinstance(resource.entry, File)}
+        for version_id, text in checksums.get_stored(list(files)).items():
+            files[version_id].checksums = text
+    for entry_id in favourites.filter_ids(person, list(by_id)) if wanted.favourites else ():
+        by_id[entry_id].is_favourite = True
+    for entry_id in _select_linked(person.account_id, now(), list(by_id)) if wanted.links else ():
+        by_id[entry_id].has_link = True
+
+
+def get_entry_id(resource: DavResource) -> str:
+    """Return the entry's ID, or "" for a virtual folder."""
+    entry = resource.entry
+    if isinstance(entry, File):
+        return entry.file_id
+    return entry.folder_id if entry else ""
+
+
+def describe_written(person: Caller, entry_id: str) -> WrittenEntry:
+    """Describe an entry that the user has just written, even if it has since been moved."""
+    number, owner_id = _select_number(entry_id) or (0, "")
+    return WrittenEntry(number, owner_id == person.account_id)
+
+
+def find_id_by_number(person: Caller, number: int) -> str:
+    """Return the ID of an entry that the user can access or has in their trash. Raises: Missing."""
+    # Replace the error, because its message would reveal the ID of another user's entry.
+    with suppress(Missing):
+        for entry_id in _select_id(number):
+            if tree.find_trashed_root(person, entry_id) or tree.resolve_entry(person, entry_id):
+                return entry_id
+    raise Missing(what=f"File {number}")
+
+
+def find_by_ids(person: Caller, entry_ids: Sequence[str]) -> list[DavResource]:
+    """Return the entries that the user can access, in the given order."""
+    resources = []
+    for entry_id in entry_ids:
+        with suppress(Missing):
+            resources.append(
+                read_operations.get_resource(
+                    person, path_lookup.locate_entry(person, tree.resolve_entry(person, entry_id))
+                )
+            )
+    return resources
+
+
+@prepared.row(tuple[int, str])
+def _select_number(entry_id: str) -> Any:
+    return Entry.select(Entry.entry_number, Entry.account).where(Entry.entry_id == entry_id)
+
+
+@prepared.rows(str)
+def _select_id(number: int) -> Any:
+    return Entry.select(Entry.entry_id).where(Entry.entry_number == number)
+
+
+@prepared.rows(str)
+def _select_linked(account_id: str, moment: int, ids: Sequence[str]) -> Any:
+    return Link.select(Link.entry).where(
+        Link.entry.in_(ids),
+        Link.account == account_id,
+        Link.album.is_null(),
+        Link.access.not_in(list(INVITATION_PERMISSIONS)),
+        Link.until_at.is_null() | (Link.until_at > moment),
+    )

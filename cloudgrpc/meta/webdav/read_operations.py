@@ -1,0 +1,348 @@
+"""Read the data for PROPFIND and GET responses, and for the checks made before an upload starts."""
+
+from __future__ import annotations
+
+import pickle
+import zlib
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import Missing, NameTaken
+from cloudgrpc.meta.files import (
+    change_tokens,
+    checksums,
+    chunk_lists,
+    files,
+    folder_lists,
+    storage_use,
+    trash_and_versions,
+    tree,
+    versions,
+)
+from cloudgrpc.meta.files.descriptions import File, Folder
+from cloudgrpc.meta.webdav import locks, path_lookup, properties, shared_files
+from cloudgrpc.meta.webdav.checks import check_conditions, check_name_encoding, check_unlocked
+from cloudgrpc.meta.webdav.path_lookup import ResolvedDavPath, VirtualFolderShares, locate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping, Sequence
+
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.core.webdav.locks import PathLock
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.chunk_lists import VersionChunk
+    from cloudgrpc.meta.files.storage_use import StorageUsage
+    from cloudgrpc.meta.files.tree import AccessibleEntry
+    from cloudgrpc.meta.sharing.share_tombstones import ShareTombstone
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest
+
+ENTRIES_PER_PAGE = 1000
+
+
+@dataclass(frozen=True)
+class ShownLock:
+    lock: PathLock
+    # The locked path or, if the user can't see it, the highest folder below it that they can see.
+    root: Names
+
+
+@dataclass(slots=True)
+class DavResource:
+    """A file or folder with its properties."""
+
+    names: Names
+    # None for a virtual folder.
+    entry: File | Folder | None = None
+    dead: Mapping[str, str] = field(default_factory=dict)
+    locks: Sequence[ShownLock] = ()
+    # Set only on request, and only for folders in the user's own drive.
+    usage: StorageUsage | None = None
+    # Set only on request, and only for files.
+    checksums: str = ""
+    # This field and the next are set only on request.
+    is_favourite: bool = False
+    has_link: bool = False
+    # Same values as in `AccessibleEntry`, or "" for a virtual folder.
+    permission: str = ""
+    # The `Entry.entry_number`. Virtual folders also have a number.
+    number: int = 0
+    # For a folder, the total size of all files under it. The root folder's size excludes shares.
+    size_bytes: int = 0
+    # Change token, set only for folders. It changes whenever anything under the folder does. The root folder's token
+    # also changes with the shares.
+    stamp: str = ""
+    # Set only for the root folder. It changes every time a backup is restored.
+    fingerprint: str = ""
+
+
+@dataclass(frozen=True)
+class DavListing:
+    """A snapshot of a folder's contents. Pages after the first are compressed, as clients may read slowly."""
+
+    first: list[DavResource]
+    packed: Sequence[bytes] = ()
+
+    def pages(self) -> Iterator[list[DavResource]]:
+        yield self.first
+        for page in self.packed:
+            yield pickle.loads(zlib.decompress(page))  # noqa: S301 - it never left this process
+
+
+@dataclass(frozen=True)
+class DavUploadTarget:
+    # The ID of the parent folder, or of the file to replace.
+    parent_id: str
+    drive_id: str
+    is_new: bool
+    expected_version: int | None
+
+
+def find(request: DavRequest, *, with_usage: bool, with_checksums: bool = False) -> tuple[ResolvedDavPath, DavResource]:
+    """Return the resource at the request's path, with checksums only if they're already known.
+
+    Raises: Missing, ConditionFailed.
+    """
+    place = _locate_existing(request)
+    resource = get_resource(request.person, place, is_by_app=request.is_by_app)
+    if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
+        resource = replace(resource, usage=storage_use.get_summary(place.drive_id))
+    if with_checksums and isinstance(resource.entry, File):
+        version_id = resource.entry.version_id
+        resource.checksums = checksums.get_stored([version_id]).get(version_id, "")
+    return place, resource
+
+
+def list_members(
+    request: DavRequest, place: ResolvedDavPath, usage: StorageUsage | None, *, with_digests: bool
+) -> DavListing:
+    """List a folder from a single snapshot, because sync apps delete anything missing from a listing.
+
+    `place` is the folder as resolved by an earlier transaction. `usage` is the quota to report for each subfolder. All
+    pages are read up front, and all but the first are kept compressed until the client reads them.
+
+    Raises: Missing, including when a different folder is now at that path.
+    """
+    current = locate(request.person, place.names, is_by_app=request.is_by_app)
+    if not current.exists or _entry_id(current) != _entry_id(place):
+        raise Missing(what=place.path)
+    if current.members:
+        return DavListing(_list_virtual_folder(request.person, current.names, current.members))
+    pages = _iter_pages(request, current, current.require_existing(), usage, with_digests=with_digests)
+    return DavListing(next(pages), [zlib.compress(pickle.dumps(page), 1) for page in pages])
+
+
+def read_content(request: DavRequest) -> tuple[File, list[VersionChunk]] | None:
+    """Return a file with its first chunk, or None for a folder. Raises: Missing, ConditionFailed."""
+    entry = _locate_existing(request).entry
+    if entry is None or entry.is_folder:
+        return None
+    file = files.get_readable(entry, request.person)
+    return file, chunk_lists.list_chunks(file.version_id, -1, 1, file.seal)
+
+
+def find_upload_target(request: DavRequest) -> DavUploadTarget | None:
+    """Return the target of a PUT, or None if `write_operations.prepare_upload_target` must run first.
+
+    Raises: see `check_upload_target`.
+    """
+    place = locate(request.person, request.names, is_by_app=request.is_by_app)
+    needs_preparation = (
+        place.needs_temp_folder or place.is_reserved_name or (request.makes_parents and place.is_parent_missing)
+    )
+    return None if needs_preparation else check_upload_target(request, place)
+
+
+def check_upload_target(request: DavRequest, place: ResolvedDavPath) -> DavUploadTarget:
+    """Return the target of a PUT.
+
+    If the conditions expect specific content (`pins_content`), the result includes the file's current version number,
+    or 0 if there is no file. The commit then fails if someone else writes to the file during the upload.
+
+    Raises: NameTaken if the path is a folder, ConditionFailed, PathLocked, and anything
+    `ResolvedDavPath.require_writable` raises.
+    """
+    parent = place.require_writable()
+    if place.entry and place.entry.is_folder:
+        raise NameTaken(name=place.path)
+    check_conditions(request, place)
+    if not request.conditions.pins_content:
+        check_name_encoding(request, place)
+    check_unlocked(request, place)
+    expected = None
+    if request.conditions.pins_content:
+        expected = versions.get_newest_number(place.entry.entry_id) if place.entry else 0
+    return DavUploadTarget(parent.entry_id, place.drive_id, not place.exists, expected)
+
+
+def get_upload_limit(person: Caller, target: DavUploadTarget, keep: int) -> int:
+    """Return the maximum upload size in bytes, given that each file keeps `keep` versions.
+
+    Anyone can use the free quota, plus the space freed by versions that the upload displaces. The owner can also use
+    whatever the drive would delete to free up space: this file's versions or, with `auto_free`, all trash and previous
+    versions.
+    """
+    usage = storage_use.get_summary(target.drive_id)
+    freed = 0 if target.is_new else versions.get_bytes_freed_by_next(target.drive_id, target.parent_id, person, keep)
+    newest_bytes, all_bytes = trash_and_versions.get_replaceable_bytes(None if target.is_new else target.parent_id)
+    kept_bytes = usage.kept_bytes - (newest_bytes if usage.auto_free else all_bytes)
+    by_freeing = usage.allocated_bytes - kept_bytes if person.account_id == target.drive_id else 0
+    return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
+
+
+def to_visible_lock(lock: PathLock, place: ResolvedDavPath) -> ShownLock:
+    """Return a lock that covers the path, with the lock root as the user sees it."""
+    levels_up = place.lock_path.count("/") - lock.path.count("/")
+    # In another user's drive, the highest visible path is shared/OWNER/NAME, which has three segments.
+    top = 3 if place.entry and not place.entry.is_own else 0
+    return ShownLock(lock, place.names[: max(top, len(place.names) - levels_up)])
+
+
+def _locate_existing(request: DavRequest) -> ResolvedDavPath:
+    place = locate(request.person, request.names, is_by_app=request.is_by_app)
+    if not place.exists:
+        raise Missing(what=place.path)
+    check_conditions(request, place)
+    return place
+
+
+def _entry_id(place: ResolvedDavPath) -> str:
+    return place.entry.entry_id if place.entry else ""
+
+
+def _iter_pages(
+    request: DavRequest,
+    place: ResolvedDavPath,
+    folder: AccessibleEntry,
+    usage: StorageUsage | None,
+    *,
+    with_digests: bool,
+) -> Iterator[list[DavResource]]:
+    """Yield a real folder's entries in pages, each entry with its locks, dead properties and permission.
+
+    The root folder's first page also includes the virtual shares folder, and the user's own entry with that name
+    appears under its alias. In a read-only share, an entry that is itself shared for editing is reported as writable.
+    """
+    person = request.person
+    nearby = locks.find_nearby(place)
+    path = place.lock_path
+    inherited = [to_visible_lock(lock, place) for lock in nearby if lock.terms.is_deep and lock.covers(path)]
+    by_path: dict[str, list[PathLock]] = {}
+    for lock in nearby:
+        by_path.setdefault(lock.path, []).append(lock)
+    virtual = "" if place.names else path_lookup.get_shares_folder_name(person)
+    writable = change_tokens.list_received_shares(person) if folder.permission == "read" else []
+    writable_ids = {share.entry_id for share in writable if share.permission == "write"}
+
+    def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> DavResource:
+        names = (*place.names, path_lookup.get_own_alias(person, virtual) if entry.name == virtual else entry.name)
+        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if nearby else []
+        resource = DavResource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
+        return _set_sync_fields(resource, entry, "write" if entry_id in writable_ids else folder.permission)
+
+    after = None
+    while True:
+        page = folder_lists.list_page(
+            person, folder.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
+        )
+        dead = properties.load_many(
+            [*(item.folder_id for item in page.folders), *(item.file_id for item in page.files)]
+        )
+        resources = [member(item.folder_id, item, usage) for item in page.folders]
+        resources += [member(item.file_id, item, None) for item in page.files]
+        if virtual and after is None:
+            shares = path_lookup.list_shares(person, is_by_app=request.is_by_app)
+            if shares:
+                resources.append(_make_virtual_folder((virtual,), shares, change_tokens.get_fingerprint()))
+        yield resources
+        if (after := page.last) is None:
+            return
+
+
+def _set_sync_fields(resource: DavResource, entry: File | Folder, permission: str) -> DavResource:
+    """Set a resource's permission, number, size and change token. The token also depends on the permission."""
+    resource.permission = permission
+    resource.number = entry.entry_number
+    resource.size_bytes = entry.size_bytes
+    if isinstance(entry, Folder):
+        resource.stamp = change_tokens.hash_state(entry.stamp, permission)
+    return resource
+
+
+def get_resource(person: Caller, place: ResolvedDavPath, *, is_by_app: bool = False) -> DavResource:
+    """Return the resource at an existing path.
+
+    The root folder's change token also covers the shares, so that sync apps notice changes in them. With `is_by_app`,
+    that includes ended shares.
+    """
+    if place.entry is None:
+        return _make_virtual_folder(
+            place.names, place.members or VirtualFolderShares([], []), change_tokens.get_fingerprint()
+        )
+    covering = [
+        to_visible_lock(lock, place) for lock in locks.find_nearby(place, below=False) if lock.covers(place.lock_path)
+    ]
+    entry = files.describe(place.entry, person)
+    resource = DavResource(place.names, entry, properties.load(place.entry.entry_id), covering)
+    _set_sync_fields(resource, entry, place.entry.permission)
+    if not place.names:
+        virtual = path_lookup.get_shares_folder_name(person)
+        resource.stamp = change_tokens.hash_state(
+            resource.stamp, virtual, path_lookup.list_shares(person, is_by_app=is_by_app) if virtual else []
+        )
+        resource.fingerprint = change_tokens.get_fingerprint()
+    return resource
+
+
+def _make_virtual_folder(names: Names, shares: VirtualFolderShares, fingerprint: str) -> DavResource:
+    """Return the virtual folder that contains all shares, or one owner's shares."""
+    return DavResource(
+        names,
+        number=(shares.live or shares.ended)[0].owner_number if len(names) > 1 else change_tokens.SHARED_FOLDER_NUMBER,
+        size_bytes=sum(share.size_bytes for share in shares.live),
+        stamp=change_tokens.hash_state(fingerprint, len(names), shares),
+    )
+
+
+def _make_ended_share(person: Caller, names: Names, share: ShareTombstone) -> DavResource:
+    """Return the resource for an ended share.
+
+    Its new change token makes a sync app request it, and the resulting rejection makes the app leave it alone.
+    """
+    stamp = change_tokens.hash_state("ended", share.entry_id)
+    timestamp = person.created_at
+    # Don't report the file as empty, or a sync app could empty its local copy without making a request.
+    file = File("", "", share.name, 1, UNKNOWN_TYPE, "", 1, timestamp, timestamp, False, False, stamp)
+    entry = None if share.is_folder else file
+    return DavResource((*names, share.name), entry, permission="write", number=share.entry_number, stamp=stamp)
+
+
+def _list_virtual_folder(person: Caller, names: Names, shares: VirtualFolderShares) -> list[DavResource]:
+    """List a virtual folder: "shared" has a folder for each owner, and "shared/OWNER" has that owner's shares."""
+    if len(names) == 1:
+        fingerprint = change_tokens.get_fingerprint()
+        return [
+            _make_virtual_folder((*names, owner), owner_shares, fingerprint)
+            for owner, owner_shares in shares.by_owner().items()
+        ]
+
+    shared_ids = {share.share_name: share.entry_id for share in shares.live}
+    listed_ids = {
+        name: entry_id for name, entry_id in shared_ids.items() if not shared_files.is_hidden(person, entry_id)
+    }
+
+    # Editors create temporary files next to a shared document while saving, and need to see them in the listing.
+    documents = shared_files.filter_editable(person, shared_ids.values())
+    if documents:
+        owner = names[1]
+        for file in shared_files.list_temp_files(person, owner):
+            if file.name_key not in shared_ids and shared_files.is_editor_temp_name(file.name, shared_ids, documents):
+                listed_ids[file.name] = file.entry_id
+
+    members = []
+    for name, entry_id in listed_ids.items():
+        place = ResolvedDavPath((*names, name), tree.resolve_entry(person, entry_id))
+        members.append(get_resource(person, place))
+    members += [_make_ended_share(person, names, share) for share in shares.ended]
+    return members

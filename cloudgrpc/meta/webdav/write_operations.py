@@ -1,0 +1,374 @@
+"""Apply the changes made by WebDAV requests.
+
+Each change runs in a single transaction together with its condition and lock checks. Every function can raise
+ConditionFailed, PathLocked, anything `ResolvedDavPath` raises, and the errors of the equivalent ID-based operation.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, FileAttributes
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
+from cloudgrpc.core.transfers.content import ContentDigest
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
+from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
+from cloudgrpc.meta.files import change_tokens, changes, copying, favourites, files, folder_copies, saves, vacated_names
+from cloudgrpc.meta.files.attributes import set_attributes
+from cloudgrpc.meta.files.models import Version
+from cloudgrpc.meta.links import access_check
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.sharing import share_names
+from cloudgrpc.meta.transfers import upload_commit, upload_start, uploads
+from cloudgrpc.meta.webdav import locks, properties, shared_files
+from cloudgrpc.meta.webdav.app_queries import WrittenEntry, describe_written
+from cloudgrpc.meta.webdav.checks import (
+    check_conditions,
+    check_name_encoding,
+    check_unlocked,
+    filter_held_locks,
+    get_etags,
+)
+from cloudgrpc.meta.webdav.path_lookup import list_shares, locate, locate_for_update
+from cloudgrpc.meta.webdav.read_operations import check_upload_target, to_visible_lock
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.core.webdav.locks import LockOptions
+    from cloudgrpc.meta.files.folder_copies import Draft
+    from cloudgrpc.meta.files.tree import AccessibleEntry, DriveLimits
+    from cloudgrpc.meta.webdav.path_lookup import DavRequest, ResolvedDavPath
+    from cloudgrpc.meta.webdav.read_operations import DavUploadTarget, ShownLock
+
+# The lease for an upload that starts and finishes in a single transaction.
+PLACEHOLDER_LEASE_US = 60_000_000
+
+
+@dataclass(frozen=True)
+class DavDestination:
+    names: Names
+    may_replace: bool
+    # The MIME type guessed from the destination's name.
+    mime_type: str
+    # Whether a folder is copied with its contents.
+    is_deep: bool = True
+    # The finished copy of a large folder, when the request runs for the second time.
+    draft: Draft | None = None
+
+
+def make_folder(request: DavRequest, attributes: FileAttributes, limits: DriveLimits) -> WrittenEntry:
+    """Create a folder for MKCOL, and return its number and whether the user owns it, which sync apps need."""
+    (place,) = _locate_to_create(request, limits)
+    check_name_encoding(request, place)
+    if place.entry or place.exists:
+        raise NameTaken(name=place.path)
+    parent = place.require_writable()
+    check_conditions(request, place)
+    check_unlocked(request, place)
+    folder = changes.make_folder(request.person, parent.entry_id, place.name, limits, attributes)
+    return describe_written(request.person, folder.folder_id)
+
+
+def prepare_upload_target(request: DavRequest, limits: DriveLimits) -> DavUploadTarget:
+    """Create any folders that a PUT still needs, and return its target, like `read_operations.find_upload_target`.
+
+    These are either the missing parents, if the request asks for them, or the folder for an editor's temporary files.
+    """
+    for length in range(1, len(request.names)) if request.makes_parents else ():
+        parent = replace(request, names=request.names[:length], conditions=NO_CONDITIONS)
+        if not locate_for_update(parent.person, parent.names)[0].exists:
+            make_folder(parent, NO_ATTRIBUTES, limits)
+    return check_upload_target(request, *_locate_to_create(request, limits))
+
+
+def reserve(request: DavRequest, mime_type: str, limits: DriveLimits) -> tuple[str, bool]:
+    """Reserve a name for content that arrives later. Return the file's ETag and whether the name was free."""
+    (place,) = _locate_to_create(request, limits)
+    check_upload_target(request, place)
+    if not place.exists:
+        _create_placeholder(request, place, mime_type, limits)
+    file = files.get_readable(locate(request.person, request.names).require_existing(), request.person)
+    return get_etags(file, request)[0], not place.exists
+
+
+def delete(request: DavRequest, limits: DriveLimits, *, is_retry: bool = False) -> None:
+    """Move an entry to the trash. See `saves.delete` and `shared_files` for the exceptions.
+
+    `is_retry` means that this access key's upload to the path has just failed. In that case, rclone deletes the file
+    and uploads it again.
+    """
+    (place,) = locate_for_update(request.person, request.names, is_by_app=request.is_by_app)
+    place.require_existing()
+    check_conditions(request, place)
+    # An editor may delete a file while saving it. If the file was shared without its folder, only hide it from this
+    # access key, and leave it in the owner's drive.
+    if place.is_single_file_share and shared_files.is_saving(request.person, place.names[1]):
+        _hide(request, place)
+    else:
+        saves.delete(request.person, _release(request, place).entry_id, changes.NO_CONDITIONS, limits, place.documents)
+        if is_retry:
+            vacated_names.expect_retry(place.require_existing().entry_id)
+        _stop_tracking_save(request, place)
+
+
+def calculate_charge(request: DavRequest, to: DavDestination) -> access_check.TrafficCharge | None:
+    """Return the cost of a copy or move to the owner's daily allowance, or None if it's free.
+
+    This has no side effects.
+    """
+    if not access_check.is_invited(request.person):
+        return None
+    source = locate(request.person, request.names).entry
+    if source is None or (source.is_folder and not to.is_deep):
+        return None
+    return access_check.get_transfer_charge(request.person, source, locate(request.person, to.names).drive_id)
+
+
+def copy(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
+    """Copy an entry, and return whether it replaced another."""
+    source, target = _locate_to_create(request, limits, to.names)
+    _prepare_destination(request, source, target, to)
+    _copy(request, source, target, to, limits)
+    return target.exists
+
+
+def move(request: DavRequest, to: DavDestination, limits: DriveLimits) -> bool:
+    """Move an entry, and return whether it replaced another.
+
+    Editors save by moving a temporary file over the document, which must keep its versions and shares, so that kind of
+    move only transfers the content. A move to another drive makes a copy and sends the original to the trash.
+
+    When a sync app moves something out of a share, it's only copied. Apps move a whole share one file at a time, which
+    would empty it.
+    """
+    source, target = _locate_to_create(request, limits, to.names)
+    # The Mac app requests moves to a different encoding of the entry's own name.
+    if request.is_by_app and source.entry == target.entry and target.has_different_encoding:
+        check_conditions(request, source)
+        changes.move(request.person, _release(request, source).entry_id, changes.MoveTarget(None, target.name), limits)
+        return False
+    _prepare_destination(request, source, target, to)
+    # An editor is renaming a file that was shared without its folder to a backup name. Make the backup a copy in the
+    # user's own drive, and hide the original until it's written again.
+    if source.is_single_file_share and source.require_existing().entry_id in target.documents:
+        _hide(request, source)
+        _copy(request, source, target, to, limits)
+    elif request.is_by_app and _is_leaving_share(source, target):
+        _copy(request, source, target, to, limits)
+        # A new change token makes the app download the original again.
+        change_tokens.touch(source.require_existing().entry_id)
+    elif _is_file_overwrite(source, target):
+        saves.overwrite(request.person, _release(request, source), target.require_writable(), limits, is_move=True)
+    elif source.drive_id != target.drive_id:
+        entry = _release(request, source)
+        if to.draft:
+            folder_copies.check_source_unchanged(to.draft.request)
+        _copy(request, source, target, to, limits)
+        saves.delete(request.person, entry.entry_id, changes.NO_CONDITIONS, limits)
+    else:
+        place = changes.MoveTarget(_folder_id(target), target.name)
+        saves.move(request.person, _release(request, source).entry_id, place, limits, only_if_changed=True)
+    _fill_mime_type(request, to)
+    _stop_tracking_save(request, source)
+    return target.exists
+
+
+def patch(
+    request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None
+) -> None:
+    """Update an entry's dead properties, modification time and the user's favourite flag.
+
+    Dead properties are stored by clients and aren't interpreted by the gateway. A None value in `dead` removes that
+    property. Pass None for `modified_ns` or `is_favourite` to leave it unchanged.
+
+    Raises: PropertiesTooLarge.
+    """
+    if is_favourite is not None:
+        entry_id = locate(request.person, request.names).require_existing().entry_id
+        favourites.mark(request.person, entry_id, is_favourite=is_favourite)
+        # Changing only the favourite flag doesn't require write permission.
+        if not dead and modified_ns is None:
+            return
+    (place,) = locate_for_update(request.person, request.names)
+    entry = place.require_existing().check_writable()
+    check_conditions(request, place)
+    check_unlocked(request, place)
+    if dead:
+        properties.change(entry.entry_id, dead)
+    if modified_ns is not None:
+        set_attributes(request.person, entry.entry_id, FileAttributes(modified_ns), None)
+
+
+def lock(request: DavRequest, terms: LockOptions, mime_type: str, limits: DriveLimits) -> tuple[ShownLock, bool]:
+    """Lock a path. Return the lock, and whether a placeholder was created because the path didn't exist."""
+    (place,) = _locate_to_create(request, limits)
+    place.require_writable()
+    check_conditions(request, place)
+    if not place.exists:
+        check_unlocked(request, place)
+        _create_placeholder(request, place, mime_type, limits)
+    return to_visible_lock(locks.add(place, request.person.account_id, terms), place), not place.exists
+
+
+def refresh(request: DavRequest, seconds: int) -> ShownLock:
+    """Refresh the lock named in the request so that it expires `seconds` from now."""
+    (place,) = locate_for_update(request.person, request.names)
+    place.require_writable()
+    check_conditions(request, place)
+    held_lock = next(
+        (
+            candidate
+            for candidate in filter_held_locks(request, locks.find_nearby(place))
+            if candidate.covers(place.lock_path)
+        ),
+        None,
+    )
+    if held_lock is None:
+        raise ConditionFailed(path=place.path)
+    locks.extend(held_lock.token, seconds)
+    return to_visible_lock(replace(held_lock, terms=replace(held_lock.terms, seconds=seconds)), place)
+
+
+def unlock(request: DavRequest, token: str) -> None:
+    """Release a lock. The drive's owner can also release other users' locks. Raises: LockUnknown."""
+    (place,) = locate_for_update(request.person, request.names)
+    target_lock = next(
+        (
+            candidate
+            for candidate in locks.find_nearby(place)
+            if candidate.token == token and candidate.covers(place.lock_path)
+        ),
+        None,
+    )
+    if target_lock is None:
+        raise LockUnknown(path=place.path)
+    # The lock may be above the root of an access key that is restricted to a folder.
+    is_above_root = place.lock_path.count("/") - target_lock.path.count("/") > len(place.names)
+    if is_above_root or request.person.account_id not in {target_lock.holder_id, place.drive_id}:
+        raise PathLocked(path=place.path)
+    locks.remove(token)
+
+
+def _locate_to_create(request: DavRequest, limits: DriveLimits, *destination: Names) -> list[ResolvedDavPath]:
+    """Lock the drives and resolve the request's path and destination, ready to create an entry at the last.
+
+    Two cases need preparation. An editor's temporary file next to a shared document needs a folder in the user's own
+    drive. And if a user with no shares wants the name reserved for the virtual shares folder, that folder is renamed.
+    """
+    person = request.person
+    resolved = locate_for_update(person, request.names, *destination, is_by_app=request.is_by_app)
+    if resolved[-1].needs_temp_folder:
+        shared_files.make_temp_folder(person, resolved[-1].names[1], limits)
+    elif resolved[-1].is_reserved_name and not list_shares(person, is_by_app=True):
+        share_names.release_folder_name(person.email)
+    else:
+        return resolved
+    return locate_for_update(person, request.names, *destination)
+
+
+def _create_placeholder(request: DavRequest, place: ResolvedDavPath, mime_type: str, limits: DriveLimits) -> None:
+    """Create a placeholder at an unused name.
+
+    A placeholder is an empty file whose version is replaced by the first real content. A shared file that is only
+    hidden during a save doesn't need a placeholder, and is unhidden instead.
+    """
+    nearest = place.require_writable()
+    if place.is_hidden:
+        vacated_names.forget(nearest.entry_id)
+        return
+    upload_id = new_id()
+    empty = uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
+    upload_start.begin(upload_id, empty, [], PLACEHOLDER_LEASE_US, limits)
+    sent = upload_commit.StoredUpload(upload_id, [], ContentDigest().digest, 1, is_placeholder=True)
+    uploads.unwrap_single(upload_commit.commit_all([sent], limits.keep_versions))
+
+
+def _stop_tracking_save(request: DavRequest, vacated: ResolvedDavPath) -> None:
+    """Stop a later file from being treated as the next version of one that a sync app moved or deleted.
+
+    Sync apps save with a single PUT, so this is never part of a multi-step save.
+    """
+    if request.is_by_app and not vacated.is_single_file_share:
+        vacated_names.forget(vacated.require_existing().entry_id)
+
+
+def _hide(request: DavRequest, place: ResolvedDavPath) -> None:
+    """Briefly hide a file that was shared without its folder from this access key, and release its locks."""
+    entry = place.require_existing().check_writable()
+    check_unlocked(request, place)
+    locks.remove_within(place)
+    shared_files.hide(request.person, entry.entry_id)
+
+
+def _release(request: DavRequest, place: ResolvedDavPath) -> AccessibleEntry:
+    """Check that an entry can be removed from its path, and release its locks."""
+    if not place.names:
+        raise DavRefused(path=place.path, reason="it's the root folder")
+    entry = place.require_existing().check_movable("path")
+    check_unlocked(request, place, removes=True)
+    locks.remove_within(place)
+    return entry
+
+
+def _fill_mime_type(request: DavRequest, to: DavDestination) -> None:
+    """Set the MIME type of a file uploaded under a temporary name from its final name, as previews need it."""
+    moved = locate(request.person, to.names).entry
+    if moved and moved.version_id:
+        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
+        Version.update(mime_type=to.mime_type).where(is_unknown).execute()
+
+
+def _is_leaving_share(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:
+    return not source.require_existing().is_own and source.names[:3] != target.names[:3]
+
+
+def _is_file_overwrite(source: ResolvedDavPath, target: ResolvedDavPath) -> bool:
+    return target.entry is not None and not target.entry.is_folder and not source.require_existing().is_folder
+
+
+def _prepare_destination(
+    request: DavRequest, source: ResolvedDavPath, target: ResolvedDavPath, to: DavDestination
+) -> None:
+    """Check the destination of a copy or move, and move any entry that is in the way to the trash.
+
+    A file being replaced by another file is kept, because the new content becomes its next version.
+    """
+    source.require_existing()
+    nearest = target.require_writable()
+    outer, inner = sorted((source.lock_path, target.lock_path))
+    if source.drive_id == target.drive_id and inner.startswith(outer):
+        raise DavRefused(path=target.path, reason="the source and destination are the same, or one contains the other")
+    check_conditions(request, source, target)
+    if target.exists and not to.may_replace:
+        raise ConditionFailed(path=target.path)
+    check_unlocked(request, target)
+    if target.entry and not _is_file_overwrite(source, target):
+        nearest.check_movable("Destination")
+        changes.trash(request.person, _release(request, target).entry_id)
+
+
+def _folder_id(place: ResolvedDavPath) -> str:
+    return place.entry.parent_id or "" if place.entry else place.require_writable().entry_id
+
+
+def _copy(
+    request: DavRequest, source: ResolvedDavPath, target: ResolvedDavPath, to: DavDestination, limits: DriveLimits
+) -> None:
+    """Copy the source to a destination already checked by `_prepare_destination`. An existing file gets a new version.
+
+    Unless `to.is_deep` is true, a folder is copied without its contents. Dead properties are copied too.
+    """
+    entry = source.require_existing()
+    folder_id = _folder_id(target)
+    if _is_file_overwrite(source, target):
+        saves.overwrite(request.person, entry, target.require_writable(), limits, is_move=False)
+        return
+    if entry.is_folder and not to.is_deep:
+        copy_id = changes.make_folder(request.person, folder_id, target.name, limits).folder_id
+    else:
+        place = copying.CopyTarget(folder_id, target.name, draft=to.draft)
+        copy_id = saves.copy(request.person, entry.entry_id, place, limits, only_if_changed=True).entry_id
+    properties.copy(entry.entry_id, copy_id)

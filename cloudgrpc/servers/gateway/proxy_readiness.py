@@ -1,0 +1,97 @@
+"""Tell the reverse proxy whether to send requests to this gateway.
+
+The proxy polls each gateway's readiness check, and balances requests across those that pass. When a gateway is told to
+stop, it first fails the check and then finishes its in-flight requests (connection draining). This lets a machine's
+gateways restart one at a time without failing any requests.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import http.client
+import time
+from contextlib import closing
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.nodes.nodes import NodeRegistry
+    from cloudgrpc.config import Config
+
+IN_SERVICE_PATH = "/in-service"
+CHECK_TIMEOUT_S = 5.0
+
+# Long enough for the proxy, which checks every second, to notice that a gateway is out of service.
+PROXY_DETECTION_S = 2.0
+
+# How long in-flight requests have to finish. It's enough for two photos on a slow connection, and less than the 90 s
+# after which systemd kills a service.
+DRAIN_TIMEOUT_S = 60.0
+
+# How long the first gateway waits for the nodes before serving without them. It's enough for two probes.
+NODE_WAIT_S = 7.0
+
+
+class ProxyReadiness:
+    """Decides whether this gateway is in service: after it has reached the nodes and until it's told to stop.
+
+    If a firewall blocks an additional gateway's cluster port, that gateway stays idle instead of failing requests.
+    """
+
+    def __init__(self, config: Config, nodes: NodeRegistry, stop: asyncio.Event) -> None:
+        self._config = config
+        self._nodes = nodes
+        self._stop = stop
+        self._started_s = time.monotonic()
+        self._is_watched_by_proxy = False
+
+    async def is_in_service(self) -> bool:
+        """Answer the proxy's readiness check."""
+        self._is_watched_by_proxy = True
+        if self._stop.is_set():
+            return False
+        # One gateway has to serve even while nodes are down, or the whole server would be unreachable.
+        is_first_gateway = self._config.gateway.number == 1
+        if is_first_gateway and time.monotonic() - self._started_s > NODE_WAIT_S:
+            return True
+        try:
+            return await self._nodes.have_all_responded()
+        except CloudError:
+            return False
+
+    async def wait_until_drained(self, is_busy: Callable[[], bool]) -> None:
+        """Wait until the gateway is told to stop, the proxy has noticed, and in-flight requests have finished."""
+        await self._stop.wait()
+        deadline = time.monotonic() + DRAIN_TIMEOUT_S
+        if self._is_watched_by_proxy:
+            await asyncio.sleep(PROXY_DETECTION_S)
+        # If there's no other gateway, waiting for in-flight requests would only prolong the outage for everyone else.
+        if not await self._is_another_in_service():
+            return
+        while is_busy() and time.monotonic() < deadline:  # noqa: ASYNC110 - no event says that a port is idle
+            await asyncio.sleep(0.1)
+
+    async def _is_another_in_service(self) -> bool:
+        gateway_count = self._config.gateway.processes
+        if gateway_count <= 1:
+            return False
+        idle = await asyncio.to_thread(idle_gateways, self._config)
+        return len(idle) < gateway_count
+
+
+def idle_gateways(config: Config) -> list[int]:
+    """Return the numbers of the gateways on this machine that the proxy isn't sending requests to."""
+    numbered_hosts = enumerate(config.gateway.hosts, start=1)
+    return [number for number, host in numbered_hosts if not _passes_check(host, config.http.port)]
+
+
+def _passes_check(host: str, port: int) -> bool:
+    try:
+        with closing(http.client.HTTPConnection(host, port, timeout=CHECK_TIMEOUT_S)) as connection:
+            connection.request("GET", IN_SERVICE_PATH)
+            return connection.getresponse().status == http.HTTPStatus.OK
+    except (OSError, http.client.HTTPException):
+        return False

@@ -1,0 +1,74 @@
+"""Give the admin a recovery code at the end of `setup`, and ask for it during a recovery."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from cloudgrpc.admin.secrets.code import create_interactively
+from cloudgrpc.setup import disks, local_nodes, machine, node
+from cloudgrpc.setup.flags import OWN_DISKS
+from cloudgrpc.setup.local_nodes import COPIED_CHUNKS_FOLDER
+from cloudgrpc.setup.service_user import HOME, as_user
+from cloudgrpc.system.invocation import Invocation
+from cloudgrpc.terminal import recovery_kit
+from cloudgrpc.terminal.language import tr
+from cloudgrpc.trust import secrets_backup
+from cloudgrpc.trust.sealing_keys import SealingKeys
+from cloudgrpc.trust.secrets import secrets_folder
+
+if TYPE_CHECKING:
+    from cloudgrpc.config import Config
+
+MOUNT_FOLDERS = (Path("/mnt"), Path("/media"))
+SAVE_TIMEOUT_S = 45
+
+
+def offer_code(config: Config, *, is_asking: bool) -> None:
+    """Show a new recovery code in the terminal, unless one has already been confirmed."""
+    if not is_asking or has_code(config):
+        return
+    if (
+        create_interactively(_with_service_data_folder(config), Invocation(as_service=as_user))
+        and local_nodes.installed()
+    ):
+        message = tr("Saving the encrypted recovery kit to the disks…")
+        machine.wait_for(message, lambda: is_key_saved(config), SAVE_TIMEOUT_S)
+
+
+def warn_if_no_code(config: Config) -> None:
+    if not (has_code(config) or is_key_saved(config)):
+        print(
+            tr(
+                "\n"
+                "You haven't confirmed a recovery code. If the system disk fails now, ALL files will be lost.\n"
+                "Get a code and write it down:  sudo cloudgrpc secrets code"
+            )
+        )
+
+
+def open_kit(path: Path) -> dict[str, bytes]:
+    """Return the lost server's keys and settings from the --recover path. A sealed kit needs the recovery code."""
+    if path is not OWN_DISKS:
+        return recovery_kit.open_kit(path)
+    folders = [*(mount.point for mount in disks.candidate_mounts()), COPIED_CHUNKS_FOLDER]
+    stores = [store for folder in folders for store in folder.glob(f"{node.STORE_PREFIX}*")]
+    # Only search through other files if no disk has a node folder at its top level.
+    return recovery_kit.open_newest(stores or [*MOUNT_FOLDERS, COPIED_CHUNKS_FOLDER, HOME])
+
+
+def is_key_saved(config: Config) -> bool:
+    with as_user():
+        return bool(secrets_backup.saved_fingerprints(_with_service_data_folder(config)))
+
+
+def has_code(config: Config) -> bool:
+    with as_user():
+        return SealingKeys(secrets_folder(_with_service_data_folder(config))).confirmed_key() is not None
+
+
+def _with_service_data_folder(config: Config) -> Config:
+    """Return the settings with an absolute data folder, because `setup` runs in a different working folder."""
+    return replace(config, data=replace(config.data, folder=str(HOME / config.data.folder)))

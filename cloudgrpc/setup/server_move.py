@@ -1,0 +1,115 @@
+"""The `cloudgrpc move` command: make this server read-only and explain how to move it to a new machine.
+
+The gateway does the actual work, in `actions/database/server_move.py`. This command adds the part that needs root:
+writing a fresh recovery kit.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.servers.node import disk_readme
+from cloudgrpc.setup import gateways, local_nodes, machine, node, server_setup, settings_file
+from cloudgrpc.setup.final_summary import KIT
+from cloudgrpc.setup.releases import NAME
+from cloudgrpc.terminal import terminal
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    import argparse
+
+    from cloudgrpc.config import Config
+
+
+def run(_load: object, args: argparse.Namespace) -> None:
+    terminal.check_can_ask(args)
+    machine.check()
+    if not gateways.has_run():
+        raise SetupFailed(
+            reason=tr(
+                "this machine has no server installed by cloudgrpc setup; to move a manually configured gateway, run: "
+                "cloudgrpc admin move"
+            )
+        )
+    if args.cancel:
+        _cancel(args)
+    else:
+        _start(args)
+
+
+def _start(args: argparse.Namespace) -> None:
+    if not (args.yes or terminal.confirm_change(tr("Make this server read-only until the new server takes over?"))):
+        return
+    server_setup.write_kit()
+    config = settings_file.installed()
+    moved = json.loads(machine.run_cli("admin", "move", "--yes", "--json"))
+    if local_nodes.installed():
+        print(*_steps_with_disks(config, moved["backup"]), sep="\n")
+    else:
+        print(*_next_steps(server_setup.host_names(config), moved["backup"]), sep="\n")
+
+
+def _steps_with_disks(config: Config, backup: str) -> list[str]:
+    """Return the steps for a machine with local nodes, whose disks must move as they can't reach another gateway."""
+    # `cloudgrpc` isn't installed on the new machine yet, but each data disk has a copy.
+    stores = [store for store in map(node.get_disk, local_nodes.installed()) if store]
+    copies = [store.parent / disk_readme.PROGRAM_FOLDER / NAME for store in stores]
+    program = next(filter(os.path.isfile, copies), NAME)
+    command = f"sudo {program} setup --recover {KIT.name} --moved {backup}"
+    host = config.cluster.gateway_host or server_setup.host_names(config)
+    lines = [
+        tr("The server is now read-only, and its final backup is on its disks. Next steps:"),
+        tr("  1. Copy the recovery kit to the new machine:  {kit}", kit=KIT),
+        tr("  2. On this machine, run:  sudo cloudgrpc uninstall"),
+        tr("  3. Move the disks to the new machine and mount them under /mnt."),
+    ]
+    for node_id in local_nodes.installed():
+        if node.get_disk(node_id) is None:
+            store = node.DATA / f"{node.STORE_PREFIX}{node_id}"
+            lines.append(
+                tr(
+                    "     Copy {folder} into {target} on the new machine.",
+                    folder=store,
+                    target=local_nodes.COPIED_CHUNKS_FOLDER,
+                )
+            )
+    return [
+        *lines,
+        tr(
+            "  4. If possible, point this address to the new machine so that phones and remote nodes can find it:  "
+            "{host}",
+            host=host,
+        ),
+        tr("  5. On the new machine, run:  {command}", command=command),
+        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
+    ]
+
+
+def _next_steps(names: str, backup: str) -> list[str]:
+    # A server that runs its own nodes still stores chunks after the move.
+    if machine.node_ports():
+        last = tr(
+            "  4. KEEP the old server until its nodes are drained, because they still store files. Once the new "
+            "server is accepting changes, drain each of those nodes:  sudo cloudgrpc admin node drain ID"
+        )
+    else:
+        last = tr("  4. Once the new server is accepting changes, run this on the old one:  sudo cloudgrpc uninstall")
+    command = f"sudo cloudgrpc setup --recover {KIT.name} --moved {backup}"
+    return [
+        tr("The server is now read-only, and its final backup is on the nodes. Next steps:"),
+        tr("  1. Copy the recovery kit to the new server:  {kit}", kit=KIT),
+        tr("  2. At your domain registrar, point these hostnames to the new server:  {names}", names=names),
+        tr("  3. On the new server, run:  {command}", command=command),
+        last,
+        tr("To cancel the move, run:  sudo cloudgrpc move --cancel"),
+    ]
+
+
+def _cancel(args: argparse.Namespace) -> None:
+    if not (args.yes or terminal.confirm_change(tr("Allow changes on this server again?"))):
+        return
+    force = ["--force"] if args.force else []
+    print(machine.run_cli("admin", "move", "--cancel", "--yes", *force), end="")

@@ -1,0 +1,73 @@
+"""Ask whether the server sells storage, and configure sign-up and quotas accordingly."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.config import Drive
+from cloudgrpc.core.accounts.shared_quotas import has_shared_quotas, is_legacy_shared_space
+from cloudgrpc.core.accounts.site import INVITATION
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup.answers import is_yes
+from cloudgrpc.terminal import yes_no
+from cloudgrpc.terminal.language import tr
+
+if TYPE_CHECKING:
+    from cloudgrpc.setup.answers import SetupAnswers
+    from cloudgrpc.setup.settings_file import SettingsFile
+
+
+def ask(answers: SetupAnswers, settings: SettingsFile, *, is_new: bool) -> None:
+    """Ask whether to sell storage. The default is only reset to "no" when setting up a new server interactively.
+
+    Raises: SetupFailed.
+    """
+    was_selling = settings.load([]).site.sells
+    has_selling_flag = answers.has_any("campay_user") or answers.flags["photo_prices"] == "yes"
+    is_undecided = is_new and answers.is_asking and not settings.has("site", "sells")
+    default = yes_no.answer_word(is_yes=has_selling_flag if is_undecided else was_selling)
+    question = tr("Do you want to sell storage? (yes, no)")
+    sells = is_yes(answers.get("sells", question, default), "--sells")
+    if has_selling_flag and not sells:
+        raise SetupFailed(reason=tr("--campay-user and --photo-prices require --sells yes"))
+    if sells != was_selling:
+        settings.put("site", sells=sells)
+    if is_new and not sells:
+        settings.put_missing("site", join=INVITATION)
+        settings.put_missing("drive", shared_space=True)
+        if settings.load([]).drive.shared_space:
+            settings.put_missing("drive", new_account_mb=0)
+    elif sells and has_shared_quotas(settings.saved().load([])):
+        _disable_shared_quotas(settings)
+    else:
+        _keep_chosen_quota(settings)
+
+
+def _keep_chosen_quota(settings: SettingsFile) -> None:
+    """Set `shared_space` explicitly if --set changes the quota in settings from release 0.5.0.
+
+    Otherwise, the admin's chosen quota could be mistaken for a measured one.
+    """
+    saved = settings.saved().load([])
+    if is_legacy_shared_space(saved) and settings.load([]).drive.new_account_mb != saved.drive.new_account_mb:
+        settings.put("drive", shared_space=True)
+
+
+def _disable_shared_quotas(settings: SettingsFile) -> None:
+    """Reset the quota settings meant for a family server, except for values that --set changed in this run."""
+    saved = settings.saved().load([]).drive
+    current = settings.load([]).drive
+    if current.shared_space:
+        settings.put("drive", shared_space=False)
+    if current.overcommit == saved.overcommit:
+        settings.put("drive", overcommit=Drive().overcommit)
+    if current.new_account_mb == saved.new_account_mb:
+        default_mb = Drive().new_account_mb
+        settings.put("drive", new_account_mb=min(saved.new_account_mb or default_mb, default_mb))
+    print(
+        tr(
+            "Existing accounts will keep their quotas. If there isn't enough storage left to sell, lower the quotas "
+            "in the admin console.\n"
+            "When you're ready to let anyone sign up, run:  sudo cloudgrpc admin site set --join open"
+        )
+    )

@@ -1,0 +1,158 @@
+"""Messages that explain what switching to another release will do, and what the admin can do afterwards."""
+
+from __future__ import annotations
+
+import math
+from datetime import datetime
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.database.node_backups import retention_s
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.database import snapshots
+from cloudgrpc.meta.payments import downgrade_check
+from cloudgrpc.setup import nightly_export, recovery, settings_file
+from cloudgrpc.setup.release_switch import BACKUPS, ReleaseSwitch, get_version, open_database
+from cloudgrpc.setup.releases import NAME
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.language import current_locale, tr, trn
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+DAY_S = 86_400
+
+# Releases that include this migration fetch later revocations from the nodes when they restore a backup.
+REVOCATIONS_MIGRATION = "0020_selling"
+
+
+def describe_switch(switch: ReleaseSwitch) -> list[str]:
+    """Return the lines that tell the admin what a switch will do.
+
+    `recovery.status()` is empty if the gateway isn't responding. `earlier` equals `target` if the previous program no
+    longer exists on this machine.
+    """
+    target = get_version(switch.target)
+    earlier = get_version(switch.earlier)
+    lines = [tr("restart all services, switching from {earlier} to {target}", target=target, earlier=earlier)]
+    if switch.has_gateway:
+        lines.append(
+            tr("back up the database to {folder} and take the server offline for about a minute", folder=BACKUPS)
+        )
+        if switch.backup_to_restore:
+            lines += _describe_restore_losses(switch.backup_to_restore)
+        else:
+            lines.append(tr("keep all files, accounts and keys"))
+        lines += nightly_export.switch_warnings(switch.target / NAME, nightly_export.installed())
+
+    if switch.earlier == switch.target:
+        lines.append(tr("be irreversible, because the previous release was removed by pip or uninstall"))
+    elif switch.has_gateway and not switch.is_back and not recovery.status():
+        lines.append(
+            tr(
+                "be irreversible if the database migration succeeds, because the gateway is down and can't make the "
+                "backup that `--back` needs"
+            )
+        )
+    return lines
+
+
+def _describe_restore_losses(backup: Path) -> list[str]:
+    """Return the lines that warn the admin about what will be lost if `--back` restores this backup.
+
+    The files, accounts and payments created since the backup are counted in the current database.
+    """
+    with open_database() as config:
+        made_at = backup_file.read(backup).made_at
+        made_at_us = int(datetime.fromisoformat(made_at).timestamp() * SECOND_US)
+        files, accounts, payments = snapshots.count_created_since(made_at_us)
+        lost_sales = _describe_lost_sales(backup.stem)
+    keeps_revocations = backup.stem >= REVOCATIONS_MIGRATION and config.upkeep.backup_s > 0
+    lost_revocations = (
+        [] if keeps_revocations else [tr("  disabled links, removed shares and closed accounts will work again")]
+    )
+    number = current_locale().number
+    return [
+        tr("roll the server back to {time} and LOSE all changes made since then:", time=render.local_time(made_at)),
+        tr(
+            "  uploaded files: {files}; new accounts: {accounts}; completed payments: {payments}",
+            files=number(files),
+            accounts=number(accounts),
+            payments=number(payments),
+        ),
+        *lost_sales,
+        trn(
+            "  deleted files will reappear, but any deleted more than {n} day ago will be missing their contents",
+            "  deleted files will reappear, but any deleted more than {n} days ago will be missing their contents",
+            _grace_days(config),
+        ),
+        *lost_revocations,
+        tr("keep device keys, but sign out all sessions and revoke all named admin keys"),
+    ]
+
+
+def _describe_lost_sales(backup_step: str) -> list[str]:
+    """Return lines describing the sales that neither the journal nor Campay can restore in an older release.
+
+    `backup_step` is that release's last migration. Call this inside `open_database`.
+    """
+    if backup_step >= downgrade_check.MIGRATION or downgrade_check.MIGRATION not in schema.list_applied_migrations():
+        return []
+    counts = downgrade_check.count()
+    if not (counts.transfers or counts.gifts or counts.in_other_currencies):
+        return []
+    number = current_locale().number
+    return [
+        tr(
+            "  the previous release doesn't support the following sales, so those customers will lose the storage "
+            "they bought and their codes will stop working:"
+        ),
+        tr(
+            "    transfers: {transfers}; gifts: {gifts}", transfers=number(counts.transfers), gifts=number(counts.gifts)
+        ),
+        tr("    payments and vouchers in currencies other than XAF: {count}", count=number(counts.in_other_currencies)),
+    ]
+
+
+def next_steps(switch: ReleaseSwitch) -> list[str]:
+    """Return the hints shown after a switch: how to roll back, or recover changes discarded by a restore."""
+    if not switch.has_gateway:
+        return [] if switch.is_back else [tr("To roll back:  sudo cloudgrpc upgrade --back")]
+    config = settings_file.installed()
+    if switch.backup_to_restore:
+        return [
+            trn(
+                "You have {n} day to recover the discarded changes from {new_backup}.",
+                "You have {n} days to recover the discarded changes from {new_backup}.",
+                _grace_days(config),
+                new_backup=switch.new_backup,
+            ),
+            tr(
+                'For instructions, see "Installing and upgrading" in the manual. After the recovery period ends, '
+                "delete the backups in {folder}.",
+                folder=BACKUPS,
+            ),
+        ]
+    if switch.is_back:
+        return []
+    return [
+        trn(
+            "To roll back within {n} day:  sudo cloudgrpc upgrade --back",
+            "To roll back within {n} days:  sudo cloudgrpc upgrade --back",
+            retention_days(config),
+        ),
+        tr("To upgrade the nodes on other machines:  sudo cloudgrpc admin node upgrade"),
+    ]
+
+
+def _grace_days(config: Config) -> int:
+    """Return the number of whole days that the nodes keep deleted chunks."""
+    return math.floor(config.upkeep.grace_s / DAY_S)
+
+
+def retention_days(config: Config) -> int:
+    """Return the number of days that the pre-upgrade backup is kept."""
+    return math.floor(retention_s(config.upkeep.backup_s, config.upkeep.grace_s) / DAY_S)

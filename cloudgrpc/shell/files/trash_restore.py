@@ -1,0 +1,122 @@
+"""Restore items from the trash, for `restore`.
+
+Items are restored to their original folder. If the name is taken or the folder no longer exists, the user chooses a
+different target.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client import history
+from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, UsageWrong
+from cloudgrpc.shell.files.bulk_operations import BulkOperation
+from cloudgrpc.shell.files.trash import ShellTrash, format_entry_path, format_item_count
+from cloudgrpc.terminal import dates, render, terminal
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.client.places import Places, RemotePlace
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+
+@dataclass(frozen=True)
+class RestoreOptions:
+    """The folder and name to restore an item to."""
+
+    # The destination folder, or None for the item's original folder.
+    folder: RemotePlace | None = None
+    # The new name, or "" to keep the original name.
+    name: str = ""
+    # Whether to fall back to an unused name if the name is taken, and to the root folder if the folder no longer
+    # exists.
+    is_anyway: bool = False
+
+
+class TrashRestorer:
+    def __init__(self, session: Session, places: Places) -> None:
+        self._session = session
+        self._places = places
+
+    def restore(self, words: Sequence[str], options: RestoreOptions) -> None:
+        """Restore the given items. Raises: UsageWrong; a single error covering all failures."""
+        if options.name and len(words) > 1:
+            raise UsageWrong(reason="--as only works with a single item")
+        attempts = BulkOperation()
+        for entry in ShellTrash(self._session, self._places).resolve(words, attempts):
+            with attempts.attempt():
+                self._restore(entry, options)
+        attempts.finish("restored")
+
+    def restore_since(self, when: str) -> None:
+        """Restore everything deleted since the given time, such as 2h. Raises: UsageWrong, PathTooLong."""
+        since = dates.start(when, self._session.now())
+        result = history.restore_since(self._session, since)
+        if not result.restored and not result.failed:
+            print(f"There are no items in the trash deleted since {render.local_time(since)}.")
+            return
+        print(f"Restored {format_item_count(result.restored)} deleted since {render.local_time(since)}.")
+        if result.displaced:
+            print(
+                f"Restored {result.displaced:,} of them with a numbered name or to the root folder. For details, run: "
+                "history"
+            )
+        if result.failed:
+            raise PathTooLong.told(
+                f"Couldn't restore {format_item_count(result.failed)} from the trash because the path would be too "
+                "long."
+            )
+
+    def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
+        """Restore an item, asking for a different target after each conflict until the user gives up.
+
+        Raises: NameTaken or PlaceGone in a script.
+        """
+        while True:
+            try:
+                path = history.restore(self._session, entry.file_id, options.folder, options.name, options.is_anyway)
+            except (NameTaken, PlaceGone) as error:
+                new_options = self._ask_for_target(entry, options, error)
+            else:
+                _print_restored(entry, path)
+                return
+            if new_options is None:
+                print(f"Left {format_entry_path(entry)} in the trash.")
+                return
+            options = new_options
+
+    def _ask_for_target(
+        self, entry: pb.TrashEntry, options: RestoreOptions, error: CloudError
+    ) -> RestoreOptions | None:
+        """Ask the user for a different name or folder. Return None to leave the item in the trash.
+
+        `error` is the reason the item couldn't be restored. It's raised if there's no terminal to prompt at.
+        """
+        is_taken = isinstance(error, NameTaken)
+        if not terminal.can_ask():
+            raise _name_taken_error(options.name or entry.name) if is_taken else error
+        automatic = "restore it with a number added to its name" if is_taken else "restore it to the root folder"
+        manual = "restore it with a different name" if is_taken else "restore it to a different folder"
+        choice = terminal.choose(str(error), [automatic, manual, "leave it in the trash"])
+        if choice == 0:
+            return replace(options, is_anyway=True)
+        prompt = "New name: " if is_taken else "Folder: "
+        answer = terminal.ask(prompt) if choice == 1 else ""
+        if not answer:
+            return None
+        return replace(options, name=answer) if is_taken else replace(options, folder=self._places.folder(answer))
+
+
+def _name_taken_error(name: str) -> CloudError:
+    return NameTaken.told(
+        f"{name} already exists. Add --anyway to restore it with an unused name, or --as NAME to choose one."
+    )
+
+
+def _print_restored(entry: pb.TrashEntry, path: str) -> None:
+    new_path = render.path_words(path, entry.is_folder)
+    print(f"Restored {new_path}" if path == entry.path else f"Restored {format_entry_path(entry)} as {new_path}")

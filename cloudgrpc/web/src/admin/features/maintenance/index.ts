@@ -1,0 +1,3 @@
+/** Public exports of the cluster maintenance feature. */
+export { checkCluster } from "./consistency_check.tsx";
+export { ClockItem, MaintenancePage, reclaimSpace, reconcile, restoreNewerState } from "./maintenance.tsx";

@@ -1,0 +1,219 @@
+/** Cluster maintenance: repair, scrub, consistency check, disk space, backups and the clock. */
+import type { JSX } from "preact";
+import { day, duration, size, time } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
+import { navigate } from "../../../lib/router.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { call, num, post } from "../../lib/api.ts";
+import { cluster } from "../../lib/live_updates.ts";
+import { saveFile } from "../../lib/save_file.ts";
+import { formatCount, formatTimestamp } from "../../lib/texts.ts";
+import { Check, Field } from "../../ui/fields.tsx";
+import { Item, KeyValueList, Section, TruncatedList } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { repair, scrub } from "../nodes/index.ts";
+import { checkCluster } from "./consistency_check.tsx";
+
+const CLOCK_TOLERANCE_MS = 600_000; // the same as on the command line
+
+export function MaintenancePage(): JSX.Element {
+  const status = cluster.value;
+  return (
+    <Section title={t("Maintenance")}>
+      <ul class="items">
+        <Item
+          icon="copy"
+          title={t("Missing copies")}
+          text={t("A repair rebuilds missing copies immediately. The cluster also rebuilds them automatically.")}
+        >
+          <ActionButton name={t("Repair")} run={repair} />
+        </Item>
+        <Item
+          icon="retry"
+          title={t("Damaged copies")}
+          text={t("A scrub reads every chunk and replaces any damaged copies.")}
+        >
+          <ActionButton name={t("Scrub")} run={scrub} />
+        </Item>
+        <Item
+          icon="check"
+          title={t("Consistency")}
+          text={t("Compares the metadata with what's on the nodes, without changing anything.")}
+        >
+          <ActionButton needs="view" name={t("Check")} run={checkCluster} />
+        </Item>
+        <Item icon="trash" title={t("Deleted, not yet freed")} text={size(status.disk?.deletedBytes)}>
+          <ActionButton name={t("Free up space")} run={reclaimSpace} />
+        </Item>
+        <Item
+          icon="download"
+          title={t("Metadata backup")}
+          text={t("The backup doesn't include secrets or chunks, and can only be restored to an empty gateway.")}
+        >
+          {!status.totalUsers && <ActionButton name={t("Restore")} run={restoreBackup} />}
+          <ActionButton
+            name={t("Download")}
+            run={async () => saveFile(await (await post("BackupMetadata", {})).blob(), "drive", "backup")}
+          />
+        </Item>
+        <ClockItem />
+      </ul>
+      <KeyValueList
+        of={[
+          [t("Version"), status.version],
+          [t("Started"), formatTimestamp(status.startedAt)],
+          [t("Database"), status.database],
+          [t("Latest backup on nodes"), formatTimestamp(status.backupMadeAt)],
+          [t("Chunks"), formatCount(status.totalChunks)],
+          [t("Chunks last counted"), formatTimestamp(status.chunks?.countedAt)],
+          [t("Unencrypted data"), size(status.chunks?.bytesUnsealed)],
+          [t("Sessions"), formatCount(status.sessions)],
+          [t("Unfinished uploads"), formatCount(status.uploads)],
+        ]}
+      />
+    </Section>
+  );
+}
+
+export function ClockItem(): JSX.Element {
+  const { askedAt, clockUnconfirmed } = cluster.value;
+  return (
+    <Item
+      icon="clock"
+      title={t("Cluster time: {time}", { time: formatDateTime(new Date(askedAt!)) })}
+      text={clockUnconfirmed &&
+        t("The clock changed unexpectedly. Expired items won't be deleted until you confirm the time.")}
+    >
+      {clockUnconfirmed && <ActionButton name={t("Confirm")} run={confirmClock} />}
+    </Item>
+  );
+}
+
+function formatDateTime(date: Date): string {
+  return `${day(date)} ${time(date)}`;
+}
+
+function confirmClock(): Promise<unknown> {
+  const { askedAt, clockFinding } = cluster.value;
+  const theirs = new Date(askedAt!);
+  return confirmAction({
+    title: t("Is the cluster time correct?"),
+    lines: [
+      t("Cluster time: {time}", { time: formatDateTime(theirs) }),
+      t("Time on this device: {time}", { time: formatDateTime(new Date()) }),
+      clockFinding,
+      t("Trash items, closed accounts and unused chunks will be permanently deleted if they've expired according to the cluster time."),
+    ],
+    typed: Math.abs(+theirs - Date.now()) > CLOCK_TOLERANCE_MS ? formatDateTime(theirs) : "",
+    button: t("Confirm"),
+    isLoss: true,
+    submit: () => call("ConfirmClock", { time: askedAt }),
+  });
+}
+
+export async function reclaimSpace(): Promise<unknown> {
+  const { diskBytes, backups = [], untilUs = "0" } = await call("ReclaimSpace", { dryRun: true });
+  if (!diskBytes) return toast(t("There's no space to free up."));
+  return confirmAction({
+    title: t("Free up {size} now?", { size: size(diskBytes) }),
+    lines: [
+      t("You'll no longer be able to recover permanently deleted files from earlier backups. Other files won't be affected."),
+      ...backups.map((each) =>
+        t("{size} of data in the backup from {time} will no longer be recoverable.", {
+          time: formatDateTime(new Date(each.madeAt!)),
+          size: size(each.lostBytes),
+        })
+      ),
+    ],
+    button: t("Free up space"),
+    isLoss: true,
+    submit: async () => {
+      const done = await call("ReclaimSpace", { untilUs });
+      return t("Freed up {size}. Still to be deleted by the nodes: {rest}.", {
+        size: size(Math.max(0, num(done.diskBytes) - num(done.waitingBytes))),
+        rest: size(done.waitingBytes),
+      });
+    },
+  });
+}
+
+function restoreBackup(): Promise<unknown> {
+  return confirmAction({
+    title: t("Restore a backup?"),
+    lines: [
+      t("To restore a backup, the gateway needs the original secrets and nodes. Afterwards, the server will be read-only and everyone will be signed out. All named admin keys in the backup will be revoked."),
+    ],
+    fields: <Field label={t("Metadata backup")} name="file" type="file" required />,
+    button: t("Restore"),
+    submit: async ({ file }) => {
+      await post("RestoreMetadata", new Blob([file]));
+      navigate("/admin");
+    },
+  });
+}
+
+export async function restoreNewerState(): Promise<unknown> {
+  const found = await call("ReconcileCluster", {});
+  return confirmAction({
+    title: t("Restore the state saved on the nodes?"),
+    lines: [
+      t("The database will be replaced with the newer state on the nodes, and everyone will be signed out."),
+      t("Changes that exist only in this database will be lost, except for payments and revocations."),
+    ],
+    fields: (
+      <KeyValueList
+        of={[
+          [t("This database"), formatTimestamp(found.backupMadeAt)],
+          [t("State on the nodes"), formatTimestamp(found.newerStateAt)],
+        ]}
+      />
+    ),
+    button: t("Restore from nodes"),
+    isLoss: true,
+    submit: () => call("RestoreNewerState", {}),
+  });
+}
+
+export async function reconcile(): Promise<unknown> {
+  const found = await call("ReconcileCluster", {});
+  return confirmAction({
+    title: t("Allow writes again?"),
+    lines: found.newerStateAt
+      ? [
+        t(
+          "Files that are newer than the database will be deleted from the nodes after {period}. Newer payments and revocations will be kept.",
+          {
+            period: duration(num(found.graceS)),
+          },
+        ),
+      ]
+      : [
+        t("Any data on the nodes that's newer than the backup will be deleted."),
+        t(
+          "Links, shares and accounts that were disabled or removed after the backup will work again. To suspend them, run: {command}",
+          {
+            command: "cloudgrpc admin restored-access --suspend",
+          },
+        ),
+      ],
+    fields: (
+      <>
+        <KeyValueList
+          of={[
+            [t("Metadata backup"), formatTimestamp(found.backupMadeAt)],
+            [t("State on the nodes"), found.newerStateAt ? formatTimestamp(found.newerStateAt) : undefined],
+            [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
+            [t("Payments to check"), cluster.value.hasNoSales ? undefined : formatCount(found.paymentsWaiting)],
+            [t("Campay payments missing from the database"), found.paymentsUnknown?.join(", ")],
+            [t("Lost files"), formatCount(found.filesLost)],
+          ]}
+        />
+        <TruncatedList names={found.files} all={num(found.filesLost)} />
+        <Check name="force" label={t("Continue even if some checks are incomplete")} />
+      </>
+    ),
+    button: t("Allow writes"),
+    isLoss: true,
+    submit: ({ force }) => call("ReconcileCluster", { open: true, force: !!force }),
+  });
+}

@@ -1,0 +1,71 @@
+/** Warnings that need an admin's attention, each with its fix, in the order the gateway lists them. */
+import type { JSX } from "preact";
+import { translateCoded } from "../../../lib/catalogue.ts";
+import { duration } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
+import type { Concern, Concerns as Catalogue } from "../../../lib/rpc_types.ts";
+import { Link } from "../../../ui/link.tsx";
+import { cluster, nodes } from "../../lib/live_updates.ts";
+import { Bar } from "../../ui/charts.tsx";
+import { Item } from "../../ui/parts.tsx";
+import { ActionButton } from "../../ui/confirmations.tsx";
+import { addNode, repair, timeLeftSuffix } from "../nodes/index.ts";
+import { checkCluster, ClockItem, reclaimSpace, reconcile, restoreNewerState } from "../maintenance/index.ts";
+
+const addNodeButton = () => <ActionButton name={t("Add node")} run={addNode} />;
+/** Buttons that are shown instead of the gateway's advice, which in English refers to commands. */
+const FIX_BUTTONS: { [Code in keyof Catalogue]?: () => JSX.Element } = {
+  lost: () => <ActionButton needs="view" name={t("Check")} run={checkCluster} />,
+  no_writes: addNodeButton,
+  restored: () => <ActionButton name={t("Allow writes")} run={reconcile} />,
+  database_behind: () => (
+    <>
+      <ActionButton name={t("Restore from nodes")} run={restoreNewerState} />
+      <ActionButton name={t("Keep this database")} run={reconcile} />
+    </>
+  ),
+  few_nodes: addNodeButton,
+  missing: () => <ActionButton name={t("Repair")} run={repair} />,
+  pool_full: () => (
+    <>
+      {addNodeButton()}
+      <ActionButton name={t("Free up space")} run={reclaimSpace} />
+    </>
+  ),
+  promised: addNodeButton,
+  reports: () => <Link class="button" href="/admin/reports">{t("Review")}</Link>,
+  claims: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
+  money_missing: () => <Link class="button" href="/admin/claims">{t("Review")}</Link>,
+  payments: () => <Link class="button" href="/admin/payments">{t("Review")}</Link>,
+};
+
+export function Concerns(): JSX.Element {
+  return (
+    <ul class="items">
+      {cluster.value.concerns?.map((concern) => <Warning key={`${concern.kind} ${concern.nodeId}`} {...concern} />)}
+    </ul>
+  );
+}
+
+function Warning({ coded: symptom, diagnosis, nodeId: node, gravity, title = "", advice }: Concern): JSX.Element {
+  const coded = diagnosis ?? symptom;
+  const code = coded?.code as keyof Catalogue;
+  if (code === "clock") return <ClockItem />;
+  const { chunks = {}, totalChunks } = cluster.value;
+  const words = translateCoded("concern", coded) ?? title;
+  const hint = FIX_BUTTONS[code] ? "" : translateCoded("concern", coded, "hint") ?? advice;
+  const time = duration(nodes.value.find((each) => each.nodeId === node)?.heartbeatAgeS ?? 0);
+  const head = code === "offline" ? t("{node} has been offline for {time}", { node: node!, time }) : words;
+  return (
+    <Item
+      icon="warning"
+      tone={gravity === "critical" ? "bad" : "warn"}
+      title={code === "missing" ? head + timeLeftSuffix(chunks.repairSecondsLeft) : head}
+      text={code === "missing" ? <Bar isWork name={t("Repair")} part={chunks.whole} all={totalChunks} /> : hint}
+    >
+      {node
+        ? <Link class="button" href={`/admin/nodes/${node}`}>{t("View {node}", { node })}</Link>
+        : FIX_BUTTONS[code]?.()}
+    </Item>
+  );
+}

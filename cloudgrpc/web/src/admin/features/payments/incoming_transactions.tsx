@@ -1,0 +1,138 @@
+/** Incoming transactions that aren't linked to an order, and linked transactions that are in doubt. */
+import type { JSX } from "preact";
+import { money } from "../../../lib/format.ts";
+import { t } from "../../../lib/language.ts";
+import type { IncomingTransaction, ListTransactionsResponse, PaymentRecord } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { formatTimestamp } from "../../lib/texts.ts";
+import { Field, Filters, ReasonField, Select } from "../../ui/fields.tsx";
+import { EmptyMessage, Section } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+import { askToConfirm } from "./decisions.tsx";
+import { paymentState } from "./state.ts";
+import { Transaction } from "./transaction.tsx";
+
+export function MissingMoneyAlerts({ alarms }: ListTransactionsResponse): JSX.Element | null {
+  if (!alarms) return null;
+  return (
+    <Section isPart title={t("Confirmed, but the money may be missing")}>
+      <ul class="transactions">
+        {alarms.map((alarm) => (
+          <li key={alarm.transactionId}>
+            <Transaction of={alarm} />
+            {alarm.alarm === "missing" && (
+              <p class="error">{t("The payment in this SMS isn't on your statement. The SMS may be fake.")}</p>
+            )}
+            <p class="buttons">
+              <ActionButton name={t("Take back storage")} run={() => askToTakeBack(alarm)} />
+              <ActionButton name={t("Keep payment")} run={() => askToKeep(alarm)} />
+            </p>
+          </li>
+        ))}
+      </ul>
+    </Section>
+  );
+}
+
+function askToTakeBack({ paymentId, transactionId, email }: IncomingTransaction): void {
+  confirmAction({
+    title: t("Take back storage"),
+    lines: [
+      `${transactionId} · ${email}`,
+      t("The payment will be recorded as refunded. No money will be transferred."),
+    ],
+    fields: <ReasonField required />,
+    button: t("Take back storage"),
+    isLoss: true,
+    submit: ({ reason }) => call("RefundPayment", { paymentId, reason }),
+  });
+}
+
+function askToKeep({ paymentId, transactionId, email }: IncomingTransaction): void {
+  confirmAction({
+    title: t("Keep payment"),
+    lines: [
+      `${transactionId} · ${email}`,
+      t("The customer will keep the storage, and this warning will be dismissed."),
+    ],
+    button: t("Keep payment"),
+    submit: () => call("KeepPayment", { paymentId }),
+  });
+}
+
+export function IncomingTransactions(
+  { transactions, hasMore, unchecked, uncheckedCount = 0, search }: ListTransactionsResponse & {
+    search: (text: string) => void;
+  },
+): JSX.Element {
+  return (
+    <>
+      <details>
+        <summary>{t("Money not linked to an order")}</summary>
+        <div class="stack near">
+          <Filters apply={({ text }) => search(text)}>
+            <Field label={t("ID, name or number")} name="text" type="search" />
+          </Filters>
+          <ul class="transactions">
+            {transactions?.map((transaction) => (
+              <li key={transaction.transactionId}>
+                <Transaction of={transaction} />
+                <ActionButton name={t("Link to order")} run={() => askForCustomer(transaction)} />
+              </li>
+            ))}
+          </ul>
+          {!transactions && <EmptyMessage />}
+          {hasMore && <p class="small quiet">{t("Search to find older transactions.")}</p>}
+        </div>
+      </details>
+      {unchecked && (
+        <details>
+          <summary>{t("Confirmed by SMS but not yet on a statement ({n})", { n: uncheckedCount })}</summary>
+          <ul class="transactions">
+            {unchecked.map((transaction) => (
+              <li key={transaction.transactionId}>
+                <Transaction of={transaction} />
+              </li>
+            ))}
+          </ul>
+        </details>
+      )}
+    </>
+  );
+}
+
+/** The admin can enter any account. Accounts with an open claim are offered as suggestions. */
+async function askForCustomer(transaction: IncomingTransaction): Promise<void> {
+  const { claims = [] } = await call("ListClaims", {});
+  const emails = new Set(claims.map(({ payment }) => payment!.email));
+  confirmAction({
+    title: t("Who made this payment?"),
+    fields: (
+      <>
+        <Transaction of={transaction} />
+        <Field label={t("Customer's email address")} name="user" list="claimants" required />
+        <datalist id="claimants">{[...emails].map((email) => <option key={email} value={email} />)}</datalist>
+      </>
+    ),
+    button: t("Continue"),
+    submit: async ({ user }) => {
+      const { payments = [] } = await call("ListPayments", { user: user.trim() });
+      const orders = payments.filter((one) => one.placeName && (!one.receivedAmount || one.status === "completed"));
+      if (!orders.length) return t("This customer has no orders. Ask them to place one first.");
+      return () => askForOrder(transaction, orders);
+    },
+  });
+}
+
+function askForOrder(transaction: IncomingTransaction, orders: PaymentRecord[]): void {
+  if (orders.length === 1) return askToConfirm({ payment: orders[0], transaction });
+  const lineOf = (order: PaymentRecord) =>
+    [formatTimestamp(order.createdAt), money(order.amount, order.currency), paymentState(order)[0]].join(" · ");
+  const options = Object.fromEntries(orders.map((order, index) => [index, lineOf(order)]));
+  confirmAction({
+    title: t("Which order is this payment for?"),
+    fields: <Select label={orders[0].email!} name="index" options={options} first="0" />,
+    button: t("Continue"),
+    submit: ({ index }) => Promise.resolve(() => askToConfirm({ payment: orders[Number(index)], transaction })),
+  });
+}

@@ -1,0 +1,96 @@
+/** The admin's payment numbers, which customers send money to. Changing them requires the gateway's own key. */
+import type { JSX } from "preact";
+import { t } from "../../../lib/language.ts";
+import type { PaymentPlace } from "../../../lib/rpc_types.ts";
+import { call, currentAdmin } from "../../lib/api.ts";
+import { useLive } from "../../lib/live_updates.ts";
+import { Field } from "../../ui/fields.tsx";
+import { Item, Live, Section } from "../../ui/parts.tsx";
+import { ActionButton, confirmAction } from "../../ui/confirmations.tsx";
+
+export function PaymentNumbers(): JSX.Element {
+  return (
+    <Section
+      isPart
+      title={t("Payment numbers")}
+      actions={<ActionButton needs="own" name={t("Add number")} run={() => editNumber()} />}
+    >
+      <Live of={useLive(() => call("GetPaymentPlaces", {}))}>
+        {({ places, hasAlerts }) => (
+          <>
+            {!places && <p>{t("Add your phone or till number so customers can send money to it.")}</p>}
+            {places && !hasAlerts && (
+              <p class="note warn">
+                {t("You won't be notified when a customer pays. To get notifications, set up alerts on the server.")}
+              </p>
+            )}
+            <ul class="items">{places?.map((place) => <PaymentNumberItem key={place.placeId} place={place} />)}</ul>
+          </>
+        )}
+      </Live>
+      {currentAdmin.value?.role !== "own" && (
+        <p class="small">{t("To change payment numbers, sign in with the gateway's own admin key.")}</p>
+      )}
+    </Section>
+  );
+}
+
+function PaymentNumberItem({ place }: { place: PaymentPlace }): JSX.Element {
+  const details = [place.holder, place.instruction].filter(Boolean).join(" · ");
+  return (
+    <Item icon="money" title={`${place.name} · ${place.number}`} text={details}>
+      <ActionButton needs="own" name={t("Change")} run={() => editNumber(place)} />
+      <ActionButton needs="own" name={t("Remove")} run={() => removeNumber(place)} />
+    </Item>
+  );
+}
+
+/** Apply the change to a freshly fetched list, to avoid undoing changes made on another device. */
+async function updateNumbers(change: (places: PaymentPlace[]) => PaymentPlace[]): Promise<void> {
+  const { places = [] } = await call("GetPaymentPlaces", {});
+  await call("SetPaymentPlaces", { places: change(places) });
+}
+
+/** Edit a payment number, or add a new one if `old` is omitted. */
+function editNumber(old?: PaymentPlace): void {
+  confirmAction({
+    title: t(old ? "Edit payment number" : "Add number"),
+    lines: [t("Customers will send money to this number, so check every digit.")],
+    fields: (
+      <>
+        <Field
+          label={t("Name (for example, “M-Pesa till”)")}
+          name="name"
+          maxLength={40}
+          defaultValue={old?.name}
+          required
+        />
+        <Field label={t("Number")} name="number" maxLength={40} defaultValue={old?.number} required />
+        <Field label={t("Account holder")} name="holder" maxLength={60} defaultValue={old?.holder} required />
+        <Field
+          label={t("Instructions (optional)")}
+          name="instruction"
+          maxLength={300}
+          defaultValue={old?.instruction}
+        />
+      </>
+    ),
+    button: t("Save number"),
+    submit: (entered) =>
+      updateNumbers((places) =>
+        old ? places.map((each) => each.placeId === old.placeId ? entered : each) : [...places, entered]
+      ),
+  });
+}
+
+function removeNumber(place: PaymentPlace): void {
+  confirmAction({
+    title: t("Remove {name}?", { name: place.name }),
+    lines: [
+      t("Customers will no longer see this number. Payments to it that are waiting for confirmation will be kept."),
+    ],
+    button: t("Remove"),
+    isLoss: true,
+    submit: () => updateNumbers((places) => places.filter(({ placeId }) => placeId !== place.placeId)),
+  });
+}

@@ -1,0 +1,39 @@
+/** Revokes access keys, and offers to disable the public links they created. */
+import { call } from "../../../lib/api.ts";
+import { t } from "../../../lib/language.ts";
+import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { submitHandler } from "../../../ui/forms.ts";
+
+/** Revoke the keys. Return false if the user cancels. */
+export async function revokeKeys(keys: AccessKeyInfo[]): Promise<boolean> {
+  // Recount the links: someone else's device may have created more since the list was loaded.
+  const { keys: all = [] } = keys.length ? await call("AuthService/ListAccessKeys", {}) : {};
+  const present = all.filter(({ keyId }) => keys.some((key) => key.keyId === keyId));
+  const count = present.reduce((sum, key) => sum + (key.linkCount ?? 0), 0);
+  const withLinks = count ? await askAboutLinks(count) : false;
+  if (withLinks === undefined) return false;
+  for (const { keyId } of present) await call("AuthService/EndAccessKey", { keyId, withLinks });
+  return true;
+}
+
+function askAboutLinks(n: number): Promise<boolean | undefined> {
+  return openDialog<boolean>((close) => (
+    <form onSubmit={submitHandler(({ links }) => close(!!links))}>
+      <header>
+        <h2>{t("Also disable public links?")}</h2>
+      </header>
+      <div class="body">
+        <p>{t("If the device is lost or isn't yours, the links it created could expose your files.")}</p>
+        <label class="check">
+          <input type="checkbox" name="links" defaultChecked />
+          {t("Disable links created by the device ({n})", { n })}
+        </label>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
+        <button type="submit" class="button bad">{t("Continue")}</button>
+      </footer>
+    </form>
+  ));
+}

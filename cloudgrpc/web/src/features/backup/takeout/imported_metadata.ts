@@ -1,0 +1,30 @@
+/** Applies Google's metadata to the photos in the drive, including photos that were there before the import. */
+import { call } from "../../../lib/api.ts";
+import { inBatches } from "../../../lib/batches.ts";
+import { withRetries } from "../../transfers/index.ts";
+import type { Photo } from "../missing_files.ts";
+import type { Contents } from "./contents.ts";
+
+const BATCH_SIZE = 100;
+
+/** Send the photos' metadata. Include duplicates, whose sidecar files may have more. Raises: ApiError. */
+export async function applyMetadata(photos: Photo[], { facts, locked }: Contents): Promise<void> {
+  const known = photos
+    .filter(({ item, fileId }) => fileId && (facts.has(item) || locked.has(item)))
+    .map(({ item, fileId }) => ({ ...facts.get(item), fileId, isLocked: locked.has(item) }));
+
+  const marks = known.map(({ fileId, takenAt, isFavourite, isArchived, isLocked }) => {
+    // Don't mark a locked photo as a favourite, or it would appear in the favourites list.
+    return { fileId, takenAt, isFavourite: isFavourite && !isLocked, isHidden: isArchived || isLocked };
+  });
+  for (const batch of inBatches(marks, BATCH_SIZE)) {
+    await withRetries(() => call("FileService/ImportPhotoMarks", { photos: batch }));
+  }
+
+  const captions = known
+    .filter(({ caption, people }) => caption || people?.length)
+    .map(({ fileId, caption, people }) => ({ fileId, text: caption, people }));
+  for (const batch of inBatches(captions, BATCH_SIZE)) {
+    await withRetries(() => call("FileService/SetCaptions", { captions: batch, keepsExisting: true }));
+  }
+}

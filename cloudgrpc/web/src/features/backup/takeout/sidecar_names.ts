@@ -1,0 +1,92 @@
+/**
+ * Generates the names that Google Takeout may have given a photo's sidecar file.
+ *
+ * The gateway uses the same rules to date photos; they're explained in `core/photos/takeout.py`. The web app needs them
+ * before anything is uploaded. Both implementations are tested against the cases in `side_names.json`.
+ */
+import { fileKind } from "../../../lib/kinds.ts";
+
+const SUFFIX = ".supplemental-metadata";
+// The minimum length in bytes, before ".json", of a name that Google has truncated.
+const MIN_TRUNCATED_BYTES = 45;
+// A name that Google has cut has at most this many characters before ".json".
+const MAX_CUT_LETTERS = 51;
+// A name has at most this many suffixes such as "-edited", as in "a-EFFECTS-edited.jpg".
+const MAX_EDITS = 2;
+const STILL_EXTENSIONS = [".HEIC", ".heic", ".JPG", ".jpg"];
+
+const FILENAME_PARTS = /^(.*?)(\(\d+\))?(\.[^.]*)?$/s;
+// Matches "-edited" in "a-edited.jpg" and "a-edited(1).jpg".
+const LAST_WORD = /-([\p{L}\p{M}][\p{L}\p{M} ]*)(?=(\(\d+\))?\.\w+$)/u;
+
+const utf8 = new TextEncoder();
+
+/** A name that a photo's sidecar file may have. If the photo's name is truncated in it, it may fit other photos too. */
+export interface SidecarName {
+  name: string;
+  isTruncated: boolean;
+}
+
+/** Yield the possible names of a photo's sidecar file, most likely first. Names are in Unicode NFC form. */
+export function* generateSidecarNames(name: string): Generator<SidecarName> {
+  for (const [original, number] of getBaseNames(name)) {
+    const uncut = original + SUFFIX;
+    for (let length = uncut.length; length >= original.length; length--) {
+      yield { name: `${uncut.slice(0, length)}${number}.json`, isTruncated: false };
+    }
+    for (let length = Math.min(original.length - 1, MAX_CUT_LETTERS); mayBeCut(original.slice(0, length)); length--) {
+      yield { name: `${original.slice(0, length)}${number}.json`, isTruncated: true };
+    }
+  }
+}
+
+/**
+ * Return whether a sidecar file with this `title` could belong to the photo.
+ *
+ * The title contains the full filename, so it distinguishes photos whose sidecar names are truncated to the same name.
+ * Only letters and digits are compared, because Google replaces other characters.
+ */
+export function matchesTitle(name: string, title: string): boolean {
+  const lettersOf = (text: string) => text.normalize("NFC").replace(/[^\p{L}\p{N}]/gu, "");
+  const [own, ...originals] = uneditedNames(name).map((one) => lettersOf(stemOf(one)));
+  return lettersOf(title).startsWith(own) || originals.includes(lettersOf(stemOf(title)));
+}
+
+/** Return what the names of a photo, its edited copies and its Live Photo video have in common. */
+export function shotOf(name: string): string {
+  const names = uneditedNames(name);
+  return stemOf(names[names.length - 1]);
+}
+
+/** Return the names that a sidecar file's name may be based on, each with a duplicate number such as "(1)". */
+function getBaseNames(name: string): [string, string][] {
+  return uneditedNames(name).flatMap((unedited): [string, string][] => {
+    const [, stem, number = "", ending = ""] = FILENAME_PARTS.exec(unedited) ?? [];
+    // The video of a Live Photo shares the side file of its picture, and an edited copy may have another format.
+    const stillEndings = fileKind(name) === "video" || unedited !== name ? STILL_EXTENSIONS : [];
+    const numbered = [ending, ...stillEndings, ""].map((one): [string, string] => [stem + one, number]);
+    return [[unedited, ""], ...numbered, [stem + number, ""]];
+  });
+}
+
+/** Return a name, followed by the names of the photos that it may be an edited copy of. */
+function uneditedNames(name: string): string[] {
+  const names = [name];
+  // In a long name, Google truncates the word too.
+  const minLetters = mayBeCut(name) ? 1 : 2;
+  while (names.length <= MAX_EDITS) {
+    const edited = names[names.length - 1];
+    const last = LAST_WORD.exec(edited);
+    if (!last?.index || last[1].length < minLetters) break;
+    names.push(edited.replace(LAST_WORD, ""));
+  }
+  return names;
+}
+
+function stemOf(name: string): string {
+  return FILENAME_PARTS.exec(name)?.[1] ?? name;
+}
+
+function mayBeCut(stem: string): boolean {
+  return utf8.encode(stem).length >= MIN_TRUNCATED_BYTES;
+}

@@ -1,0 +1,73 @@
+/** Put files in a folder, and ask the user how to resolve name conflicts. */
+import { call, isError } from "../../../lib/api.ts";
+import { freeName, normalizeName, numberedName, numberedPrefix } from "../../../lib/free_names.ts";
+import { plural, t } from "../../../lib/language.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import type { Destination } from "../dialogs/folders.tsx";
+import { askAboutConflicts, type ConflictChoice } from "../dialogs/name_conflicts.tsx";
+import { drive, type ExistingItem } from "../drive.ts";
+import type { Entry } from "../entries.ts";
+import { type BulkOutcome, reportOutcome, runForEach } from "./bulk_operations.ts";
+
+/**
+ * Puts one entry in the destination. `replaced` is the version of the existing file that the user agreed to replace.
+ */
+export type PutEntry = (entry: Entry, newName: string, replaced?: number) => Promise<unknown>;
+
+export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
+  const put = (fileId: string, targetFolderId: string, newName: string) =>
+    call("FileService/MoveFile", { fileId, targetFolderId, newName });
+  const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
+  if (!elsewhere.length) return toast(t("Already in “{folder}”.", { folder: folder.name }));
+  const outcome = await putInFolder(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
+    "both",
+    "skip",
+  ]);
+  const words = t(plural("{n} item moved to “{folder}”.", "{n} items moved to “{folder}”."), {
+    n: outcome.done.length,
+    folder: folder.name,
+  });
+  await reportOutcome(outcome, words, ({ id, parentId, name }) => put(id, parentId, name));
+}
+
+export async function putInFolder(
+  entries: Entry[],
+  folderId: string,
+  put: PutEntry,
+  button: string,
+  choices: ConflictChoice[],
+): Promise<BulkOutcome> {
+  const first = await runForEach(entries, (entry) => put(entry, ""));
+  const taken = first.failed.filter(({ error }) => isError(error, "name_taken")).map(({ entry }) => entry);
+  if (!taken.length) return first;
+  const names = taken.map(({ name }) => name);
+  // If this lookup fails, the existing versions are unknown, so no file can be replaced.
+  const found = await drive.find(folderId, [...names, numberedPrefix(names[0])]).catch(() =>
+    new Map<string, ExistingItem>()
+  );
+  const existing = (name: string) => found.get(normalizeName(name)) ?? { id: "", isFolder: false, version: 0 };
+  const choice = await askAboutConflicts({
+    taken: new Map(names.map((name) => [name, existing(name)])),
+    freeName: freeName(names[0], [names[0], ...found.keys()]),
+    all: entries.length,
+    button,
+    choices,
+  });
+  const second = await runForEach(
+    choice && choice !== "skip" ? taken : [],
+    (entry) =>
+      choice === "version" && !entry.isFolder ? put(entry, "", existing(entry.name).version) : putNumbered(entry, put),
+  );
+  const failed = first.failed.filter(({ error }) => !isError(error, "name_taken"));
+  return { done: [...first.done, ...second.done], failed: [...failed, ...second.failed] };
+}
+
+export async function putNumbered(entry: Entry, put: PutEntry): Promise<unknown> {
+  for (let number = 2;; number++) {
+    try {
+      return await put(entry, numberedName(entry.name, number));
+    } catch (error) {
+      if (!isError(error, "name_taken")) throw error;
+    }
+  }
+}

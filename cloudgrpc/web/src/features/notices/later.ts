@@ -1,3 +1,0 @@
-/** Lazy-loaded exports for notifications. */
-export { NoticesPage, StopMailsPage } from "./notices.tsx";
-export { AskingPage, TermsPage } from "./terms.tsx";

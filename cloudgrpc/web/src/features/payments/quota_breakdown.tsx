@@ -1,0 +1,44 @@
+/** The quota breakdown on the storage page: where each part comes from and when it expires. */
+import type { JSX } from "preact";
+import { day, planLength, size } from "../../lib/format.ts";
+import { t } from "../../lib/language.ts";
+import type { StorageSource } from "../../lib/rpc_types.ts";
+import { isSelling, offer } from "../../lib/session.ts";
+import { Link } from "../../ui/link.tsx";
+
+export function Sources(): JSX.Element | null {
+  const { sources = [], plan } = offer.value ?? {};
+  if (!sources.some(({ paymentId }) => paymentId)) return null;
+  const running = sources.find(({ validUntil }) => validUntil);
+  const whenOf = (source: StorageSource) => {
+    if (!source.validUntil) return planLength(0);
+    if (plan?.isExtended && source === running) {
+      return t("extended while we confirm your renewal (until {until} at the latest)", {
+        until: day(source.validUntil),
+      });
+    }
+    const days = { from: day(source.validFrom!), until: day(source.validUntil) };
+    return t(source === running ? "until {until}" : "from {from} to {until}", days);
+  };
+  return (
+    <section>
+      <h2>{t("Your current storage")}</h2>
+      <ul class="sources">
+        {sources.map((source) => (
+          <li key={source.paymentId}>
+            {source.paymentId
+              ? <Link href={`/payment/${source.paymentId}/receipt`}>{source.tierName}</Link>
+              : <span>{t("Included with your account")}</span>}
+            <b class="num">{size(source.storageBytes)}</b>
+            <span class="hint">{whenOf(source)}</span>
+          </li>
+        ))}
+      </ul>
+      {isSelling.value && plan?.until && !plan.isEnding && (
+        <div class="buttons">
+          <Link class="button" href="/buy?renew=1">{t("Renew")}</Link>
+        </div>
+      )}
+    </section>
+  );
+}

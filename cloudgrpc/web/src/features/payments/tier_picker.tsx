@@ -1,0 +1,116 @@
+/** The first step of a purchase: choosing the tier, duration and quantity. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { money, planLength, size } from "../../lib/format.ts";
+import { t } from "../../lib/language.ts";
+import { navigate } from "../../lib/router.ts";
+import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
+import { submitHandler } from "../../ui/forms.ts";
+import { Link } from "../../ui/link.tsx";
+import { type Choice, isEnough, listChoices, listDurations, savedPercent, suggestChoice } from "./tier_selection.ts";
+import { GiftCheckbox, PendingGifts } from "./gift.tsx";
+import { isBuyingGift, OpenPayments, pathToBuy, Step, Title } from "./parts.tsx";
+import { tierDescription } from "./texts.ts";
+import { Voucher } from "./voucher.tsx";
+
+export function ChooseStorageStep({ offer }: { offer: Offer }): JSX.Element {
+  const [quotaBytes, usedBytes] = [Number(offer.quotaBytes ?? 0), Number(offer.usedBytes ?? 0)];
+  const neededBytes = Number(offer.neededBytes ?? 0);
+  const all = listChoices(neededBytes, offer);
+  const [pickedId, setPickedId] = useState<string>();
+  const pickedTier = pickedId ?? suggestChoice(neededBytes, offer).tier.tierId;
+  const picked = all.find(({ tier }) => tier.tierId === pickedTier) ?? all[0];
+  const durations = listDurations(offer.tiers ?? []);
+  const pickDuration = (days: number) => {
+    const tiers = offer.tiers!.filter((tier) => (tier.days ?? 0) === days);
+    const sameSize = tiers.find(({ storageBytes }) => storageBytes === picked.tier.storageBytes);
+    setPickedId((sameSize ?? suggestChoice(neededBytes, { ...offer, tiers }).tier).tierId);
+  };
+  const room = quotaBytes > usedBytes
+    ? t("You have {size} of {quota} available.", { quota: size(quotaBytes), size: size(quotaBytes - usedBytes) })
+    : t("You have no storage left.");
+  return (
+    <>
+      <Step n={1} />
+      <form onSubmit={submitHandler(() => navigate(pathToBuy(picked.tier.tierId!, picked.quantity)))}>
+        <div>
+          <Title>{t("How much more storage do you need?")}</Title>
+          <p class="quiet">
+            {isBuyingGift()
+              ? t("You'll get a gift link to send to the recipient. Your own storage won't change.")
+              : room}
+          </p>
+          {neededBytes > 0 && (
+            <p>{t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}</p>
+          )}
+        </div>
+        <OpenPayments offer={offer} />
+        {durations.length > 1 && (
+          <fieldset class="durations">
+            <legend class="sr">{t("For how long?")}</legend>
+            {durations.map((days) => (
+              <label key={days}>
+                <input type="radio" name="days" checked={days === picked.days} onChange={() => pickDuration(days)} />
+                {planLength(days)}
+              </label>
+            ))}
+          </fieldset>
+        )}
+        <fieldset class="choices">
+          <legend class="sr">{t("How much more storage do you need?")}</legend>
+          {all.filter(({ days }) => days === picked.days).sort((a, b) => a.storageBytes - b.storageBytes).map((
+            choice,
+          ) => (
+            <label class="choice" key={choice.tier.tierId}>
+              <input
+                type="radio"
+                name="tier"
+                checked={choice === picked}
+                onChange={() => setPickedId(choice.tier.tierId)}
+              />
+              <b>{!choice.days && "+ "}{size(choice.storageBytes)}</b>
+              <b class="num">{money(choice.priceXaf, choice.tier.currency)}</b>
+              <span class="hint">{getChoiceHint(choice, neededBytes, offer)}</span>
+            </label>
+          ))}
+        </fieldset>
+        <GiftCheckbox />
+        {isBuyingGift() && <PendingGifts />}
+        <button type="submit" class="button main wide">{t("Continue")}</button>
+        <p class="hint">{durationHint(picked)}</p>
+      </form>
+      <Voucher />
+    </>
+  );
+}
+
+/** Warn if the user's files still wouldn't fit after this purchase, such as when renewing a plan they've outgrown. */
+export function NotEnoughWarning({ choice, offer }: { choice: Choice; offer: Offer }): JSX.Element | null {
+  const neededBytes = Number(offer.neededBytes ?? 0);
+  return isEnough(choice, neededBytes, offer) ? null : (
+    <p class="note warn">
+      {t("This plan is too small.")}{" "}
+      {t("You need {size} more storage for your files and future photos.", { size: size(neededBytes) })}
+      <Link href="/buy">{t("How much more storage do you need?")}</Link>
+    </p>
+  );
+}
+
+function durationHint({ days }: Choice): string {
+  if (!days) return t("This is a one-time payment, not a subscription.");
+  const time = planLength(days);
+  if (isBuyingGift()) return t("Valid for {time} from the day it's accepted.", { time });
+  return t("Valid for {time}. We'll remind you before it expires, and we'll never charge you automatically.", { time });
+}
+
+function getChoiceHint(choice: Choice, neededBytes: number, offer: Offer): string {
+  const { tier, quantity } = choice;
+  const saved = savedPercent(choice, offer);
+  return [
+    quantity > 1
+      ? t("{n} × {size} in one payment", { n: quantity, size: size(tier.storageBytes) })
+      : tierDescription(tier),
+    saved > 0 && t("save {n}%", { n: saved }),
+    !isEnough(choice, neededBytes, offer) && t("not enough"),
+  ].filter(Boolean).join(" · ");
+}

@@ -1,0 +1,138 @@
+/**
+ * Choose which tier and quantity to suggest, and predict the effect of buying it. The gateway's rule is in
+ * core/payments/plans.py.
+ */
+import type {
+  GetStorageTiersResponse as Offer,
+  PaymentRecord,
+  StorageSource,
+  StorageTier,
+} from "../../lib/rpc_types.ts";
+
+const MAX_QUANTITY = 100;
+const MAX_PRICE_XAF = 100_000_000;
+const DAY_MS = 86_400_000;
+
+/** A tier and a quantity. The storage and price are totals for that quantity. */
+export interface Choice {
+  tier: StorageTier;
+  quantity: number;
+  storageBytes: number;
+  priceXaf: number;
+  days: number;
+}
+
+/** Return the durations on sale, shortest first, with 0 (no expiry) last. */
+export function listDurations(tiers: StorageTier[]): number[] {
+  return [...new Set(tiers.map(({ days = 0 }) => days))].sort((a, b) => (a || Infinity) - (b || Infinity));
+}
+
+/** Return the offer for a gift, which ignores the customer's own plan, storage needs and open payments. */
+export function asGiftOffer(offer: Offer): Offer {
+  const tiers = offer.tiers?.map((tier) => ({ ...tier, openPaymentId: tier.openGiftPaymentId }));
+  return { ...offer, tiers, plan: undefined, sources: undefined, neededBytes: undefined };
+}
+
+export function maxQuantity(tier: StorageTier): number {
+  return Math.min(MAX_QUANTITY, Math.floor(MAX_PRICE_XAF / tier.priceXaf!));
+}
+
+export function makeChoice(tier: StorageTier, wanted = 1): Choice {
+  const quantity = Math.max(1, Math.min(maxQuantity(tier), Math.ceil(wanted) || 1));
+  const storageBytes = quantity * Number(tier.storageBytes);
+  return { tier, quantity, storageBytes, priceXaf: quantity * tier.priceXaf!, days: tier.days ?? 0 };
+}
+
+/** Return the amount actually charged. Outside production the gateway caps it; the tiers' amounts reveal the cap. */
+export function chargedXaf({ priceXaf }: Choice, { tiers = [] }: Offer): number {
+  return Math.min(priceXaf, tiers.find((tier) => tier.amountXaf! < tier.priceXaf!)?.amountXaf ?? priceXaf);
+}
+
+/** A time-limited tier replaces the current plan, so the customer only gains the difference. */
+function replacedBytes({ days }: StorageTier, { plan }: Offer): number {
+  return days ? Number(plan?.storageBytes ?? 0) : 0;
+}
+
+export function isEnough(choice: Choice, neededBytes: number, offer: Offer): boolean {
+  return !neededBytes || choice.storageBytes - replacedBytes(choice.tier, offer) >= neededBytes;
+}
+
+/** Return a choice for each tier, in the quantity needed. For the plan's tier, use at least the previous quantity. */
+export function listChoices(neededBytes: number, offer: Offer): Choice[] {
+  return (offer.tiers ?? []).map((tier) => {
+    const needed = neededBytes && (neededBytes + replacedBytes(tier, offer)) / Number(tier.storageBytes);
+    return makeChoice(tier, Math.max(needed, tier.tierId === offer.plan?.tierId && offer.plan?.quantity || 1));
+  });
+}
+
+/** Return the last purchase if it's enough, otherwise the cheapest choice that is, otherwise the largest. */
+export function suggestChoice(neededBytes: number, offer: Offer): Choice {
+  const all = listChoices(neededBytes, offer);
+  const enough = all.filter((choice) => isEnough(choice, neededBytes, offer)).sort(compareByPrice);
+  return enough.find(({ tier, quantity }) => tier.tierId === offer.plan?.tierId && quantity === offer.plan?.quantity) ??
+    enough[0] ?? all.sort((a, b) => b.storageBytes - a.storageBytes)[0];
+}
+
+function compareByPrice(a: Choice, b: Choice): number {
+  return a.priceXaf - b.priceXaf || a.quantity - b.quantity || b.storageBytes - a.storageBytes;
+}
+
+/**
+ * Return a replacement for a purchase whose tier no longer exists: at least as much storage, for the closest duration.
+ */
+export function findReplacement(last: PaymentRecord, { tiers = [] }: Offer): Choice | undefined {
+  const lastBytes = Number(last.storageBytes);
+  const distance = ({ days }: Choice) => days ? Math.abs(days - last.days!) : Number.MAX_SAFE_INTEGER;
+  return tiers.map((tier) => makeChoice(tier, lastBytes / Number(tier.storageBytes)))
+    .filter(({ storageBytes }) => storageBytes >= lastBytes)
+    .sort((a, b) => distance(a) - distance(b) || compareByPrice(a, b))[0];
+}
+
+/** Return the percentage saved compared with buying the same storage for the shortest duration. */
+export function savedPercent({ tier }: Choice, { tiers = [] }: Offer): number {
+  const [shortest] = tiers.filter((each) => each.days && each.storageBytes === tier.storageBytes)
+    .sort((a, b) => a.days! - b.days!);
+  return tier.days ? Math.floor(100 - 100 * tier.priceXaf! * shortest.days! / (shortest.priceXaf! * tier.days)) : 0;
+}
+
+export interface Forecast {
+  begins: "now" | "at the end" | "after a larger one";
+  from: Date;
+  until: Date;
+  /** The periods with less storage that this purchase replaces, and the extra days credited for them. */
+  replaced: StorageSource[];
+  creditedDays: number;
+}
+
+/** Return the fraction of a day of `choice` that one day of a smaller purchase is worth. */
+function getCreditPerDay(old: PaymentRecord, choice: Choice): number {
+  // Prices in different currencies can't be compared, so use the storage sizes instead.
+  if (old.currency !== choice.tier.currency) return Number(old.storageBytes) / choice.storageBytes;
+  return Math.min(1, old.priceXaf! * choice.days / (old.days! * choice.priceXaf));
+}
+
+/** Predict the period of a time-limited choice. Replaced periods whose payment isn't in `payments` earn no credit. */
+export function forecastPeriod(
+  choice: Choice,
+  { sources = [] }: Offer,
+  payments: PaymentRecord[],
+  now: number,
+): Forecast {
+  const periods = sources.filter(({ validUntil = "" }) => Date.parse(validUntil) > now);
+  const replaced = periods.filter(({ storageBytes }) => Number(storageBytes) < choice.storageBytes);
+  const before = periods.filter((period) => !replaced.includes(period)).at(-1);
+  let creditMs = 0;
+  for (const { paymentId, validFrom, validUntil } of replaced) {
+    const old = payments.find((payment) => payment.paymentId === paymentId);
+    const worth = old ? getCreditPerDay(old, choice) : 0;
+    creditMs += worth * (Date.parse(validUntil!) - Math.max(now, Date.parse(validFrom!)));
+  }
+  const from = new Date(before?.validUntil ?? now);
+  return {
+    begins: !before ? "now" : Number(before.storageBytes) > choice.storageBytes ? "after a larger one" : "at the end",
+    from,
+    until: new Date(from.getTime() + choice.days * DAY_MS + creditMs),
+    replaced,
+    creditedDays: Math.round(creditMs / DAY_MS),
+  };
+}

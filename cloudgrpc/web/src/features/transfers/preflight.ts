@@ -1,0 +1,129 @@
+/** Prepare files for upload: find uploads to resume, detect name conflicts, and decide how to resolve them. */
+import { plural, t } from "../../lib/language.ts";
+import { randomId } from "../../lib/random.ts";
+import { account } from "../../lib/session.ts";
+import { withLater } from "../../ui/lazy.tsx";
+import type { ConflictChoices, ExistingItem } from "../files/index.ts";
+import { flagPossibleDuplicates } from "./contents/deduplication.ts";
+import { notifyChanged } from "./list.ts";
+import { dirname, reserveName } from "./names.ts";
+import { loadRecords, saveRecords, TAB_ID, type UploadRecord } from "./resuming/saved_uploads.ts";
+import { withRetries } from "./sending/retries.ts";
+import { toRecord } from "./sending/sending.ts";
+import { type Batch, isOwnDrive, type Upload } from "./upload.ts";
+
+/**
+ * Prepare a batch's uploads, and return the ones that shouldn't be sent.
+ *
+ * `emptyFolders` lists the paths of empty folders.
+ *
+ * Raises: ApiError.
+ */
+export async function prepareUploads(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
+  const known = await loadBatchRecords(batch);
+  const fresh = uploads.filter((upload) => !restoreUnfinished(upload, known.get(upload.fingerprint)));
+  const taken = await withRetries(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders));
+  const open = fresh.filter((upload) => {
+    // Skip files that finished before a reload or in another tab. If the user adds a file twice in the same tab, they
+    // expect to be asked.
+    const { stored, tab } = known.get(upload.fingerprint) ?? {};
+    const existing = taken.get(upload.path);
+    const isDone = stored && tab !== TAB_ID && stored.fileId === existing?.id && stored.version === existing.version;
+    if (isDone) Object.assign(upload, { stored, state: "done" });
+    return !isDone;
+  });
+  const clashing = open.filter(({ path }) => taken.has(path));
+  const choices = clashing.length ? await askAboutConflicts(batch, clashing, taken, open.length) : undefined;
+  const left = clashing.length && !choices ? open : await resolveConflicts(batch, clashing, taken, choices);
+  const gone = new Set(left);
+  const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
+  makeNamesUnique(ready.filter(({ path }) => !taken.has(path)));
+  if (isOwnDrive(batch)) await withRetries(() => flagPossibleDuplicates(ready.filter(({ url }) => !url)));
+  await saveRecords(ready.map(toRecord));
+  for (const upload of ready) if (upload.state === "preparing") upload.state = "waiting";
+  notifyChanged();
+  if (!clashing.length || choices) {
+    await Promise.all(emptyFolders.map((path) => withRetries(() => batch.folders.idOf(path))));
+  }
+  return left;
+}
+
+/** Return this browser's saved uploads for the batch's folder, keyed by fingerprint. */
+async function loadBatchRecords({ target }: Batch): Promise<Map<string, UploadRecord>> {
+  const all = await loadRecords(account.value?.userId ?? "");
+  return new Map(all.filter((each) => each.folderId === target.folderId).map((each) => [each.fingerprint, each]));
+}
+
+/** Restore an unfinished upload from before a reload or from another tab. Returns whether there was one. */
+function restoreUnfinished(upload: Upload, earlier: UploadRecord | undefined): boolean {
+  if (!earlier || earlier.stored) return false;
+  const { name, requestId, expectedVersion, url } = earlier;
+  Object.assign(upload, { name, requestId, expectedVersion, url });
+  return true;
+}
+
+/** Apply the user's choices for name conflicts, and return the skipped uploads. */
+async function resolveConflicts(
+  batch: Batch,
+  clashing: Upload[],
+  taken: Map<string, ExistingItem>,
+  choices: ConflictChoices | undefined,
+): Promise<Upload[]> {
+  const choiceOf = ({ path }: Upload) => {
+    const choice = choices?.each.get(path) ?? choices?.all;
+    return choice === "version" && taken.get(path)?.isFolder ? "both" : choice;
+  };
+  for (const [folder, uploads] of groupByFolder(clashing.filter((each) => choiceOf(each) === "both"))) {
+    const free = await withRetries(() => batch.folders.freeNames(folder, uploads.map(({ name }) => name)));
+    uploads.forEach((upload, at) => Object.assign(upload, { name: free[at], requestId: randomId() }));
+  }
+  for (const upload of clashing) {
+    // The user agreed to replace this version, not one that's uploaded in the meantime.
+    if (choiceOf(upload) === "version") upload.expectedVersion = taken.get(upload.path)?.version;
+  }
+  return clashing.filter((upload) => choiceOf(upload) === "skip");
+}
+
+/** Add numbers to files that have the same name, as photos from some phones do. */
+function makeNamesUnique(uploads: Upload[]): void {
+  for (const [, alike] of groupByFolder(uploads)) {
+    const names = new Set<string>();
+    for (const upload of alike) upload.name = reserveName(upload.name, names);
+  }
+}
+
+function groupByFolder(uploads: Upload[]): Map<string, Upload[]> {
+  const groups = new Map<string, Upload[]>();
+  for (const upload of uploads) {
+    const folder = dirname(upload.path);
+    const group = groups.get(folder);
+    if (group) group.push(upload);
+    else groups.set(folder, [upload]);
+  }
+  return groups;
+}
+
+let promptQueue: Promise<unknown> = Promise.resolve();
+
+/** Ask how to resolve name conflicts, after any earlier prompt has been answered. */
+async function askAboutConflicts(
+  batch: Batch,
+  clashing: Upload[],
+  existing: Map<string, ExistingItem>,
+  all: number,
+): Promise<ConflictChoices | undefined> {
+  const [{ path, name }] = clashing;
+  const [freeName] = await withRetries(() => batch.folders.freeNames(dirname(path), [name]));
+  const taken = new Map(clashing.map(({ path }) => [path, existing.get(path)!]));
+  const others = all - clashing.length;
+  const skipHint = others
+    ? t(plural("The other file will still be uploaded.", "The other {n} files will still be uploaded."), { n: others })
+    : "";
+  let choices: ConflictChoices | undefined;
+  const ask = async ({ askAboutEachName }: typeof import("../files/later.ts")) => {
+    choices = await askAboutEachName({ taken, freeName, all, button: t("Upload"), skipHint });
+  };
+  promptQueue = promptQueue.then(() => withLater(ask));
+  await promptQueue;
+  return choices;
+}

@@ -1,7 +1,0 @@
-/** URL patterns shared by the web app and its service worker. */
-
-/** Paths that the gateway treats as file downloads. A folder's path can also match this pattern. */
-export const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
-
-/** The suffix for an image URL that the service worker may serve from the browser cache without revalidating. */
-export const CACHED = "&cached";

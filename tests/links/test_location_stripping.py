@@ -1,0 +1,230 @@
+"""Tests for links that strip the location from photos and videos."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import struct
+import subprocess
+import zipfile
+from contextlib import suppress
+
+import pytest
+import requests
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from PIL import ExifTags, Image, PngImagePlugin
+
+from cloudgrpc.core.photos import location_stripping
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.file_transfers import CHUNK, content
+from support.installed_programs import installed
+from support.media_files import DOUALA, encode_image, jpeg, scene, video
+
+PLACE_NAME = b"Bonanjo"
+XMP = b'<x:xmpmeta xmlns:x="adobe:ns:meta/">' + PLACE_NAME + b"</x:xmpmeta>"
+PHOTO = jpeg(size=(64, 48), orientation=6, position=DOUALA)
+
+
+def geotagged(kind, **options):
+    exif = Image.open(io.BytesIO(PHOTO)).getexif()
+    exif.get_ifd(ExifTags.IFD.GPSInfo)[ExifTags.GPS.GPSAreaInformation] = PLACE_NAME
+    return encode_image(scene((64, 48)), kind, exif=exif.tobytes(), **options)
+
+
+def png():
+    texts = PngImagePlugin.PngInfo()
+    texts.add_itxt("XML:com.adobe.xmp", XMP.decode())
+    return geotagged("PNG", pnginfo=texts)
+
+
+PICTURES = {
+    "JPEG": lambda: geotagged("JPEG", xmp=XMP, comment=PLACE_NAME),
+    "progressive": lambda: geotagged("JPEG", progressive=True),
+    "two pictures": lambda: geotagged("JPEG") + geotagged("JPEG"),
+    "PNG": png,
+    "WebP": lambda: geotagged("WEBP", xmp=XMP),
+    "AVIF": lambda: geotagged("AVIF", xmp=XMP),
+}
+
+
+def strip_location(data, name="a"):
+    async def read(offset, length):
+        return data[offset : offset + length]
+
+    copy = asyncio.run(location_stripping.plan_stripping(name, "", len(data), read))
+    return b"".join(
+        copy.apply(offset, data[offset : min(offset + 7, copy.size_bytes)]) for offset in range(0, copy.size_bytes, 7)
+    )
+
+
+def gps_tags(picture):
+    return Image.open(io.BytesIO(picture)).getexif().get_ifd(ExifTags.IFD.GPSInfo)
+
+
+def probe_video(film, tmp_path):
+    (tmp_path / "film").write_bytes(film)
+    command = ["ffmpeg", "-nostdin", "-i", tmp_path / "film", "-f", "md5", "-"]
+    result = subprocess.run(command, capture_output=True, text=True, check=True)
+    return "location" in result.stderr, result.stdout
+
+
+@pytest.mark.parametrize("kind", PICTURES)
+def test_stripping_photo_location_keeps_pixels_orientation_and_date(kind):
+    picture = PICTURES[kind]()
+    copy = strip_location(picture)
+    assert (PLACE_NAME in picture, bool(gps_tags(picture))) == (True, True)
+    assert (PLACE_NAME in copy, bool(gps_tags(copy))) == (False, False)
+    before, after = (Image.open(io.BytesIO(data)) for data in (picture, copy))
+    assert before.tobytes() == after.tobytes()
+    assert after.getexif()[ExifTags.Base.Orientation] == 6
+    if kind != "AVIF":
+        assert after.getexif().get_ifd(ExifTags.IFD.Exif) == {ExifTags.Base.DateTimeOriginal: "2024:03:15 18:30:12"}
+
+
+@pytest.mark.parametrize("ending", ["mp4", "mov"])
+def test_stripping_video_location_keeps_frames(ending, tmp_path):
+    installed("ffmpeg")
+    film = video(size=(64, 48), seconds=0.4, ending=ending, position=DOUALA)
+    has_position, frames = probe_video(film, tmp_path)
+    assert (has_position, probe_video(strip_location(film), tmp_path)) == (True, (False, frames))
+    with pytest.raises(location_stripping.LocationNotRemovable):  # simulate an action camera's GPS track
+        strip_location(film.replace(b"vide", b"meta"))
+
+
+def test_unsupported_images_are_rejected_and_other_files_are_unchanged():
+    for name, data in [("a", geotagged("TIFF")), ("a.dng", b"raw"), ("a.jpg", b"?"), ("a", b"GIF89aXMP DataXMP")]:
+        with pytest.raises(location_stripping.LocationNotRemovable):
+            strip_location(data, name)
+    for name, data in [("a.pdf", b"%PDF"), ("a.jpg", b""), ("a.gif", encode_image(scene((8, 8)), "GIF"))]:
+        assert strip_location(data, name) == data
+
+
+@settings(max_examples=300)
+@given(st.sampled_from([make() for make in PICTURES.values()]), st.data())
+def test_corrupt_image_is_stripped_or_rejected(picture, draw):
+    damaged = bytearray(picture[: draw.draw(st.integers(16, len(picture)))])
+    for offset, value in draw.draw(
+        st.lists(st.tuples(st.integers(0, min(600, len(damaged) - 1)), st.integers(0, 255)))
+    ):
+        damaged[offset] = value
+    with suppress(location_stripping.LocationNotRemovable):
+        assert len(strip_location(bytes(damaged))) <= len(damaged)
+
+
+def box(kind, *contents):
+    return struct.pack(">I4s", 8 + sum(map(len, contents)), kind) + b"".join(contents)
+
+
+def heif_items(extent_count):
+    """Return a HEIF meta box describing one image that is split into `extent_count` extents."""
+    places = b"\1\0\0\0\x11\x11" + struct.pack(">HHHHBH", 1, 1, 0, 0, 0, extent_count) + bytes(3 * extent_count)
+    return box(b"meta", bytes(4), box(b"hdlr", bytes(8), b"pict"), box(b"iinf"), box(b"iloc", places))
+
+
+def test_heif_with_oversized_or_duplicate_tables_is_rejected():
+    head = box(b"ftyp", b"heic", bytes(4))
+    assert strip_location(head + heif_items(2000)) == head + heif_items(2000)
+    for tables in (heif_items(60_000), heif_items(1) * 2):
+        with pytest.raises(location_stripping.LocationNotRemovable):
+            strip_location(head + tables)
+
+
+def test_every_download_method_returns_same_stripped_copy(user):
+    folder, picture = user.mkdir("trip"), PICTURES["JPEG"]()
+    # The video's location data spans a chunk boundary.
+    frames = content(CHUNK - 35)
+    film = (
+        b"\0\0\0\x10ftypisom\0\0\0\0"
+        + struct.pack(">I4s", len(frames) + 8, b"mdat")
+        + frames
+        + b"\0\0\0\x0fudta"
+        + PLACE_NAME
+    )
+    files = {"a.jpg": picture + film[-15:], "disguised.txt": picture, "film.mp4": film, "raw.tif": geotagged("TIFF")}
+    for name, data in {**files, "notes.txt": PLACE_NAME}.items():
+        user.upload(name, data, folder=folder)
+    link = user.link(folder)
+    whole = requests.get(f"{link.url}/a.jpg?download=1")
+    assert whole.content == files["a.jpg"]
+    user.change_link(link.link_id, hide_position=True)
+
+    archive = zipfile.ZipFile(io.BytesIO(requests.get(f"{link.url}?download=1").content))
+    copies = {name.removeprefix("trip/"): archive.read(name) for name in archive.namelist()[1:]}
+    assert (copies.pop("notes.txt"), b"wasn't included" in copies.pop("raw.tif.txt")) == (PLACE_NAME, True)
+    assert copies == {
+        "a.jpg": strip_location(picture),
+        "disguised.txt": strip_location(picture),
+        "film.mp4": film[:-11] + b"free" + bytes(7),
+    }
+    for name, copy in copies.items():
+        url, offset = f"{link.url}/{name}", files[name].find(PLACE_NAME) + 2
+        assert requests.get(f"{url}?download=1").content == requests.get(f"{url}?view=1").content == copy
+        assert requests.get(f"{url}?view=1", headers={"Range": f"bytes={offset}-"}).content == copy[offset:]
+        assert PLACE_NAME not in requests.get(url).content
+    resumed = requests.get(
+        f"{link.url}/a.jpg?download=1", headers={"Range": "bytes=99-", "If-Range": whole.headers["ETag"]}
+    )
+    assert resumed.content == copies["a.jpg"]
+    for action in ("download", "view"):
+        assert requests.get(f"{link.url}/raw.tif?{action}=1").status_code == 403
+    assert "be downloaded because its location data" in requests.get(f"{link.url}/raw.tif").text
+
+
+def test_download_limit_uses_size_of_stripped_copy(user):
+    link = user.link(user.upload("motion.jpg", PHOTO + bytes(20 * len(PHOTO))).file_id)
+    user.change_link(link.link_id, hide_position=True, max_downloads=1)
+    with requests.Session() as browser:
+        browser.get(link.url)
+        assert [browser.get(f"{link.url}?download=1").status_code for _ in range(3)] == [200, 200, 410]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        b'\xef\xbb\xbf{"title": "a.jpg", "photoTakenTime": {}}',
+        b'{"title": "Kribi", "enrichments": [{"latitudeE7": 29400000}]}',
+        b'[{"EXIF:GPSLatitude": 4.05}]',
+        b'<?xml version="1.0"?><NonRealTimeMeta><Group name="ExifGPS">',
+        b"1\r\n00:00:00,000 --> 00:00:00,033\r\n[latitude: 4.05]",
+        b"TakenAt: 2019-05-01\nLat: 4.05",
+        XMP,
+    ],
+)
+def test_sidecar_file_is_rejected_regardless_of_name(text):
+    with pytest.raises(location_stripping.LocationNotRemovable):
+        strip_location(text)
+
+
+@pytest.mark.parametrize("is_album", [False, True])
+def test_link_hiding_location_omits_sidecars_from_listing_download_and_zip(user, is_album):
+    google = b'{"photoTakenTime": {"timestamp": "1500000000"}, "people": [{"name": "%s"}]}' % PLACE_NAME
+    sidecars = {"a.jpg.json": google, "a.jpg.supplemental-me(1).json": google, "a.jpg.su.json": google, "a.XMP": XMP}
+    files = {**sidecars, "renamed.txt": google, "a.jpg": PHOTO, "package.json": b"{}"}
+    folder = user.mkdir("trip")
+    file_ids = [user.upload(name, data, folder=folder).file_id for name, data in files.items()]
+    request = pb.CreateLinkRequest(session_token=user.token, options=pb.LinkOptions(hide_position=True))
+    if is_album:
+        request.album_id = user.album("trip", *file_ids).album_id
+    else:
+        request.file_id = folder
+    link = user.cluster.sharing.CreateLink(request).link
+
+    page = requests.get(link.url).text
+    archive = requests.get(f"{link.url}?download=1").content
+    assert [name for name in sidecars if name in page or name.encode() in archive] == []
+    assert ("package.json" in page, b"package.json" in archive, PLACE_NAME in archive) == (True, True, False)
+    for step in range(1, len(files) + 1) if is_album else files:
+        for query in ("", "?view=1", "?download=1"):
+            assert PLACE_NAME not in requests.get(f"{link.url}/{step}{query}").content
+
+    user.change_link(link.link_id, hide_position=False)
+    assert requests.get(f"{link.url}?download=1").content.count(PLACE_NAME) == len(sidecars) + 1
+
+
+def test_folder_preview_card_skips_hidden_photos(user):
+    folder = user.mkdir("trip")
+    hidden_id, _ = (user.upload(name, PHOTO, folder=folder).file_id for name in ("a.jpg", "b.jpg"))
+    user.cluster.files.SetHidden(pb.SetHiddenRequest(session_token=user.token, file_ids=[hidden_id], is_hidden=True))
+    (card,) = [line for line in requests.get(user.link(folder).url).text.splitlines() if "og:image" in line]
+    assert "/b.jpg?" in card

@@ -1,0 +1,109 @@
+"""Tests for handling incoming payments in the admin console on a phone.
+
+They cover an SMS forwarder, a payer without a transaction ID, a password-protected PDF and a reversal.
+"""
+
+import json
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin
+from support.clients.seller_phone import FakeMpesaAccount, forward
+from support.program import free_port
+from support.settings import IDLE
+from support.statement_files import build_pdf
+
+pytestmark = pytest.mark.slow
+
+MONTH = {"tier_id": "month", "name": "Month", "storage_mb": 10, "price_xaf": 2000, "days": 30}
+
+
+def open_shop(make_cluster, country, currency):
+    site = {"site_country": country, "site_currency": currency, "payments_tiers": json.dumps([MONTH])}
+    cluster = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **IDLE, **site)
+    admin(cluster, "places", "add", "My number", "0711000900", "--holder", "Shop", "--yes")
+    return cluster
+
+
+def claim(cluster, email, text, payer=""):
+    """Place and claim an order as a new customer. Return a function that fetches the payment."""
+    customer = cluster.enroll(email)
+    offers = cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest(session_token=customer.token))
+    method = {"provider": "transfer", "place_id": offers.places[0].place_id, "currency": offers.currency}
+    order = cluster.payments.InitiatePayment(
+        pb.InitiatePaymentRequest(session_token=customer.token, tier_id="month", **method)
+    )
+    request = pb.ClaimPaymentRequest(session_token=customer.token, payment_id=order.payment_id, text=text, payer=payer)
+    cluster.payments.ClaimPayment(request)
+    return lambda: customer.payment(order.payment_id).payment
+
+
+def test_seller_connects_phone_attaches_payment_and_sees_reversal(make_cluster, console):
+    cluster = open_shop(make_cluster, "KE", "KES")
+    tab = console(cluster, "/claims", "phone")
+    tab.press("Connect your phone")
+    tab.field("Payment SMS senders").fill("MPESA, AirtelMoney")
+    tab.field("Confirm exact matches automatically").check()
+    expect(tab.field("Limit per 24 hours")).to_have_value("40000")
+    tab.press("Continue")
+    url = tab.page.locator(".copyable").inner_text()
+
+    mpesa = FakeMpesaAccount()
+    forward(url, mpesa.receive("ULTABCQZXA", 2000.15))
+    forward(url, mpesa.receive("ULTABCQZXB", 2000, "JOHN OTIENO 0733000222"))
+    jane_payment = claim(cluster, "jane@example.org", "", "0712 345 111")
+    john_payment = claim(cluster, "john@example.org", "ULTABCQZXB")
+    tab.page.reload()
+    tab.sees("Possible match from the same payer:")
+    tab.assert_accessible()
+    tab.press("Link to order")
+    tab.field("Amount on your statement").fill("2,000.15")
+    tab.press("Confirm")
+    tab.sees("There are no transfers to confirm.")
+    assert (jane_payment().operator_reference, john_payment().status) == ("ULTABCQZXA", "completed")
+
+    later = f"{datetime.now(UTC) + timedelta(minutes=5):%Y-%m-%d %H:%M:%S}"
+    rows = [
+        ["ULTABCQZXA", later, "Funds received from -\n0712***111 JANE", "Completed", "2,000.15", "", "9,312.15"],
+        ["ULTABCQZXC", later, "Send Money Reversal to -\n0733***222 JOHN", "Completed", "", "-2,000.00", "9,312.15"],
+    ]
+    headings = ["Receipt No.", "Completion Time", "Details", "Transaction Status", "Paid In", "Withdrawn", "Balance"]
+    locked = {"name": "statement.pdf", "mimeType": "application/pdf", "buffer": build_pdf([headings, *rows], "482913")}
+    tab.expand("Add a statement or SMS messages")
+    tab.field("Choose file").set_input_files(locked)
+    tab.field("Statement password").fill("482913")
+    tab.press("Open statement")
+    tab.sees(
+        "This transaction may have been reversed. A reversal matches either this transaction or another with the same "
+        "payer and amount."
+    )
+    tab.press("Take back storage")
+    tab.field("Reason (shown to the user)").fill("You had it reversed")
+    tab.press("Take back storage")
+    expect(tab.page.get_by_text("Confirmed, but the money may be missing")).to_have_count(0)
+    assert john_payment().status == "refunded"
+
+
+def test_franc_amounts_parse_in_local_format_and_no_waiver_is_preselected(make_cluster, console):
+    cluster = open_shop(make_cluster, "SN", "XOF")
+    payment = claim(cluster, "awa@example.org", "PP261228.0912.B40517")
+    tab = console(cluster, "/claims", "phone", "fr")
+    tab.expand("Add a statement or SMS messages")
+    tab.field("Paste your payment SMS messages, or a statement including its column headings").fill(
+        "Id;Crédit\nTQ4KZB2MXW7RD5HJN;1900"
+    )
+    tab.press("Add text")
+    tab.expand("Money not linked to an order")
+    tab.press("Link to order")
+    tab.field("Customer's email address").fill("awa@example.org")
+    tab.press("Continue")
+    tab.field("Amount on your statement").fill("2")
+    expect(tab.field("Customer gets")).to_have_value("")
+    tab.press("Confirm")
+    tab.field("Amount on your statement").fill("2.000")
+    tab.press("Confirm")
+    tab.sees("There are no transfers to confirm.")
+    assert (payment().received_amount, payment().operator_reference) == (2000, "TQ4KZB2MXW7RD5HJN")

@@ -1,0 +1,159 @@
+"""Test that hidden photos are left out of every photo list for every user, and appear in the hidden list instead."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from datetime import date
+
+import pytest
+
+from cloudgrpc.actions.photos.hidden_photos import HiddenPhotos
+from cloudgrpc.core.photos import dates, takeout
+from cloudgrpc.core.units import parse_timestamp_us
+from cloudgrpc.errors import InvalidField, OwnerOnly
+from cloudgrpc.meta import schema, schema_steps
+from cloudgrpc.meta.accounts import exports
+from cloudgrpc.meta.files import changes, copying, file_search, files, trash
+from cloudgrpc.meta.files.copying import CopyTarget
+from cloudgrpc.meta.photos import hidden_photos, on_this_day, photo_dates, timeline
+from cloudgrpc.meta.photos.imported_metadata import ImportedMetadata
+from cloudgrpc.meta.photos.timeline import PhotoFilter
+from cloudgrpc.meta.sharing import sharing
+from support.metadata.meta_database import KEEP, LIMITS
+
+pytestmark = pytest.mark.quick
+
+IN_1987 = parse_timestamp_us("1987-05-01T12:00:00Z", "")
+IN_2019 = parse_timestamp_us("2019-05-01T12:00:00Z", "")
+
+
+def shown(database, person, folder_id=""):
+    """Return the paths in a timeline, and check that the monthly counts add up to the same number."""
+    photo_filter = PhotoFilter(folder_id, joins_live_photos=True)
+    photos, _ = database.read(timeline.list_page, person, photo_filter, None, 100)
+    assert sum(count for _, count in database.read(timeline.list_months, person, photo_filter)) == len(photos)
+    return sorted(photo.path for photo in photos)
+
+
+def hidden_paths(database, person):
+    return sorted(entry.path for entry in database.read(hidden_photos.list_page, person, None, 100).found)
+
+
+def read_entry(database, person, file_id):
+    return database.read(files.resolve, person, file_id, []).entry
+
+
+def test_hidden_photos_and_folders_are_left_out_of_all_lists_until_unhidden(database, alice):
+    private = database.mkdir(alice, "private")
+    inner = database.put(alice, "IMG_20200315.jpg", 1, parent_id=database.mkdir(alice, "deep", private))
+    single = database.put(alice, "IMG_20210315.jpg", 1)
+    deleted = database.put(alice, "deleted_20210316.jpg", 1)
+    database.put(alice, "IMG_20210317.jpg", 1)
+    database.run(hidden_photos.set_hidden, alice, [private, inner, single, deleted], is_hidden=True)
+    database.run(changes.trash, alice, deleted)
+    database.put(alice, "IMG_20210315.jpg", 2)
+
+    assert shown(database, alice) == ["/IMG_20210317.jpg"]
+    assert [one.path for one in database.read(file_search.list_recent, alice, None, 9)[0]] == ["/IMG_20210317.jpg"]
+    assert database.read(on_this_day.list_earlier_days, alice, date(2025, 3, 15)) == []
+    assert hidden_paths(database, alice) == ["/IMG_20210315.jpg", "/private"]
+
+    assert database.run(hidden_photos.set_hidden, alice, [inner, single], is_hidden=False) == [inner]
+    database.run(hidden_photos.set_hidden, alice, [private], is_hidden=False)
+    assert (len(shown(database, alice)), hidden_paths(database, alice)) == (3, [])
+
+
+def test_thumbnails_nomedia_and_screenshots_are_hidden_unless_owner_unhides(database, alice, bob):
+    folders = {name: database.mkdir(alice, name) for name in (".thumbnails", "@eaDir", "Screenshots", "Sent")}
+    for folder_id in folders.values():
+        database.put(alice, "a.jpg", 1, parent_id=folder_id)
+    marker = database.put(alice, ".nomedia", parent_id=folders["Sent"])
+    database.put(alice, ".nomedia")
+    assert shown(database, alice) == ["/Screenshots/a.jpg"]
+
+    database.run(hidden_photos.set_screenshots_hidden, alice, is_hidden=True)
+    for name in ("Screen Shot 1.png", "Capture d\u2019écran 1.png"):
+        database.put(alice, name, 1)
+    wanted = database.put(alice, "Screenshot_1.png", 1)
+    database.put(bob, "Screenshot_1.png", 1)
+    assert (shown(database, alice), len(hidden_paths(database, alice))) == ([], 7)
+    assert shown(database, bob) == ["/Screenshot_1.png"]
+
+    database.run(changes.trash, alice, marker)
+    database.run(hidden_photos.set_hidden, alice, [wanted, folders["@eaDir"]], is_hidden=False)
+    assert shown(database, alice) == ["/@eaDir/a.jpg", "/Screenshot_1.png", "/Sent/a.jpg"]
+
+
+def test_member_cannot_hide_owners_photos_in_thumbnail_folder(database, alice, bob):
+    shared_id = database.mkdir(alice, "team")
+    database.run(sharing.share, alice, shared_id, bob.email, sharing.Terms("write", None))
+    trip_id, cache_id = (database.mkdir(alice, name, shared_id) for name in ("trip", "@eaDir"))
+    for folder_id in (trip_id, cache_id):
+        database.put(alice, "a.jpg", 1, parent_id=folder_id)
+    photo_id = database.put(alice, "b.jpg", 1, parent_id=shared_id)
+
+    database.run(changes.move, bob, trip_id, changes.MoveTarget(None, ".thumbnails"), LIMITS)
+    database.run(changes.move, bob, photo_id, changes.MoveTarget(database.mkdir(bob, ".thumbs", shared_id), ""), LIMITS)
+    # The owner's own thumbnails stay hidden when a member only moves them.
+    database.run(changes.move, bob, cache_id, changes.MoveTarget(trip_id, ""), LIMITS)
+    assert shown(database, alice) == ["/team/.thumbnails/a.jpg", "/team/.thumbs/b.jpg"]
+
+
+def test_hiding_applies_to_members_and_copies_and_only_owner_can_change_it(database, alice, bob):
+    folder_id = database.mkdir(alice, "Photos")
+    photo_id = database.put(alice, "a.jpg", 1, parent_id=folder_id)
+    database.run(sharing.share, alice, folder_id, bob.email, sharing.Terms("write", None))
+    database.run(hidden_photos.set_hidden, alice, [photo_id], is_hidden=True)
+    for entry_id, name in ((folder_id, "Copy"), (photo_id, "copy.jpg")):
+        database.run(copying.copy, alice, entry_id, CopyTarget("", name), LIMITS, KEEP)
+
+    assert shown(database, alice) == shown(database, bob, folder_id) == []
+    assert [read_entry(database, person, photo_id).is_hidden for person in (alice, bob)] == [True, False]
+    with pytest.raises(OwnerOnly):
+        database.run(hidden_photos.set_hidden, bob, [photo_id], is_hidden=False)
+    with pytest.raises(InvalidField):
+        database.run(hidden_photos.set_hidden, alice, [alice.root_id], is_hidden=True)
+
+
+@pytest.mark.parametrize("field", ["archived", "inLockedFolder"])
+def test_sidecar_hides_archived_or_locked_photo(database, alice, field):
+    database.put(alice, "a.jpg", 1)
+    sidecar = read_entry(database, alice, database.put(alice, "a.jpg.json", 1))
+    facts = takeout.parse_sidecar(json.dumps({"photoTakenTime": {"timestamp": "1500000000"}, field: True}).encode())
+    database.run(photo_dates.record_sidecar, sidecar.version_id, alice.account_id, facts)
+    assert shown(database, alice) == database.read(file_search.list_recent, alice, None, 9)[0] == []
+
+
+def test_import_marks_existing_photos_but_keeps_owners_choices(database, alice, bob):
+    plain, chosen = (database.put(alice, name, 1) for name in ("plain.jpg", "chosen.jpg"))
+    theirs = database.put(bob, "theirs.jpg", 1)
+    database.run(photo_dates.override_date, alice, chosen, IN_1987)
+    database.run(hidden_photos.set_hidden, alice, [chosen], is_hidden=False)
+    marks = [ImportedMetadata(one, IN_2019, is_hidden=True, is_favourite=True) for one in (plain, chosen, theirs)]
+    assert asyncio.run(HiddenPhotos(database.database).import_marks(alice, marks)).missing_ids == [theirs]
+
+    assert (shown(database, alice), shown(database, bob)) == (["/chosen.jpg"], ["/theirs.jpg"])
+    imported = read_entry(database, alice, plain)
+    assert (dates.text(imported.media.taken_at)[:7], imported.is_favourite) == ("2019-05", True)
+    exported = {row["file_id"]: row for row in database.read(exports.versions, alice, None, 9)[0]}
+    assert (exported[chosen]["taken_at"], exported[chosen]["is_date_corrected"]) == ("1987-05-01T12:00:00", True)
+
+
+def test_upgrade_rereads_sidecar_files(database, alice):
+    sidecar = read_entry(database, alice, database.put(alice, "a.jpg.json", 1))
+    database.run(photo_dates.record_sidecar, sidecar.version_id, alice.account_id, takeout.SidecarMetadata(IN_2019))
+    database.run(schema.fill_restored, [step for step in schema_steps.list_names() if step < "0021"])
+    database.run(schema.fill_derived)
+    assert database.rows("SELECT subject FROM job") == [(sidecar.version_id,)]
+
+
+def test_restored_photo_stays_hidden_if_its_hidden_folder_is_in_trash(database, alice):
+    for name in ("private", "plain"):
+        folder_id = database.mkdir(alice, name)
+        photo_id = database.put(alice, f"{name}.jpg", 1, parent_id=folder_id)
+        database.run(hidden_photos.set_hidden, alice, [folder_id], is_hidden=name == "private")
+        for entry_id in (photo_id, folder_id):
+            database.run(changes.trash, alice, entry_id)
+        database.run(trash.restore, alice, photo_id, trash.RestoreTarget(None, resolves_conflicts=True), LIMITS)
+    assert shown(database, alice) == ["/plain.jpg"]

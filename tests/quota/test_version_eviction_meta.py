@@ -1,0 +1,135 @@
+"""Test that a file's versions are evicted when the owner's new version wouldn't otherwise fit, but only once the new
+version is stored.
+"""
+
+from __future__ import annotations
+
+import random
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.meta.files import auto_free, changes, copying, trash, versions
+from cloudgrpc.meta.transfers import upload_commit, uploads
+from support.metadata.meta_database import KEEP, LIMITS, Meta
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+pytestmark = pytest.mark.quick
+
+WITH_AND_WITHOUT_AUTO_FREE = pytest.mark.parametrize("is_on", [False, True], ids=["plain", "auto_free"])
+
+
+def version_sizes(database: Meta, person: Caller, file_id: str) -> list[int]:
+    return [item.size_bytes for item in reversed(database.read(versions.list_page, person, file_id, None, 99)[0])]
+
+
+def create_owner(database: Meta, *, is_on: bool = False) -> Caller:
+    ada = database.enroll(quota=100)
+    database.run(auto_free.set_enabled, ada, is_on=is_on)
+    return ada
+
+
+@WITH_AND_WITHOUT_AUTO_FREE
+def test_file_over_half_the_quota_can_be_overwritten_and_survives_failed_save(database: Meta, is_on: bool) -> None:
+    ada = create_owner(database, is_on=is_on)
+    file_id = database.put(ada, "film", 60)
+    failing = database.begin(ada, "film", 70)
+    database.send(failing, 0, 35)
+    database.run(uploads.abort, failing)
+    with pytest.raises(QuotaExceeded):
+        database.begin(ada, "film", 101)
+    assert version_sizes(database, ada, file_id) == [60]
+    database.put(ada, "film", 70)
+    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([70], (70, 0))
+    database.check_consistency(ada)
+
+
+def test_overwrite_evicts_only_necessary_versions_of_replaced_file(database: Meta) -> None:
+    ada = create_owner(database)
+    database.run(changes.trash, ada, database.put(ada, "old", 10))
+    file_id = database.put(ada, "plan", 1)
+    database.put(ada, "plan", 60)
+    database.put(ada, "plan", 50)
+    assert version_sizes(database, ada, file_id) == [1, 50]
+    assert len(database.read(trash.list_page, ada, None, 9)[0]) == database.events("versions.ended") == 1
+
+
+def test_auto_free_evicts_trash_and_replaced_version_together(database: Meta) -> None:
+    ada = create_owner(database, is_on=True)
+    database.run(changes.trash, ada, database.put(ada, "old", 40))
+    file_id = database.put(ada, "film", 60)
+    database.put(ada, "film", 100)
+    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([100], (100, 0))
+
+
+def test_auto_free_empties_trash_only_with_owners_setting_and_owners_change(database: Meta, bob: Caller) -> None:
+    ada = create_owner(database)
+    database.run(changes.trash, ada, database.put(ada, "old", 40))
+    database.sql("UPDATE account SET quota_bytes = 30")
+    for chooser, changer, used_bytes in ((bob, ada, 40), (ada, bob, 40), (ada, ada, 0)):
+        database.run(auto_free.set_enabled, chooser, is_on=True)
+        database.run(auto_free.repay_overdraft, changer, ada.account_id, "/new")
+        assert database.used(ada.account_id) == (used_bytes, 0)
+
+
+def test_overwrite_evicts_several_versions_if_one_is_not_enough(database: Meta) -> None:
+    ada = create_owner(database)
+    for size_bytes in (30, 31, 32, 60):
+        file_id = database.put(ada, "plan", size_bytes)
+    assert version_sizes(database, ada, file_id) == [32, 60]
+
+
+def test_copying_over_file_evicts_its_version(database: Meta) -> None:
+    ada = create_owner(database)
+    source_id, file_id = database.put(ada, "a", 40), database.put(ada, "b", 50)
+    database.run(copying.copy, ada, source_id, copying.CopyTarget("", "b", replace=True), LIMITS, KEEP)
+    assert (version_sizes(database, ada, file_id), database.used(ada.account_id)) == ([40], (80, 0))
+
+
+def test_files_in_full_drive_can_be_replaced_in_one_batch(database: Meta) -> None:
+    ada = create_owner(database)
+    for name in "ab":
+        database.put(ada, name, 50)
+    begun = [database.begin(ada, name, 50) for name in "ab"]
+    for upload_id in begun:
+        database.send(upload_id, 0, 50)
+    results = database.run(
+        upload_commit.commit_all, [upload_commit.StoredUpload(item, [], "d" * 64, 1) for item in begun], KEEP
+    )
+    assert ([item.version for item in results], database.used(ada.account_id)) == ([2, 2], (100, 0))
+
+
+def test_save_in_drive_over_quota_evicts_no_version(database: Meta) -> None:
+    ada = create_owner(database)
+    file_id, _ = database.put(ada, "a", 10), database.put(ada, "b", 80)
+    upload_id = database.begin(ada, "a", 20)
+    database.send(upload_id, 0, 20)
+    database.sql(f"UPDATE account SET quota_bytes = 50 WHERE account_id = '{ada.account_id}'")
+    with pytest.raises(QuotaExceeded):
+        database.commit(upload_id)
+    assert version_sizes(database, ada, file_id) == [10]
+
+
+@WITH_AND_WITHOUT_AUTO_FREE
+@pytest.mark.lengthy
+def test_interleaved_saves_never_exceed_quota(database: Meta, is_on: bool) -> None:
+    ada, rng, begun, stored = create_owner(database, is_on=is_on), random.Random(7), [], 0
+    for _ in range(120):
+        with suppress(QuotaExceeded):
+            if len(begun) < 3 and rng.random() < 0.6:
+                size = rng.randint(1, 50)
+                begun.append(database.begin(ada, rng.choice("abc"), size))
+                database.send(begun[-1], 0, size)
+            elif begun:
+                upload_id = begun.pop(rng.randrange(len(begun)))
+                try:
+                    stored += rng.random() < 0.8 and bool(database.commit(upload_id))
+                finally:
+                    database.run(uploads.abort, upload_id)
+        assert max(database.used(ada.account_id)) <= 100
+    assert stored > 15
+    database.check_consistency(ada)
