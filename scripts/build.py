@@ -285,7 +285,7 @@ def build_parser() -> argparse.ArgumentParser:
 
 def main(words: list[str]) -> int:
     options = build_parser().parse_args(words)
-    if options.run_on_both:
+    if options.both:
         kinds = ["file", "folder"]
     elif options.onedir or options.release:
         kinds = ["folder"]

@@ -74,7 +74,7 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """
     # Silence gRPC's own logging, because doctor already reports why a connection failed.
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")
-    if args.prepare_write_test:
+    if args.trial:
         return _run_smoke_test(load, args)
     return _run_checks(load, args)
 

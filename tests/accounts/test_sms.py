@@ -53,7 +53,7 @@ class FakeSmsProvider:
         httpserver.expect_request(re.compile(".*outbound.*"), "POST").respond_with_handler(self._accept_message)
 
     def _issue_token(self, request):
-        self.token_requests.append((request.headers.get("Authorization"), request.receive_form.to_dict()))
+        self.token_requests.append((request.headers.get("Authorization"), request.form.to_dict()))
         self.token = f"token-{len(self.token_requests)}"
         return Response(json.dumps({"access_token": self.token, "expires_in": self.lifetime_s}))
 
@@ -101,7 +101,7 @@ def test_mtn_token_is_renewed_before_expiry_and_only_code_0000_is_success(httpse
 def test_africas_talking_request_has_form_fields_and_api_key(httpserver):
     httpserver.expect_request("/version1/messaging", headers={"apiKey": "KEY"}).respond_with_data("", 201)
     send(sender_from_manual("api.africastalking.com", httpserver))
-    assert httpserver.log[0][0].receive_form.to_dict() == {"username": "USER", "to": f"+{PHONE}", "message": TEXT}
+    assert httpserver.log[0][0].form.to_dict() == {"username": "USER", "to": f"+{PHONE}", "message": TEXT}
 
 
 @pytest.mark.parametrize(
