@@ -120,12 +120,12 @@ class PaymentStateMachine(RuleBasedStateMachine):
         self.make_all_checks_due()
         self.shop.run(self.shop.settling.poll_due())
         self.check_every_payment_is_granted()
-        self.check_invariants()
+        self.assert_invariants()
         self.renew("month", 1, None)
-        self.check_invariants()
+        self.assert_invariants()
         for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong expiry date only shows once it has passed
             self.advance_time(days, None)
-            self.check_invariants()
+            self.assert_invariants()
         self.shop.close()
         self.second.close()
 
@@ -221,9 +221,9 @@ class PaymentStateMachine(RuleBasedStateMachine):
         began_at = self.database.run(now)
         self.database.run(Clock.create, name="database", **vars(ClockState(began_at, is_confirmed=False)))
         self.shop.run(self.shop.actions.run_maintenance())
-        self.check_invariants()
+        self.assert_invariants()
         self.redeem_voucher_twice(tier, None)
-        self.check_invariants()
+        self.assert_invariants()
         self.shift_clock(-days)
         if days < 0:
             behind_us = int(-days * DAY_US)
@@ -249,7 +249,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
                 self.advance_time(days, None)
                 self.run_payment_checks(None)
                 self.check_every_payment_is_granted()
-                self.check_invariants()
+                self.assert_invariants()
             finally:
                 self.shop.close()
                 self.database, self.shop, self.ledger = kept
@@ -343,7 +343,7 @@ class PaymentStateMachine(RuleBasedStateMachine):
     # Invariants
 
     @invariant()
-    def check_invariants(self) -> None:
+    def assert_invariants(self) -> None:
         quota, payments, grants = self.read_account()
         made = list(self.campay.sandbox.transactions.values())
         granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
