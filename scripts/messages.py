@@ -32,7 +32,7 @@ ADMIN_PATHS = (
 )
 
 # The calls that take a message, each with the number of leading arguments that are English text.
-KEYWORDS = {"tr": 1, "trn": 2, "Message": 1, "Phrase": 1}
+KEYWORDS = {"tr": 1, "trn": 2, "TranslatableText": 1, "Phrase": 1}
 CALL = re.compile(rf"\b({'|'.join(KEYWORDS)})\(")
 COMMENT = "# Translators: "
 

@@ -144,8 +144,8 @@ def test_remaining_days_in_other_currency_are_converted_by_size_not_price():
 
 def test_babel_and_phonenumbers_are_not_imported_for_cameroon():
     code = (
-        "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.checkout as buying;"
-        "buying.normalised('670000001'); print({'babel', 'phonenumbers'} & set(sys.modules))"
+        "import sys, cloudgrpc.servers.gateway.components, cloudgrpc.shell.payments.checkout as checkout;"
+        "checkout.normalise('670000001'); print({'babel', 'phonenumbers'} & set(sys.modules))"
     )
     result = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)
     assert result.stdout.strip() == "set()"
