@@ -128,5 +128,7 @@ def _patch_uvloop() -> None:  # noqa: C901 - two small classes, which only serve
 
 def install(folder: Path) -> None:
     """Make the server in this process use the clocks stored in this folder."""
-    clock.set_source(MovedClock(folder))
+    # Earlier releases run with this clock too. Up to 0.6.0, the function is called `use`.
+    set_source = vars(clock).get("use") or clock.set_source
+    set_source(MovedClock(folder))
     _patch_uvloop()
