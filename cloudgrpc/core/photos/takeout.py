@@ -10,7 +10,7 @@ Google names them by these rules:
   `a-edited.jpg` or `a-bewerkt.jpg`. Any word counts, but a photo's own side file always comes first.
 - The video of a Live Photo shares the side file of its picture.
 
-The page applies the same rules before an import, in `side_names.ts`. Both are tested with one table of cases.
+The page applies the same rules before an import, in `sidecar_names.ts`. Both are tested with one table of cases.
 """
 
 from __future__ import annotations

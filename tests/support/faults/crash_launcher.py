@@ -3,11 +3,11 @@
 The environment variable CRASH_ORDERS names a file. With `after put 2` in it, the process kills itself by SIGKILL right
 after the second call of `put` since the file was written. Without the file, the program runs as usual.
 
-    begin receive commit abandon    transactions of an upload: "before" it begins, "after" it is committed
+    begin record_progress commit    transactions of an upload: "before" it begins, "after" it is committed
     put                             storing a chunk on all its nodes
     put_one                         storing a chunk on one of its nodes
     mark_requested                  the transaction before a payment's request to Campay
-    collected complete              the later transactions of a payment
+    record_reference complete       the later transactions of a payment
     collect                         the request to Campay to collect money
     take_step                       a step of copying a large folder
     restore_and_revoke              the transaction that restores a backup

@@ -102,7 +102,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   }
 }
 
-/** Fetch the photo count for each month. timeline_reading.ts fetches the photos as they come into view. */
+/** Fetch the photo count for each month. timeline_queries.ts fetches the photos as they come into view. */
 async function* readMonths(filter: PhotoFilter): AsyncGenerator<Part> {
   const { folderId } = filter;
   const [{ months = [], stamp = "" }, shared] = await Promise.all([
